@@ -89,11 +89,12 @@ def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":
     )
 
 
-def seconds(option: str, value: float) -> Fraction:
+def seconds(option: str, value: float) -> Fraction | int:
     """An exact number of seconds. Raises UsageError for infinity."""
     if not math.isfinite(value):
         raise UsageError("not-seconds", f"{option} must be a number of seconds, such as 30 or 0.5")
-    return Fraction(str(value))
+    exact = Fraction(str(value))
+    return exact.numerator if exact.denominator == 1 else exact  # simulations compare ints faster
 
 
 def max_bytes(sources: Sources) -> int:

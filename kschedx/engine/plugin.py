@@ -45,7 +45,10 @@ class PreEnqueuePlugin:
     name: ClassVar[str]
 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterable[Cause]:
-        """Why the pod is held back; nothing yielded means that it may be tried."""
+        """Why the pod is held back; nothing yielded means that it may be tried.
+
+        Of the cluster only its snapshot may decide this.
+        """
         raise NotImplementedError
 
 
@@ -83,7 +86,10 @@ class FilterPlugin(Plugin):
     """Upstream's Filter fails with an error where its PreFilter has not run."""
 
     def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Whether it looks at more than the node in question: at other nodes, pods or claims."""
+        """Whether it looks at more than the node in question: at other nodes, pods or claims.
+
+        Of the cluster only its snapshot and its required anti-affinities may decide this.
+        """
         return True
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:

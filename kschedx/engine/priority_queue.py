@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import heapq
 import math
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
+from operator import itemgetter
 from typing import ClassVar, Final
 
 from kschedx.api.record import replace
@@ -39,8 +40,10 @@ class PriorityQueue(Queue):
         self._pushed = 0
         self._sequence = 0
 
-    def _helps(self, event: PodEvent | NodeEvent, entry: QueuedPod) -> bool:
-        """Whether the event is a reason to try this unschedulable pod again."""
+    def _helped(
+        self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
+    ) -> Iterable[QueuedPod]:
+        """The unschedulable pods that are tried again because of the event."""
         raise NotImplementedError
 
     def _parts(self) -> tuple[dict[str, QueuedPod], ...]:
@@ -56,7 +59,7 @@ class PriorityQueue(Queue):
         return self._rank(entry.pod), -entry.pod.priority, entry.timestamp, entry.sequence
 
     def _activate(self, entry: QueuedPod) -> None:
-        self._active[entry.key] = entry
+        self._active[entry.pod.key] = entry
         self._pushed += 1
         heapq.heappush(self._heap, (self._order(entry), self._pushed, entry))
 
@@ -98,13 +101,13 @@ class PriorityQueue(Queue):
 
     def _take(self, entry: QueuedPod) -> None:
         """The pod is tried."""
-        del self._active[entry.key]
+        del self._active[entry.pod.key]
 
     def peek(self) -> QueuedPod | None:
         heap, active = self._heap, self._active
         while heap:
             entry = heap[0][2]
-            if active.get(entry.key) is entry:
+            if active.get(entry.pod.key) is entry:
                 return entry
             heapq.heappop(heap)
         return None
@@ -115,24 +118,24 @@ class PriorityQueue(Queue):
     def fail(
         self, entry: QueuedPod, pod: PodView, rejected_by: frozenset[str], now: Seconds
     ) -> None:
-        self._unschedulable[entry.key] = replace(
+        self._unschedulable[entry.pod.key] = replace(
             entry, pod=pod, timestamp=now, sequence=self._next(), rejected_by=rejected_by
         )
 
     def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
-        helped = [entry for entry in self._unschedulable.values() if self._helps(event, entry)]
-        return self._wake(helped, now)
+        return self._wake(self._helped(event, self._unschedulable.values()), now)
 
     def _wake(self, woken: Iterable[QueuedPod], now: Seconds) -> tuple[PodView, ...]:
-        ordered = sorted(woken, key=self._order)
-        for entry in ordered:
-            del self._unschedulable[entry.key]
-            self._retry(entry, now)
-        return tuple(entry.pod for entry in ordered)
+        ordered = sorted([(self._order(entry), entry) for entry in woken], key=itemgetter(0))
+        for _, entry in ordered:
+            del self._unschedulable[entry.pod.key]
+        self._retry(ordered, now)
+        return tuple([entry.pod for _, entry in ordered])
 
-    def _retry(self, entry: QueuedPod, now: Seconds) -> None:
-        """Where a woken pod goes."""
-        self._activate(entry)
+    def _retry(self, woken: Iterable[tuple[Order, QueuedPod]], now: Seconds) -> None:
+        """Where woken pods go."""
+        for _, entry in woken:
+            self._activate(entry)
 
     def advance(self, now: Seconds) -> None:
         """Upstream: flushUnschedulablePodsLeftover."""

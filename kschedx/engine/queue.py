@@ -14,6 +14,8 @@ Seconds = Fraction | int
 
 Rank = Callable[[PodView], int]
 """Lower goes first, before priority; 0 for every pod in an unchanged scheduler."""
+Rejects = Callable[[PodView], frozenset[str] | None]
+"""The plugins that reject a pod, if nothing else follows from trying it."""
 
 
 class Change(enum.Enum):
@@ -90,6 +92,12 @@ class Queue:
     ) -> None:
         """Back after a failed attempt; nothing rejected it where the attempt ended in an error."""
         raise NotImplementedError
+
+    def fail_while(self, rejected_by: Rejects, now: Seconds) -> None:
+        """A short cut for `pop` and `fail`: after each event, most woken pods only fail again.
+
+        Leaves at least the pod before the first one that `rejected_by` returns nothing for.
+        """
 
     def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
         """Wake the pods that the event may help; those woken, in queue order."""

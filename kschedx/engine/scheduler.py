@@ -194,6 +194,10 @@ class Decisions:
         attempts = self.scheduler.session(pods, cluster, every_rule=False)
         return {key: decision_of(attempt) for key, attempt in attempts.items()}
 
+    def about(self, pod: PodView, cluster: ClusterView) -> Decision:
+        """The session of one pod."""
+        return self.session((pod,), cluster)[pod.key]
+
 
 class PodByPodScheduler(Scheduler):
     """Decides about one pod at a time: each is treated as if it came next."""

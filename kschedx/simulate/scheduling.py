@@ -7,7 +7,10 @@ Differences: an attempt takes no time; binding never fails.
 
 from __future__ import annotations
 
+from functools import partial
+
 from kschedx.api.record import replace
+from kschedx.cluster.views import PodView
 from kschedx.engine.attempt import Preemption
 from kschedx.engine.candidates import outranked
 from kschedx.engine.decision import Decision
@@ -22,7 +25,9 @@ _ERROR = frozenset({"error"})
 def run(world: World) -> bool:
     """Try all pods that are due; whether there were any."""
     tried = False
+    only_fails = partial(_only_fails, world)
     while world.busy_for is None:
+        world.queue.fail_while(only_fails, world.now)
         entries = world.queue.pop(world.now)
         if not entries:
             break
@@ -36,6 +41,15 @@ def run(world: World) -> bool:
             if live is not None:
                 _carry_out(world, decisions[live.key], entry, live)
     return tried
+
+
+def _only_fails(world: World, pod: PodView) -> frozenset[str] | None:
+    """The plugins that reject a pod whose failure changes nothing and is not recorded."""
+    live = world.pods.get(pod.key)
+    if live is None or live.view is not pod or world.workload_of(live) in world.watched:
+        return None
+    decision = world.decisions.about(pod, world.cluster)
+    return None if decision.doubt or _changes_something(decision) else decision.rejected_by
 
 
 def _one_of_equals(world: World, entry: QueuedPod) -> QueuedPod:

@@ -109,7 +109,7 @@ class World:
         self.pods_changed: Seconds = -(10**9)
         """When a pod last changed: what was unschedulable before may fit now."""
         self.pods: dict[str, LivePod] = dict(initial.pods)
-        self.owned: dict[Owner, dict[str, None]] = {k: dict(v) for k, v in initial.owned.items()}
+        self.owned: dict[Owner, Mapping[str, None]] = dict(initial.owned)
         """Controller -> the keys of its pods."""
         self.workloads: dict[Owner, Object] = dict(initial.workloads)
         self.replica_sets: dict[Owner, tuple[Owner, ...]] = dict(initial.replica_sets)
@@ -142,6 +142,7 @@ class World:
         """How many pods of a controller a node's kubelet has refused at one moment."""
         self.active_at_first: Mapping[Owner, int] = initial.active
         """How many active pods each controller had in the snapshot."""
+        self._top_owners: dict[Owner, Owner] = {}
         self._serial = initial.last_serial
         self._admission = Admission(initial.snapshot, self.server)
         self._agenda: list[_Planned] = []
@@ -195,9 +196,12 @@ class World:
 
     def top_owner(self, owner: Owner) -> Owner:
         """The workload to which a controller belongs."""
-        item = self.workloads.get(owner)
-        above = owner_of(item.metadata) if item is not None else None
-        return above if above is not None and above in self.workloads else owner
+        top = self._top_owners.get(owner)
+        if top is None:
+            item = self.workloads.get(owner)
+            above = owner_of(item.metadata) if item is not None else None
+            top = self._top_owners[owner] = above if above and above in self.workloads else owner
+        return top
 
     def plays(self, owner: Owner) -> bool:
         """Whether the simulation creates the controller's pods."""
@@ -238,6 +242,7 @@ class World:
             self.replica_sets[above] = (*self.replica_sets.get(above, ()), owner)
         if self.workloads.get(owner) != item:
             self.workloads[owner] = item
+            self._top_owners.clear()
             self._mark(owner)
 
     def set_objects(self, items: Iterable[Object]) -> None:
@@ -397,7 +402,7 @@ class World:
                 self.only_counted[owner] = 0  # the quota says how many there can be
             return False
         if owner is not None:
-            self.owned.setdefault(owner, {})[pod.key] = None
+            self.owned[owner] = {**self.owned.get(owner, {}), pod.key: None}
         self.create_claims(ephemeral_claims(pod))
         if device_claims:
             self.set_objects(device_claims)
@@ -463,7 +468,8 @@ class World:
         self.record("gone", live)
         del self.pods[key]
         if live.owner is not None:
-            self.owned[live.owner].pop(key, None)
+            self.owned[live.owner] = left = dict(self.owned[live.owner])
+            left.pop(key, None)
         self.queue.remove(key)
         self._detach(live)
         self._delete_claims(live.pod)

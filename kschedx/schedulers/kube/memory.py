@@ -9,21 +9,22 @@ from __future__ import annotations
 
 import math
 import operator
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from itertools import compress
+from itertools import compress, count
 from weakref import WeakKeyDictionary
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
+from kschedx.cluster.affinity import AffinityTerms
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.views import ClusterView, NodeView, PodView
-from kschedx.engine.attempt import Candidate, Preemption
+from kschedx.engine.attempt import Candidate
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.decision import Decision, decision_of, most_first
 from kschedx.engine.plugin import CycleError, Reads
 from kschedx.engine.scheduler import Decisions, Scheduler
-from kschedx.engine.verdict import NodeTrace
+from kschedx.engine.verdict import NodeTrace, Verdict
 from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.preemption import Budgets, dry_run, preempt
 from kschedx.schedulers.kube.scoring import score_nodes, top_scorers
@@ -31,89 +32,119 @@ from kschedx.snapshot.snapshot import Snapshot
 
 Nominated = Mapping[str, Sequence[PodView]]
 """Node -> the pods that are nominated to it."""
+_Rejection = tuple[str, frozenset[str], Outcome]
+"""The plugin, the subjects of its causes, and its outcome."""
+
+
+class _State(Record):
+    """All that a decision depends on, besides the pod."""
+
+    nodes: list[NodeView]
+    snapshot: Snapshot
+    nominated: Nominated
+    anti_affinities: frozenset[AffinityTerms]
+    lowest_priority: float
+
+    def same(self, other: _State) -> bool:
+        return (
+            self.snapshot is other.snapshot
+            and self.nodes == other.nodes
+            and self.nominated == other.nominated
+        )
+
+
+_Changes = tuple[Sequence[NodeView], Sequence[NodeView]]
+"""The views of nodes that have changed: the old ones and the new ones."""
 
 
 class _Differences:
     """Between two states of the nodes. After each change all waiting pods ask for the same."""
 
     def __init__(self) -> None:
-        self._old: Sequence[NodeView] = ()
         self._new: Sequence[NodeView] = ()
-        self._found: list[tuple[NodeView, NodeView]] = []
+        self._found: dict[int, tuple[Sequence[NodeView], _Changes]] = {}
+        """By id of the old state, which is kept so that no other one gets its id."""
 
-    def between(
-        self, old: Sequence[NodeView], new: Sequence[NodeView]
-    ) -> list[tuple[NodeView, NodeView]]:
-        """Both views where they differ. The lists are equally long."""
-        if self._old is not old or self._new is not new:
-            pairs = zip(old, new, strict=True)
-            self._found = list(compress(pairs, map(operator.is_not, old, new)))
-            self._old, self._new = old, new
-        return self._found
+    def between(self, old: Sequence[NodeView], new: Sequence[NodeView]) -> _Changes:
+        if self._new is not new:
+            self._new, self._found = new, {id(new): (new, ((), ()))}
+        known = self._found.get(id(old))
+        if known is None:
+            if len(old) == len(new):
+                places = list(compress(count(), map(operator.is_not, old, new)))
+                changes = [old[at] for at in places], [new[at] for at in places]
+            else:
+                both = set(old).intersection(new)
+                changes = [n for n in old if n not in both], [n for n in new if n not in both]
+            known = self._found[id(old)] = old, changes
+        return known[1]
 
 
 class _Rejections:
     """What excludes a pod from each node, with totals. Shared by pods with the same spec."""
 
-    def __init__(self, differences: _Differences) -> None:
-        self._differences = differences
-        self._nodes: Sequence[NodeView] = ()
-        self._nominated: Nominated = {}
+    def __init__(self, filters: Filters) -> None:
+        self.filters = filters
+        self.dry_runs = _DryRuns()
+        self.nodes: Sequence[NodeView] = ()
         self.fits: set[str] = set()
         self.unsure: set[str] = set()
         """Those of them on which a rule could not be checked."""
-        self._by_node: dict[str, tuple[str, frozenset[str], Outcome]] = {}
-        self._plugins: Counter[str] = Counter()
-        self.causes: Counter[str] = Counter()
+        self._by_node: dict[str, _Rejection] = {}
+        self._totals: Counter[_Rejection] = Counter()
+        self._refusal: Decision | None = None
 
-    def changed(self, nodes: Sequence[NodeView], nominated: Nominated) -> list[NodeView]:
-        """The nodes that have changed since the last call. Removed nodes are forgotten."""
-        held, self._nominated = self._nominated, nominated
-        names = held.keys() | nominated.keys()
-        other = {name for name in names if held.get(name) != nominated.get(name)}
-        known, self._nodes = self._nodes, nodes
-        if known is nodes and not other:
-            return []
-        if len(known) == len(nodes):
-            differ = self._differences.between(known, nodes)
-            if all(old.name == new.name for old, new in differ):
-                if not other:
-                    return [new for _, new in differ]
-                names = other.union(new.name for _, new in differ)
-                return [node for node in nodes if node.name in names]
-        views = {node.name: node for node in known}
-        for name in views.keys() - {node.name for node in nodes}:
-            self._forget(name)
-        return [node for node in nodes if views.get(node.name) is not node or node.name in other]
+    def update(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView], changes: _Changes
+    ) -> int:
+        """Check the nodes that have changed, and return their number. Raises CycleError."""
+        old, changed = changes
+        before = self.filters.nominated
+        if before or cluster.nominated:
+            self.filters = self.filters.again(pod, cluster)
+            now = self.filters.nominated
+            names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
+            changed = list(dict.fromkeys([*changed, *filter(None, map(cluster.nodes.get, names))]))
+        self.nodes = nodes
+        for node in old:
+            if node.name not in cluster.nodes:
+                self._forget(node.name)
+        for node in changed:
+            self._learn(node.name, self.filters.trace(node, every=False).first)
+        return len(changed)
 
     def _forget(self, name: str) -> None:
-        known = self._by_node.pop(name, None)
+        self._refusal = None
         self.fits.discard(name)
         self.unsure.discard(name)
+        known = self._by_node.pop(name, None)
         if known is not None:
-            self._plugins[known[0]] -= 1
-            self.causes.subtract(known[1])
+            self._totals[known] -= 1
 
-    def learn(self, node: NodeView, trace: NodeTrace) -> None:
-        first = trace.first
-        outcome = Outcome.FITS if first is None else first.outcome
-        if first is None or outcome is Outcome.NOT_CHECKED:
-            self._forget(node.name)
-            self.fits.add(node.name)
+    def _learn(self, name: str, first: Verdict | None) -> None:
+        if first is None or (outcome := first.outcome) is Outcome.NOT_CHECKED:
+            self._forget(name)
+            self.fits.add(name)
             if first is not None:
-                self.unsure.add(node.name)
+                self.unsure.add(name)
             return
-        subjects = frozenset([cause.subject() for cause in first.causes])
-        rejection = first.plugin, subjects, outcome
-        if self._by_node.get(node.name) == rejection:
-            return
-        self._forget(node.name)
-        self._by_node[node.name] = rejection
-        self._plugins[first.plugin] += 1
-        self.causes.update(subjects)
+        rejection = first.plugin, frozenset([cause.subject() for cause in first.causes]), outcome
+        if self._by_node.get(name) != rejection:
+            self._forget(name)
+            self._by_node[name] = rejection
+            self._totals[rejection] += 1
 
-    def rejected_by(self) -> frozenset[str]:
-        return frozenset(name for name, count in self._plugins.items() if count > 0)
+    def refusal(self) -> Decision:
+        """The decision if no node fits, without preemption."""
+        if self._refusal is None:
+            plugins: set[str] = set()
+            causes: dict[str, int] = {}
+            for (plugin, subjects, _), nodes in self._totals.items():
+                for subject in subjects if nodes else ():
+                    plugins.add(plugin)
+                    causes[subject] = causes.get(subject, 0) + nodes
+            self._refusal = Decision((), frozenset(plugins), most_first(causes), len(self.nodes))
+        return self._refusal
 
     def outcomes(self) -> dict[str, Outcome]:
         """Of the excluded nodes."""
@@ -150,20 +181,15 @@ class _DryRuns:
 _DryRun = Candidate | NodeTrace | None
 
 
-class _Whole(Record):
-    """The decision for one state of the cluster."""
+class _Shape:
+    """What is known of the pods that always get the same answer."""
 
-    nodes: Sequence[NodeView]
-    snapshot: Snapshot
-    nominations: object
-    decision: Decision
-
-    def holds(self, nodes: Sequence[NodeView], snapshot: Snapshot, nominations: object) -> bool:
-        return (
-            self.snapshot is snapshot
-            and self.nominations == nominations
-            and _same(self.nodes, nodes)
-        )
+    def __init__(self) -> None:
+        self.state: _State | None = None
+        self.decision = Decision()
+        """In that state."""
+        self.spec = ""
+        """The key of their rejections; empty if they need a full cycle in that state."""
 
 
 class Memory(Decisions):
@@ -174,131 +200,114 @@ class Memory(Decisions):
     ) -> None:
         super().__init__(scheduler)
         self._prepare = filters
-        self._shapes: WeakKeyDictionary[PodView, str] = WeakKeyDictionary()
-        self._specs: WeakKeyDictionary[PodView, str] = WeakKeyDictionary()
-        self._rejections: dict[str, _Rejections] = {}
+        self._shape_of: WeakKeyDictionary[PodView, _Shape] = WeakKeyDictionary()
+        self._shapes: dict[str, _Shape] = defaultdict(_Shape)
+        self._rejections: dict[str, _Rejections | None] = {}
         self._differences = _Differences()
-        self._dry_runs: dict[str, _DryRuns] = {}
-        self._whole: dict[str, _Whole] = {}
-        self._filters: dict[str, Filters | None] = {}
-        self._nodes: tuple[Mapping[str, NodeView], Sequence[NodeView]] = ({}, [])
-        self._lowest: tuple[Sequence[NodeView], float] = ((), math.inf)
+        self._cluster: ClusterView | None = None
+        self._state = _State([], Snapshot(), {}, frozenset(), math.inf)
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
-        return {pod.key: self._decide(pod, cluster) for pod in pods}
+        return {pod.key: self.about(pod, cluster) for pod in pods}
 
-    def _decide(self, pod: PodView, cluster: ClusterView) -> Decision:
-        shape = self._shapes.get(pod)
+    def about(self, pod: PodView, cluster: ClusterView) -> Decision:
+        if cluster is not self._cluster:
+            self._follow(cluster)
+        shape = self._shape_of.get(pod)
         if shape is None:
-            shape = self._shapes[pod] = self.scheduler.shape(pod)
-        nominations = cluster.nominated
-        nodes = self._nodes_of(cluster)
-        remembered = self._whole.get(shape)
-        if remembered is not None and remembered.holds(nodes, cluster.snapshot, nominations):
-            return remembered.decision
-        # A nominated pod loses its node if preemption finds nobody to evict.
-        dry_runs = pod.is_nominated or self._outranks_anyone(pod, nodes)
-        decision = self._by_node(pod, cluster, nodes, dry_runs=dry_runs)
-        if decision is None:
-            self.looked_at += len(nodes)
-            decision = decision_of(
-                self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
-            )
-        self._whole[shape] = _Whole(nodes, cluster.snapshot, nominations, decision)
-        return decision
+            shape = self._shape_of[pod] = self._shapes[self.scheduler.shape(pod)]
+        old, new = shape.state, self._state
+        if old is new:
+            return shape.decision
+        if (
+            old is None
+            or old.snapshot is not new.snapshot
+            or old.anti_affinities is not new.anti_affinities
+        ):
+            alone = self._depends_on_node_alone(pod, cluster)
+            shape.spec = (shape.spec or repr((pod.namespace, pod.pod.spec))) if alone else ""
+        if old is None or not old.same(new):
+            shape.decision = self._decide(pod, cluster, shape.spec)
+        shape.state = new
+        return shape.decision
 
-    def _nodes_of(self, cluster: ClusterView) -> Sequence[NodeView]:
-        """The same list until a node changes, so that comparing is cheap."""
-        mapping, nodes = self._nodes
-        if mapping is not cluster.nodes:
+    def _follow(self, cluster: ClusterView) -> None:
+        """Make this the current state."""
+        nodes, lowest = self._state.nodes, self._state.lowest_priority
+        if self._cluster is None or self._cluster.nodes is not cluster.nodes:
             nodes = list(cluster.nodes.values())
-            self._nodes = cluster.nodes, nodes
-        return nodes
+            old, new = map(_lowest_priority, self._differences.between(self._state.nodes, nodes))
+            lowest = _lowest_priority(nodes) if old == lowest < new else min(lowest, new)
+        self._cluster = cluster
+        self._state = _State(
+            nodes, cluster.snapshot, cluster.nominated, cluster.required_anti_affinities, lowest
+        )
 
-    def _outranks_anyone(self, pod: PodView, nodes: Sequence[NodeView]) -> bool:
-        known, lowest = self._lowest
-        if known is not nodes:
-            lowest = min(map(operator.attrgetter("lowest_priority"), nodes), default=math.inf)
-            self._lowest = nodes, lowest
-        return lowest < pod.priority
+    def _depends_on_node_alone(self, pod: PodView, cluster: ClusterView) -> bool:
+        return not (
+            is_one_per_node(pod.pod)  # the next one looks at another node
+            or self.scheduler.held(pod, cluster) is not None
+            or self.scheduler.looks_elsewhere(pod, cluster)
+        )
 
-    def _by_node(
-        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView], *, dry_runs: bool
-    ) -> Decision | None:
-        """Check only nodes that have changed. None: this needs a full cycle."""
-        if is_one_per_node(pod.pod) or self.scheduler.held(pod, cluster) is not None:
-            return None  # the next one looks at another node
-        if self.scheduler.looks_elsewhere(pod, cluster):
-            return None
-        spec = self._specs.get(pod)
-        if spec is None:
-            spec = self._specs[pod] = repr((pod.namespace, pod.pod.spec))
-        filters = self._filters_of(pod, cluster, spec)
-        if filters is None:
-            return None
-        known = self._rejections.get(spec)
-        if known is None:
-            known = self._rejections[spec] = _Rejections(self._differences)
-        changed = known.changed(nodes, filters.nominated)
-        self.looked_at += len(changed)
+    def _decide(self, pod: PodView, cluster: ClusterView, spec: str) -> Decision:
+        # A nominated pod loses its node if preemption finds nobody to evict.
+        dry_runs = pod.is_nominated or self._state.lowest_priority < pod.priority
+        known = self._updated(pod, cluster, spec) if spec else None
+        decision = None
+        if known is not None and not known.fits:
+            decision = self._preempt(pod, cluster, known) if dry_runs else known.refusal()
+        elif known is not None and not known.unsure:
+            decision = self._placed(pod, cluster, known)
+        if decision is not None:
+            return decision
+        self.looked_at += len(cluster.nodes)
+        return decision_of(
+            self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
+        )
+
+    def _updated(self, pod: PodView, cluster: ClusterView, spec: str) -> _Rejections | None:
+        """None if the pod's filters depend on more than its spec, the node and nominations."""
         try:
-            for node in changed:
-                known.learn(node, filters.trace(node, every=False))
-        except CycleError:
-            self._filters[spec] = None
-            return None
-        if not known.fits:
-            preemption = self._preempt(filters, cluster, spec) if dry_runs else None
-            causes = most_first(known.causes)
-            doubt = preemption.doubt if preemption is not None else ""
-            return Decision((), known.rejected_by(), causes, len(nodes), preemption, doubt)
-        if known.unsure:
-            return None
-        feasible = [node for name, node in cluster.nodes.items() if name in known.fits]
-        scored = self._scored(filters, cluster, feasible)
-        own = pod.pod.status.nominated_node_name
-        # The nominated node is tried first and wins without a score.
-        return replace(scored, winners=(own,)) if scored and own in known.fits else scored
-
-    def _filters_of(self, pod: PodView, cluster: ClusterView, spec: str) -> Filters | None:
-        """The pod's filters; None if they depend on more than its spec, the node and nominations."""
-        if spec not in self._filters:
-            try:
+            if spec not in self._rejections:
                 filters = self._prepare(pod, cluster)
-            except CycleError:
-                self._filters[spec] = None
-                return None
-            more = filters.rejection or filters.narrowed_to is not None or filters.not_checked
-            reads = max((p.reads(pod) for p in filters.profile.filter), default=Reads.SPEC)
-            self._filters[spec] = None if more or reads is not Reads.SPEC else filters
-        known = self._filters[spec]
-        return None if known is None else known.again(pod, cluster)
+                more = filters.rejection or filters.narrowed_to is not None or filters.not_checked
+                named = any(p.reads(pod) is not Reads.SPEC for p in filters.profile.filter)
+                self._rejections[spec] = None if more or named else _Rejections(filters)
+            known, nodes = self._rejections[spec], self._state.nodes
+            if known is not None:
+                changes = self._differences.between(known.nodes, nodes)
+                self.looked_at += known.update(pod, cluster, nodes, changes)
+        except CycleError:
+            known = self._rejections[spec] = None
+        return known
 
-    def _preempt(self, filters: Filters, cluster: ClusterView, spec: str) -> Preemption:
-        dry_runs = self._dry_runs.setdefault(spec, _DryRuns())
+    def _preempt(self, pod: PodView, cluster: ClusterView, known: _Rejections) -> Decision:
+        dry_runs = known.dry_runs
         dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget))
         before = dry_runs.count
-        outcomes = self._rejections[spec].outcomes()
-        result = preempt(filters, cluster, outcomes, dry_runs.make)
+        filters = known.filters.again(pod, cluster)
+        result = preempt(filters, cluster, known.outcomes(), dry_runs.make)
         self.looked_at += dry_runs.count - before
-        return result
+        return replace(known.refusal(), preemption=result, doubt=result.doubt)
 
-    def _scored(
-        self, filters: Filters, cluster: ClusterView, feasible: Sequence[NodeView]
-    ) -> Decision | None:
-        if len(feasible) == 1:
-            return Decision((feasible[0].name,), node_count=len(cluster.nodes))
-        if not filters.profile.scores_known:
+    def _placed(self, pod: PodView, cluster: ClusterView, known: _Rejections) -> Decision | None:
+        """Where some nodes fit. None: this needs a full cycle."""
+        if len(known.fits) == 1:
+            return Decision(tuple(known.fits), node_count=len(cluster.nodes))
+        profile = known.filters.profile
+        if not profile.scores_known:
             return None
+        feasible = [node for name, node in cluster.nodes.items() if name in known.fits]
         self.looked_at += len(feasible)
         try:
-            scores = score_nodes(filters.profile, filters.pod, cluster, feasible)
+            winners = top_scorers(score_nodes(profile, pod, cluster, feasible))
         except CycleError:
             return None
-        return Decision(top_scorers(scores), node_count=len(cluster.nodes))
+        # The nominated node is tried first and wins without a score.
+        own = pod.pod.status.nominated_node_name
+        return Decision((own,) if own in known.fits else winners, node_count=len(cluster.nodes))
 
 
-def _same(some: Sequence[NodeView], others: Sequence[NodeView]) -> bool:
-    if some is others:
-        return True
-    return len(some) == len(others) and all(map(operator.is_, some, others))
+def _lowest_priority(nodes: Sequence[NodeView]) -> float:
+    return min([node.lowest_priority for node in nodes], default=math.inf)

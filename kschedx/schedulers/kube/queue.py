@@ -9,14 +9,15 @@ from __future__ import annotations
 
 import heapq
 import math
+from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 
 from kschedx.api.release import Release
 from kschedx.cluster.views import PodView
 from kschedx.engine.priority_queue import Order, PriorityQueue
-from kschedx.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Seconds
+from kschedx.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
 from kschedx.schedulers.kube.node_hints import wakes_after_node_change
-from kschedx.schedulers.kube.queueing_hints import wakes
+from kschedx.schedulers.kube.queueing_hints import REGISTERED, WITHOUT_CONDITION, wakes
 
 INITIAL_BACKOFF_SECONDS: Final = 1
 MAX_BACKOFF_SECONDS: Final = 10
@@ -40,10 +41,12 @@ class SchedulingQueue(PriorityQueue):
         return *super()._parts(), self._backoff
 
     def _back_off(self, entry: QueuedPod) -> None:
-        self._backoff[entry.key] = entry
+        self._back_off_until(self.expiry(entry), self._order(entry), entry)
+
+    def _back_off_until(self, end: Seconds, order: Order, entry: QueuedPod) -> None:
+        self._backoff[entry.pod.key] = entry
         self._pushed += 1
-        item = self.expiry(entry), self._order(entry), self._pushed, entry
-        heapq.heappush(self._backoff_heap, item)
+        heapq.heappush(self._backoff_heap, (end, order, self._pushed, entry))
 
     def update(self, pod: PodView) -> None:
         super().update(pod)
@@ -51,7 +54,7 @@ class SchedulingQueue(PriorityQueue):
             self._back_off(self._backoff[pod.key])
 
     def _take(self, entry: QueuedPod) -> None:
-        if self._backoff.pop(entry.key, None) is None:
+        if self._backoff.pop(entry.pod.key, None) is None:
             super()._take(entry)
 
     def _first_to_end(self) -> QueuedPod | None:
@@ -59,7 +62,7 @@ class SchedulingQueue(PriorityQueue):
         heap, backoff = self._backoff_heap, self._backoff
         while heap:
             entry = heap[0][3]
-            if backoff.get(entry.key) is entry:
+            if backoff.get(entry.pod.key) is entry:
                 return entry
             heapq.heappop(heap)
         return None
@@ -107,21 +110,64 @@ class SchedulingQueue(PriorityQueue):
         """Back after a failed attempt; without a rejecting plugin (an error) it backs off."""
         super().fail(entry, pod, rejected_by, now)
         if not rejected_by:
-            self._back_off(self._unschedulable.pop(entry.key))
+            self._back_off(self._unschedulable.pop(entry.pod.key))
 
-    def _helps(self, event: PodEvent | NodeEvent, entry: QueuedPod) -> bool:
-        """The plugins that rejected the pod decide. Upstream: isPodWorthRequeuing."""
+    def fail_while(self, rejected_by: Rejects, now: Seconds) -> None:
+        if now != self._flushed_at:
+            self.flush_backoff(now)
+        first = self.peek()
+        if first is None or not rejected_by(first.pod):
+            return
+        part = self._active or self._backoff
+        heap = self._heap if self._active else self._backoff_heap
+        heap.sort()  # a sorted list is a heap, and so is the rest of it
+        done, last, plugins = 0, None, frozenset[str]()
+        for index, item in enumerate(heap):
+            entry = item[-1]
+            if part.get(entry.pod.key) is not entry:
+                continue
+            following = rejected_by(entry.pod)
+            if not following:
+                break
+            if last is not None:
+                pod = last.pod
+                del part[pod.key]
+                failed = QueuedPod(pod, now, self._next(), last.attempts + 1, plugins)
+                self._unschedulable[pod.key] = failed
+            done, last, plugins = index, entry, following
+        del heap[:done]
+
+    def _helped(
+        self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
+    ) -> Iterable[QueuedPod]:
+        """The plugins that rejected a pod decide. Upstream: isPodWorthRequeuing."""
+        release = self.release
         if isinstance(event, NodeEvent):
-            hint = wakes_after_node_change(entry.rejected_by, event, entry.pod, self.release)
-        else:
-            hint = wakes(entry.rejected_by, event, entry.pod, self.release)
-        return hint is not None
+            return (
+                entry
+                for entry in entries
+                if wakes_after_node_change(entry.rejected_by, event, entry.pod, release) is not None
+            )
+        registered = REGISTERED[event.change]
+        always = registered & WITHOUT_CONDITION
+        return [
+            entry
+            for entry in entries
+            if not registered.isdisjoint(plugins := entry.rejected_by)
+            and (not always.isdisjoint(plugins) or wakes(plugins, event, entry.pod, release))
+        ]
 
-    def _retry(self, entry: QueuedPod, now: Seconds) -> None:
-        if self._backs_off(entry, now):
-            self._back_off(entry)
-        else:
-            self._activate(entry)
+    def _retry(self, woken: Iterable[tuple[Order, QueuedPod]], now: Seconds) -> None:
+        ends: dict[tuple[Seconds, int], Seconds | None] = {}  # most pods failed together
+        for order, entry in woken:
+            failure = entry.timestamp, entry.attempts
+            if failure not in ends:
+                ends[failure] = self.expiry(entry) if self._backs_off(entry, now) else None
+            end = ends[failure]
+            if end is None:
+                self._activate(entry)
+            else:
+                self._back_off_until(end, order, entry)
 
     def wake_one(self, key: str, now: Seconds) -> None:
         """An update of the pod itself may help it. Upstream: Update."""
@@ -132,7 +178,7 @@ class SchedulingQueue(PriorityQueue):
     def flush_backoff(self, now: Seconds) -> None:
         """Pods whose back-off is over become active. Upstream: flushBackoffQCompleted."""
         while (entry := self._first_to_end()) is not None and not self._backs_off(entry, now):
-            del self._backoff[entry.key]
+            del self._backoff[entry.pod.key]
             self._activate(entry)
         self._flushed_at = now
 

@@ -19,7 +19,7 @@ from kschedx.cluster.views import HostPorts, PodView
 from kschedx.engine.queue import Change, PodEvent
 from kschedx.schedulers.kube.plugins.volume_restrictions import claim_names
 
-_REGISTERED: Final = {
+REGISTERED: Final = {
     Change.DELETED: frozenset(
         {
             "NodeResourcesFit",
@@ -34,17 +34,20 @@ _REGISTERED: Final = {
     Change.ADDED: frozenset({"PodTopologySpread", "InterPodAffinity"}),
 }
 """The plugins that react to each event."""
+WITHOUT_CONDITION: Final = frozenset({"NodeResourcesFit"})
+"""Their hints always ask for a retry: they check neither the node nor the resource."""
 
 
 def wakes(
     rejected_by: Iterable[str], event: PodEvent, waiting: PodView, release: Release
 ) -> str | None:
     """The first of the rejecting plugins that asks for a retry; None: the pod keeps waiting."""
-    registered = _REGISTERED[event.change]
+    registered = REGISTERED[event.change]
     for plugin in sorted(rejected_by):
         if plugin not in registered:
             continue
-        if not release.enabled("SchedulerQueueingHints") or _hint(plugin, event, waiting, release):
+        always = plugin in WITHOUT_CONDITION or not release.enabled("SchedulerQueueingHints")
+        if always or _hint(plugin, event, waiting, release):
             return plugin
     return None
 
@@ -52,9 +55,6 @@ def wakes(
 def _hint(plugin: str, event: PodEvent, waiting: PodView, release: Release) -> bool:
     other = event.pod
     match plugin:
-        case "NodeResourcesFit":
-            # The hint checks neither the node nor the resource.
-            return True
         case "NodePorts":
             freed = HostPorts((other.key, port) for port in other.host_ports)
             return any(freed.holder(port) is not None for port in waiting.host_ports)

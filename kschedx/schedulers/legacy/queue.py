@@ -7,6 +7,7 @@ Differences: an attempt takes no time, so that no event arrives during one.
 from __future__ import annotations
 
 import math
+from collections.abc import Collection, Iterable
 from typing import ClassVar
 
 from kschedx.cluster.views import PodView
@@ -31,12 +32,17 @@ class LegacyQueue(PriorityQueue):
     ) -> None:
         super().fail(entry, pod, rejected_by, math.floor(now))
 
-    def _helps(self, event: PodEvent | NodeEvent, entry: QueuedPod) -> bool:
+    def _helped(
+        self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
+    ) -> Iterable[QueuedPod]:
         """Upstream: MoveAllToActiveQueue, AssignedPodAdded."""
         if isinstance(event, NodeEvent) or event.change is Change.DELETED:
-            return True
-        pod = entry.pod
-        return any(selects(term, pod.namespace, event.pod) for term in pod.affinity.required)
+            return entries
+        return (
+            entry
+            for entry in entries
+            if any(selects(t, entry.pod.namespace, event.pod) for t in entry.pod.affinity.required)
+        )
 
     def wake_one(self, key: str, now: Seconds) -> None:
         """Only the pod's status has changed, which is no reason to try it. Upstream: isPodUpdated."""

@@ -23,7 +23,7 @@ from kschedx.simulate.controllers.templates import (
     pod_suffix,
     template_hash,
 )
-from kschedx.simulate.controllers.turns import next_in_turn
+from kschedx.simulate.controllers.turns import Turns
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
@@ -203,10 +203,11 @@ class _Sync:
         if len(candidates) <= many:
             return candidates
         successor = self.world.cluster.view(Pod(spec=self.item.spec.template.spec))
+        turns = Turns(self.world, successor, beside=beside)
         left = list(candidates)
         chosen: list[LivePod] = []
         while len(chosen) < many:
-            live = next_in_turn(self.world, left, successor, beside=beside)
+            live = turns.next(left)
             left.remove(live)
             chosen.append(live)
         return chosen

@@ -21,7 +21,7 @@ from kschedx.cluster.replicas import replicas_of
 from kschedx.cluster.views import PodView
 from kschedx.simulate.clock import Seconds
 from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix, without_hash
-from kschedx.simulate.controllers.turns import next_in_turn
+from kschedx.simulate.controllers.turns import Turns
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
@@ -104,11 +104,11 @@ def _some(world: World, item: Object, equals: list[LivePod], many: int) -> list[
     known = [live for live in equals if live.created <= 0 and live.pod.metadata.uid]
     known.sort(key=lambda live: live.pod.metadata.uid)
     unknown = [live for live in equals if live.created > 0 or not live.pod.metadata.uid]
-    successor = _successor(world, item)
+    turns = Turns(world, _successor(world, item))
     while len(chosen) < many:
         same = takewhile(lambda live: _ages(live) == _ages(known[0]), known)
         free = sorted((*same, *unknown), key=lambda live: live.key)
-        live = next_in_turn(world, free, successor)
+        live = turns.next(free)
         (unknown if live in unknown else known).remove(live)
         chosen.append(live)
     return chosen

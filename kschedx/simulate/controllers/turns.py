@@ -28,29 +28,44 @@ MOST_SHAPES: Final = 16
 """Shapes of waiting pods for which room is looked at."""
 
 
-def next_in_turn(
-    world: World, equals: Sequence[LivePod], successor: PodView | None, *, beside: bool = False
-) -> LivePod:
-    """The one of these equal pods that goes first; the first of them where it does not matter.
+_Serves = tuple[tuple[bool, ...], bool]
+"""Whether the room of a pod serves each stranger, and the successor."""
 
-    `successor`: one of the pods that their workload makes now; `beside`: it comes before they go.
-    """
-    if len(equals) < 2 or not (successor or world.cluster.waiting):
-        return equals[0]
-    strangers = _strangers(world, equals[0])
-    own = _Shape.of(successor) if successor is not None else None
-    served: dict[tuple[tuple[bool, ...], bool], LivePod] = {}
-    for live in equals[:MOST_EQUALS]:
-        before = world.cluster.nodes.get(live.node)
-        if before is not None:
-            after = before.without((live.view,))
-            fits = own is None or own.fits(before if beside else after)
-            served.setdefault((tuple(shape.fits(after) for shape in strangers), fits), live)
-    if len(served) < 2:
-        return equals[0]
-    # Least favourable: strangers can use the most of it, and the successor nothing.
-    options = sorted(served, key=lambda fits: (-sum(fits[0]), fits[1], served[fits].key))
-    return served[options[world.choose(len(options))]]
+
+class Turns:
+    """Chooses among equal pods of one workload, while the world stays as it is."""
+
+    def __init__(self, world: World, successor: PodView | None, *, beside: bool = False) -> None:
+        """`successor`: a pod that the workload makes now; `beside`: it comes before they go."""
+        self._world = world
+        self._own = _Shape.of(successor) if successor is not None else None
+        self._beside = beside
+        self._strangers: list[_Shape] | None = None
+        self._known: dict[str, _Serves] = {}
+
+    def next(self, equals: Sequence[LivePod]) -> LivePod:
+        """The one that goes first; the first of them where it does not matter."""
+        cluster = self._world.cluster
+        if len(equals) < 2 or not (self._own or cluster.waiting):
+            return equals[0]
+        served: dict[_Serves, LivePod] = {}
+        for live in equals[:MOST_EQUALS]:
+            if live.node in cluster.nodes:
+                served.setdefault(self._known.get(live.key) or self._serves(live), live)
+        if len(served) < 2:
+            return equals[0]
+        # Least favourable: strangers can use the most of it, and the successor nothing.
+        options = sorted(served, key=lambda fits: (-sum(fits[0]), fits[1], served[fits].key))
+        return served[options[self._world.choose(len(options))]]
+
+    def _serves(self, live: LivePod) -> _Serves:
+        if self._strangers is None:
+            self._strangers = _strangers(self._world, live)
+        before = self._world.cluster.nodes[live.node]
+        after = before.without((live.view,))
+        fits = self._own is None or self._own.fits(before if self._beside else after)
+        self._known[live.key] = tuple([shape.fits(after) for shape in self._strangers]), fits
+        return self._known[live.key]
 
 
 class _Shape(Record):
@@ -64,12 +79,10 @@ class _Shape(Record):
         return cls(pod, RequiredNodeAffinity.of(pod.pod))
 
     def fits(self, node: NodeView) -> bool:
-        has_room = all(
-            wanted <= node.allocatable.get(name, 0) - node.requested.get(name, 0)
-            for name, wanted in self.pod.requests.items()
-            if wanted > 0
-        )
-        return has_room and self.affinity.matches(node)
+        for name, wanted in self.pod.requests.items():
+            if wanted > 0 and wanted > node.allocatable.get(name, 0) - node.requested.get(name, 0):
+                return False
+        return self.affinity.matches(node)
 
 
 def _strangers(world: World, live: LivePod) -> list[_Shape]:
