@@ -201,9 +201,10 @@ def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
     not_ready = sorted(
         key
         for key, live in pods.items()
-        if key in simulated.world.initial.pods
+        if live.ready_since is None
         and live.node
-        and not (live.ready or live.terminal or live.stuck)
+        and not (live.terminal or live.stuck)
+        and key in simulated.world.initial.pods
     )
     if not_ready:
         yield f"{listed(not_ready)} {'stays' if len(not_ready) == 1 else 'stay'} not Ready"

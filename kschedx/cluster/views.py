@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping
-from functools import cached_property
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from functools import lru_cache
 from typing import Final
 
+from kschedx.api.cached import cached_property
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import PODS, amount
+from kschedx.api.selectors import Selector
 from kschedx.api.workloads import Namespace
 from kschedx.cluster.accounting import Accounting, Amounts, counted_requests, nonzero_requests
 from kschedx.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms
@@ -71,6 +73,9 @@ class PodView:
         self.labels = meta.labels
         self.priority: int = pod.spec.priority or 0
         self.terminating = meta.deletion_timestamp is not None
+        affinity = pod.spec.affinity
+        self.has_affinity = bool(affinity and (affinity.pod_affinity or affinity.pod_anti_affinity))
+        """Any inter-pod term, required or preferred."""
         self.requests = counted_requests(pod, accounting, use_status=True)
         """What it takes from the node that it is on: cpu in milli, the rest in whole units."""
 
@@ -110,16 +115,22 @@ class PodView:
         return bool(self.pod.status.nominated_node_name) and not self.pod.spec.node_name
 
     @property
-    def has_affinity(self) -> bool:
-        """Any inter-pod term, required or preferred."""
-        affinity = self.pod.spec.affinity
-        return affinity is not None and bool(affinity.pod_affinity or affinity.pod_anti_affinity)
-
-    @property
     def has_required_anti_affinity(self) -> bool:
         affinity = self.pod.spec.affinity
         apart = affinity.pod_anti_affinity if affinity is not None else None
         return apart is not None and bool(apart.required)
+
+
+def selected(pods: tuple[PodView, ...], selector: Selector) -> list[PodView]:
+    """Those of a node's pods that match. On most nodes none has the labels."""
+    if not _labels_among(pods).issuperset(selector.exact):
+        return []
+    return [pod for pod in pods if selector.matches(pod.labels)]
+
+
+@lru_cache(maxsize=1 << 14)
+def _labels_among(pods: tuple[PodView, ...]) -> frozenset[tuple[str, str]]:
+    return frozenset([label for pod in pods for label in pod.labels.items()])
 
 
 class NodeView:
@@ -130,8 +141,6 @@ class NodeView:
         self.name = node.metadata.name
         self.labels = node.metadata.labels
         self.pods = pods
-        self.scores: dict[tuple[str, Hashable], tuple[object, int]] = {}
-        """What scoring remembers of its last pods."""
 
     def __repr__(self) -> str:
         return f"NodeView({self.name}, {len(self.pods)} pods)"
@@ -168,6 +177,11 @@ class NodeView:
         return cpu, memory
 
     @cached_property
+    def load(self) -> str:
+        """Equal for nodes that have the same resources, and as much of them in use."""
+        return repr((self.allocatable, self.requested, self.nonzero_requested))
+
+    @cached_property
     def lowest_priority(self) -> float:
         """Of its pods; infinity without any."""
         return min((pod.priority for pod in self.pods), default=math.inf)
@@ -178,7 +192,7 @@ class NodeView:
 
     @cached_property
     def pods_with_affinity(self) -> tuple[PodView, ...]:
-        return tuple(pod for pod in self.pods if pod.has_affinity)
+        return tuple([pod for pod in self.pods if pod.has_affinity])
 
     @cached_property
     def pods_with_required_anti_affinity(self) -> tuple[PodView, ...]:
@@ -434,7 +448,8 @@ class ClusterView:
 
     def _known_to(self, new: ClusterView, names: Iterable[str]) -> ClusterView:
         """The new view, with these cached properties if they were needed here."""
-        new.__dict__.update((name, self.__dict__[name]) for name in names if name in self.__dict__)
+        for name in self.__dict__.keys() & names:
+            new.__dict__[name] = self.__dict__[name]
         return new
 
     def with_node(self, view: NodeView) -> ClusterView:
@@ -462,7 +477,9 @@ class ClusterView:
 
     def with_waiting(self, pod: PodView) -> ClusterView:
         """One more pod that waits for a node, or another in the place of one with its key."""
-        return self._replaced({}, {**self.waiting, pod.key: pod})
+        new = self._replaced({}, {**self.waiting, pod.key: pod})
+        nominated = pod.pod.status.nominated_node_name or pod.key in self.waiting
+        return new if nominated else self._known_to(new, ("nominated",))
 
     def without_waiting(self, name: str) -> ClusterView:
         """Without this waiting pod, or without the reservation of this name. O(waiting pods)."""
@@ -529,7 +546,8 @@ class ClusterView:
 
     def with_snapshot(self, snapshot: Snapshot) -> ClusterView:
         """The same pods on the same nodes, with other objects to look up (claims, classes)."""
-        return ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
+        new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
+        return self._known_to(new, (*_OF_NODES, "nominated"))
 
 
 _OF_NODES: Final = (

@@ -146,7 +146,7 @@ class ScorePlugin(Plugin):
     score_since: ClassVar[int] = 0
     """The first minor version in which it scores."""
     scores_alone: ClassVar[bool] = False
-    """A score depends on nothing but the node and a hashable state: it is remembered."""
+    """A score depends on nothing but the node's `load` and a hashable state: it is remembered."""
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]

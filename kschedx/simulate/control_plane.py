@@ -26,6 +26,7 @@ from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.scale_up import ScaleUp
 from kschedx.simulate.clock import Calendar, Seconds
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.shared_views import SharedViews
 from kschedx.snapshot.snapshot import Snapshot
 
 SIMULATED: Final = "simulated-"
@@ -89,12 +90,14 @@ class ControlPlane:
         self.autoscaling = autoscaling
         self.others = others
         self.decisions = scheduler.decisions()
+        self.views = SharedViews(scheduler.accounting)
         self._initial_states: dict[int, InitialState] = {}
 
     def with_own_decisions(self) -> ControlPlane:
         """The same, but what runs find out of the scheduler stays apart."""
         other = copy.copy(self)
         other.decisions = self.scheduler.decisions()
+        other.views = SharedViews(self.scheduler.accounting)
         return other
 
     def scheduler_for(self, pod: Pod) -> Scheduler:

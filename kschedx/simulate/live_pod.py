@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from functools import cached_property
-
+from kschedx.api.cached import cached_property
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.cluster.ownership import REVISION_LABEL, Owner, ordinal

@@ -52,7 +52,7 @@ class Sessions:
         return [
             world.pods[key]
             for key, view in views
-            if key in world.pods and self._scheduler.serves(view)
+            if self._scheduler.serves(view) and key in world.pods
         ]
 
     def _concerned(self, waiting: list[LivePod]) -> bool:

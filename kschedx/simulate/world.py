@@ -92,6 +92,7 @@ class World:
     ) -> None:
         self.scheduler = control_plane.scheduler
         self.decisions = control_plane.decisions
+        self.views = control_plane.views
         self.batch_schedulers = tuple(dict.fromkeys(control_plane.others.values()))
         """They decide about groups of pods, when nothing else happens."""
         self.server = control_plane.server
@@ -392,7 +393,7 @@ class World:
         if pod.key in self.pods:
             return False
         pod, device_claims = with_claims(pod, self.snapshot)
-        view = self.cluster.view(pod)
+        view = self.views.of(pod)
         live = LivePod(view, owner, self.now)
         refusal = self.quota_refusal(view)
         if refusal is not None:
@@ -484,7 +485,7 @@ class World:
 
     def change(self, live: LivePod, pod: Pod, **fields: Any) -> LivePod:
         """Update the pod object; the scheduler's view follows."""
-        view = self.cluster.view(pod)
+        view = self.views.of(pod)
         changed = replace(live, view=view, **fields)
         self.pods[live.key] = changed
         node = self.cluster.nodes.get(live.node)
@@ -492,15 +493,17 @@ class World:
             self.cluster = self.cluster.with_waiting(view)
             self.queue.update(view)
         elif node is not None and not pod.terminal:
-            self.cluster = self.cluster.with_node(node.without((live.view,)).with_pod(view))
+            others = self.views.without(node, (live.view,))
+            self.cluster = self.cluster.with_node(self.views.with_pod(others, view))
         return changed
 
     def bind(self, live: LivePod, node: str) -> LivePod:
         """Give a waiting pod its node."""
         status = replaced(live.pod.status, nominated_node_name="")
         pod = live.pod.with_spec(node_name=node)
-        view = self.cluster.view(replaced(pod, status=status))
-        self.cluster = self.cluster.with_pod_on(view, node)
+        view = self.views.of(replaced(pod, status=status))
+        fuller = self.views.with_pod(self.cluster.nodes[node], view)
+        self.cluster = self.cluster.with_node(fuller).without_waiting(view.key)
         bound = self.pods[live.key] = replace(live, view=view)
         self.queue.remove(live.key)
         self.policy.on_assumed(self, bound)
@@ -570,7 +573,7 @@ class World:
         """The scheduler no longer sees the pod."""
         node = self.cluster.nodes.get(live.node)
         if node is not None:
-            self.cluster = self.cluster.with_node(node.without((live.view,)))
+            self.cluster = self.cluster.with_node(self.views.without(node, (live.view,)))
         elif not live.node:
             self.cluster = self.cluster.without_waiting(live.key)
 

@@ -12,7 +12,7 @@ import operator
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from itertools import compress, count
-from weakref import WeakKeyDictionary
+from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
@@ -24,7 +24,7 @@ from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.decision import Decision, decision_of, most_first
 from kschedx.engine.plugin import CycleError, Reads
 from kschedx.engine.scheduler import Decisions, Scheduler
-from kschedx.engine.verdict import NodeTrace, Verdict
+from kschedx.engine.verdict import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.preemption import Budgets, dry_run, preempt
 from kschedx.schedulers.kube.scoring import score_nodes, top_scorers
@@ -34,6 +34,9 @@ Nominated = Mapping[str, Sequence[PodView]]
 """Node -> the pods that are nominated to it."""
 _Rejection = tuple[str, frozenset[str], Outcome]
 """The plugin, the subjects of its causes, and its outcome."""
+_FITS: Final[_Rejection] = "", frozenset(), Outcome.FITS
+_MOST_VIEWS: Final = 2048
+"""Views of pods or nodes that are remembered besides those of the cluster as it is now."""
 
 
 class _State(Record):
@@ -91,6 +94,8 @@ class _Rejections:
         self.unsure: set[str] = set()
         """Those of them on which a rule could not be checked."""
         self._by_node: dict[str, _Rejection] = {}
+        self._by_view: dict[NodeView, _Rejection] = {}
+        """Without nominated pods. Other runs meet the same views again."""
         self._totals: Counter[_Rejection] = Counter()
         self._refusal: Decision | None = None
 
@@ -109,8 +114,17 @@ class _Rejections:
         for node in old:
             if node.name not in cluster.nodes:
                 self._forget(node.name)
+        if len(self._by_view) > _MOST_VIEWS + len(nodes):
+            self._by_view.clear()
         for node in changed:
-            self._learn(node.name, self.filters.trace(node, every=False).first)
+            if node.name in self.filters.nominated:
+                rejection = self._check(node)
+            elif node in self._by_view:
+                rejection = self._by_view[node]
+            else:
+                rejection = self._by_view[node] = self._check(node)
+            if self._by_node.get(node.name) != rejection:
+                self._learn(node.name, rejection)
         return len(changed)
 
     def _forget(self, name: str) -> None:
@@ -121,18 +135,21 @@ class _Rejections:
         if known is not None:
             self._totals[known] -= 1
 
-    def _learn(self, name: str, first: Verdict | None) -> None:
-        if first is None or (outcome := first.outcome) is Outcome.NOT_CHECKED:
-            self._forget(name)
-            self.fits.add(name)
-            if first is not None:
-                self.unsure.add(name)
-            return
-        rejection = first.plugin, frozenset([cause.subject() for cause in first.causes]), outcome
-        if self._by_node.get(name) != rejection:
-            self._forget(name)
+    def _check(self, node: NodeView) -> _Rejection:
+        first = self.filters.trace(node, every=False).first
+        if first is None:
+            return _FITS
+        return first.plugin, frozenset([cause.subject() for cause in first.causes]), first.outcome
+
+    def _learn(self, name: str, rejection: _Rejection) -> None:
+        self._forget(name)
+        if rejection[2] > Outcome.NOT_CHECKED:
             self._by_node[name] = rejection
             self._totals[rejection] += 1
+        else:
+            self.fits.add(name)
+            if rejection is not _FITS:
+                self.unsure.add(name)
 
     def refusal(self) -> Decision:
         """The decision if no node fits, without preemption."""
@@ -200,7 +217,7 @@ class Memory(Decisions):
     ) -> None:
         super().__init__(scheduler)
         self._prepare = filters
-        self._shape_of: WeakKeyDictionary[PodView, _Shape] = WeakKeyDictionary()
+        self._shape_of: dict[PodView, _Shape] = {}
         self._shapes: dict[str, _Shape] = defaultdict(_Shape)
         self._rejections: dict[str, _Rejections | None] = {}
         self._differences = _Differences()
@@ -215,6 +232,8 @@ class Memory(Decisions):
             self._follow(cluster)
         shape = self._shape_of.get(pod)
         if shape is None:
+            if len(self._shape_of) > _MOST_VIEWS + len(cluster.waiting):
+                self._shape_of.clear()
             shape = self._shape_of[pod] = self._shapes[self.scheduler.shape(pod)]
         old, new = shape.state, self._state
         if old is new:

@@ -7,7 +7,8 @@ Differences: all nodes with the best score win; upstream picks one of them.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from typing import Any, Final
 
 from kschedx.cluster.views import ClusterView, NodeView, PodView
@@ -18,8 +19,7 @@ from kschedx.schedulers.kube.wording import WITHOUT_PRESCORE
 
 _ALWAYS_SOUGHT: Final = 100
 _LEAST_PERCENTAGE: Final = 5
-_MOST_REMEMBERED: Final = 16
-"""Scores of one node. Successive pods are often equal, and few nodes change."""
+_MOST_LOADS: Final = 10_000
 
 
 def nodes_sought(nodes: int, percentage: int | None) -> int:
@@ -107,16 +107,19 @@ def _scores(plugin: ScorePlugin, state: Any, nodes: Sequence[NodeView]) -> dict[
     """The raw score of each node."""
     if not plugin.scores_alone:
         return {node.name: plugin.score(state, node) for node in nodes}
-    key = plugin.name, state
-    scores = {}
+    known = _remembered(repr(plugin), state)
+    if len(known) > _MOST_LOADS:
+        known.clear()
     for node in nodes:
-        known = node.scores.get(key)
-        if known is None or known[0] is not plugin:
-            if len(node.scores) == _MOST_REMEMBERED:
-                node.scores.clear()
-            known = node.scores[key] = plugin, plugin.score(state, node)
-        scores[node.name] = known[1]
-    return scores
+        if node.load not in known:
+            known[node.load] = plugin.score(state, node)
+    return {node.name: known[node.load] for node in nodes}
+
+
+@lru_cache(maxsize=32)
+def _remembered(plugin: str, state: Hashable) -> dict[str, int]:
+    """Scores by a node's load. Successive pods are often equal, and few nodes change."""
+    return {}
 
 
 def top_scorers(scores: Scores) -> tuple[str, ...]:

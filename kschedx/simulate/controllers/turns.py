@@ -62,7 +62,7 @@ class Turns:
         if self._strangers is None:
             self._strangers = _strangers(self._world, live)
         before = self._world.cluster.nodes[live.node]
-        after = before.without((live.view,))
+        after = self._world.views.without(before, (live.view,))
         fits = self._own is None or self._own.fits(before if self._beside else after)
         self._known[live.key] = tuple([shape.fits(after) for shape in self._strangers]), fits
         return self._known[live.key]

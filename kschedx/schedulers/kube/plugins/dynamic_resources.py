@@ -96,7 +96,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
         return bool(pod.pod.spec.resource_claims)
 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterator[Cause]:
-        if self.release.enabled("DynamicResourceAllocation"):
+        if pod.pod.spec.resource_claims and self.release.enabled("DynamicResourceAllocation"):
             try:
                 claims_of(pod.pod, cluster.snapshot)
             except UnusableError as error:

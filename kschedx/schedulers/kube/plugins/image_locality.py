@@ -64,6 +64,8 @@ class ImageLocality(KubePlugin, ScorePlugin):
         return Images(tuple(weighed[n] for n in names if n in weighed), MAX_BYTES_PER_IMAGE * count)
 
     def score(self, state: Images, node: NodeView) -> int:
+        if not state.images:
+            return 0
         there = sum(size for size, holders in state.images if node.name in holders)
         span = state.max_bytes - MIN_BYTES
         # Without any container, the most is less than the least: upstream divides all the same.

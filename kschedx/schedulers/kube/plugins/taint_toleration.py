@@ -51,6 +51,8 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
 
     def score(self, state: Sequence[Toleration], node: NodeView) -> int:
         """How many PreferNoSchedule taints the pod does not tolerate."""
+        if not node.node.spec.taints:
+            return 0
         return sum(
             taint.effect == PREFER_NO_SCHEDULE
             and not tolerated(taint, state, comparing=self._comparing)

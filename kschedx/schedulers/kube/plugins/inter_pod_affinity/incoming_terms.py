@@ -15,7 +15,7 @@ from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING
 from kschedx.api.workloads import Namespace
 from kschedx.cluster.affinity import AffinityTerm
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.views import ClusterView, NodeView, PodView, selected
 
 CORRECT_FROM: Final = {34: 13, 35: 10, 36: 6}
 """Minor version -> its first patch release that reads NotIn and DoesNotExist correctly."""
@@ -42,13 +42,10 @@ class IncomingTerm(Record):
     def matching_pods(self, cluster: ClusterView) -> Iterator[tuple[PodView, NodeView]]:
         """All pods that match, with their nodes, in a fixed order."""
         names = cluster.namespaces_with_pods if self.namespaces is None else sorted(self.namespaces)
-        matches = self.term.selector.matches
         for namespace in names:
             for name, pods in cluster.pods_in_namespace(namespace).items():
-                node = cluster.nodes[name]
-                for pod in pods:
-                    if matches(pod.labels):
-                        yield pod, node
+                for pod in selected(pods, self.term.selector):
+                    yield pod, cluster.nodes[name]
 
     def where(self) -> str:
         """The namespaces as the pod's author wrote them."""

@@ -9,7 +9,6 @@ Differences: none.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
 from typing import Final
 
 from kschedx.api.label_syntax import key_complaint
@@ -21,7 +20,7 @@ from kschedx.api.selectors import EVERYTHING, NOTHING, Selector, SelectorError, 
 from kschedx.api.workloads import ReplicaSet, ReplicationController, Service, StatefulSet
 from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated
 from kschedx.cluster.services import services_of
-from kschedx.cluster.views import NodeView, PodView
+from kschedx.cluster.views import NodeView, PodView, selected
 from kschedx.snapshot.snapshot import Snapshot
 
 DO_NOT_SCHEDULE: Final = "DoNotSchedule"
@@ -71,44 +70,18 @@ class SpreadConstraint(Record):
 
     def matching(self, pods: tuple[PodView, ...]) -> int:
         """How many of these pods of the namespace count. Upstream: countPodsMatchSelector."""
-        if self.selector.empty and not self.empty_counts_all:
+        found = selected(pods, self.selector) if pods else ()
+        if not found or (self.selector.empty and not self.empty_counts_all):
             return 0
-        return _matching(_Sought.of(self.selector), pods) if pods else 0
-
-
-class _Sought(Record):
-    """A selector that equals another one with the same text."""
-
-    text: str
-    limited: bool | None
-    """None for a selector that matches nothing. A key can be called "everything" or "nothing"."""
-    selector: Selector
-
-    def __eq__(self, other: object) -> bool:
-        return (
-            isinstance(other, _Sought) and self.text == other.text and self.limited == other.limited
-        )
-
-    def __hash__(self) -> int:
-        return hash((self.text, self.limited))
-
-    @classmethod
-    def of(cls, selector: Selector) -> _Sought:
-        limited = None if selector.requirements is None else not selector.empty
-        return cls(str(selector), limited, selector)
-
-
-@lru_cache(maxsize=1 << 15)
-def _matching(sought: _Sought, pods: tuple[PodView, ...]) -> int:
-    """Remembered: from one pod to the next only few nodes change."""
-    matches = sought.selector.matches
-    return sum(1 for pod in pods if not pod.terminating and matches(pod.labels))
+        return sum(not pod.terminating for pod in found)
 
 
 def has_all_keys(node: NodeView, constraints: Iterable[SpreadConstraint]) -> bool:
     """Whether the node has all topology keys."""
-    labels = node.labels
-    return all(constraint.topology_key in labels for constraint in constraints)
+    for constraint in constraints:  # noqa: SIM110  # called for every node: a generator is slower
+        if constraint.topology_key not in node.labels:
+            return False
+    return True
 
 
 def spread_constraints(
