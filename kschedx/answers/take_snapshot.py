@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
+from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.api.volcano import PodGroup
 from kschedx.cluster.views import ClusterView
@@ -16,7 +18,7 @@ from kschedx.explain.agreement import AgreementStatus, Replayed, compare
 from kschedx.reports.snapshot import SnapshotReport
 from kschedx.schedulers.factory import Setup
 from kschedx.snapshot import kinds
-from kschedx.snapshot.files.save import encoded, trimmed
+from kschedx.snapshot.files.save import LARGE_PODS, encoded, trimmed, with_short_digests
 from kschedx.snapshot.redact.redact import Redaction
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -39,24 +41,30 @@ def take_snapshot(
     setup: Setup,
     *,
     redact: bool = False,
+    plain: bool = False,
     on_pod: Callable[[int, int], None] | None = None,
 ) -> TakenSnapshot:
     """The snapshot as it will be written.
 
     setup: the scheduler that checks the redaction.
+    plain: without tables, however large it is.
     on_pod: called with the number of replayed Pending pods and their total.
 
     Raises KschedxError if redaction would change a verdict.
     """
     replayed = dropped = 0
+    with_tables = not plain and len(snapshot.all(Pod)) > LARGE_PODS
     if redact:
         redaction = Redaction(snapshot, setup.configured_texts)
         messages, replayed, dropped = _replayed(snapshot, redaction, setup, on_pod)
         taken = redaction.with_messages(messages)
         content = redaction.checked(encoded(taken, redacted=True), messages.values())
+        if with_tables:  # they have the same texts as the objects, which are easier to search
+            deque(content, maxlen=0)
+            content = encoded(taken, redacted=True, with_tables=True)
     else:
-        taken = trimmed(snapshot)
-        content = encoded(taken)
+        taken = with_short_digests(trimmed(snapshot)) if with_tables else trimmed(snapshot)
+        content = encoded(taken, with_tables=with_tables)
     report = SnapshotReport(
         file=file,
         size_bytes=0,
@@ -70,6 +78,7 @@ def take_snapshot(
         complete=taken.complete,
         unread=tuple(sorted(taken.unread)),
         redacted=redact,
+        tables=with_tables,
         replayed=replayed,
         dropped_messages=dropped,
         notes=snapshot.notes,

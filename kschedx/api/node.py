@@ -67,6 +67,12 @@ def reported_name(image: str) -> str:
     return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"
 
 
+def short_name(image: str) -> str:
+    """With the first 12 digits of its digest: how nodes in a large snapshot name unused images."""
+    repository, mark, digest = image.rpartition("@sha256:")
+    return f"{repository}{mark}{digest[:12]}" if mark and len(digest) == 64 else image
+
+
 class NodeCondition(Struct, frozen=True):
     type: str = ""
     status: str = ""

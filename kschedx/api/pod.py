@@ -102,7 +102,7 @@ class Container(Struct, frozen=True):
         return self.restart_policy == "Always"
 
 
-class Toleration(Struct, frozen=True):
+class Toleration(Struct, frozen=True, cache_hash=True):
     key: str = ""
     operator: str = ""
     value: str = ""

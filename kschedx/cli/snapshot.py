@@ -33,13 +33,21 @@ def snapshot(
             "to prove that no result changes.",
         ),
     ] = False,
+    plain: Annotated[
+        bool,
+        typer.Option(
+            "--plain",
+            help="Save pods and nodes as ordinary objects, for kubectl or jq. By default, a cluster "
+            "with more than 10,000 pods gets compact tables, which only kschedx reads.",
+        ),
+    ] = False,
     sources: Sources,
     output: Output = OutputFormat.TEXT,
     display: Display,
 ) -> None:
     """Save everything that affects scheduling to a file.
 
-    All commands read the file with -f, and so does kubectl. It contains no Secrets or
+    All commands read the file with -f. It contains no Secrets or
     environment variables, no ConfigMap but Volcano's settings, and only the annotations that
     affect scheduling. If you may not list a kind, the file marks it as unread.
 
@@ -59,6 +67,7 @@ def snapshot(
             file,
             setup,
             redact=redact,
+            plain=plain,
             on_pod=lambda done, total: on_progress("Pending pods", done, total),
         )
     if file == STDOUT:

@@ -30,6 +30,8 @@ class SnapshotReport(Record):
     unread: tuple[str, ...] = ()
     """Kinds that could not be read."""
     redacted: bool = False
+    tables: bool = False
+    """Pods and nodes are saved as tables, which only kschedx reads."""
     replayed: int = 0
     """Pending pods that were replayed before and after redaction, with equal results."""
     dropped_messages: int = 0
@@ -53,6 +55,8 @@ class SnapshotReport(Record):
         largest = ", ".join(f"{count:,} {kind}" for kind, count in kinds[:_MOST_KINDS])
         others = sum(count for _, count in kinds[_MOST_KINDS:])
         yield "Objects", f"{largest}, {others:,} of other kinds" if others else largest
+        if self.tables:
+            yield "Format", "pods and nodes are compact tables; use --plain for kubectl or jq"
         if self.unread:
             yield "Unread", ", ".join(self.unread)
         if not self.complete:

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from itertools import repeat
 from typing import Any, Final
+
+from msgspec import Raw
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
@@ -13,7 +16,9 @@ from kschedx.api.node import Node
 from kschedx.api.record import replace
 from kschedx.api.words import counted, listed, printable
 from kschedx.snapshot import kinds
+from kschedx.snapshot.files import tables
 from kschedx.snapshot.files.convert import WrongTypeError, convert
+from kschedx.snapshot.files.limits import Limit
 from kschedx.snapshot.kinds import Kind
 from kschedx.snapshot.snapshot import (
     COMPLETE,
@@ -53,6 +58,8 @@ class SnapshotBuilder:
         self._annotations: dict[str, str] = {}
         self._originals: dict[tuple[type[Object], str], Original] = {}
         self._trimmed = False
+        self.table_limit: Limit | None = None
+        """For the objects in tables. None: tables are skipped like other unknown kinds."""
 
     def __len__(self) -> int:
         return len(self._sources)
@@ -110,6 +117,31 @@ class SnapshotBuilder:
             self._originals.pop(place, None)
             if not self._trimmed:
                 self._originals[place] = original if isinstance(original, dict) else bytes(original)
+
+    def add_all(self, kind: Kind, items: Sequence[Object], source: Source) -> None:
+        """As `add`, for many objects of a kind that needs no originals."""
+        metas = [item.metadata for item in items]
+        if kind.namespaced:
+            keys = [f"{m.namespace}/{m.name}" if m.namespace and m.name else "" for m in metas]
+        else:
+            keys = [m.name for m in metas]
+        new, known = dict(zip(keys, items, strict=True)), self._objects.get(kind.type, {})
+        if kind.only or "" in new or len(new) < len(keys) or not known.keys().isdisjoint(keys):
+            for item in items:
+                self.add(kind, item, source, b"")
+        elif new:
+            self._objects.setdefault(kind.type, {}).update(new)
+            self._sources.update(zip(zip(repeat(kind.type), keys), repeat(source)))
+
+    def add_table(
+        self, api_version: str, name: str, table: Raw | dict[str, Any], source: Source
+    ) -> bool:
+        """Add the objects of a table. Returns False if this is not one."""
+        kind = tables.KINDS.get(name) if api_version == tables.API_VERSION else None
+        if kind is None or self.table_limit is None:
+            return False
+        self.add_all(kind, tables.decode_table(kind, table, self.table_limit, source.file), source)
+        return True
 
     def add_value(self, kind: Kind, value: Any, source: Source) -> None:
         """Add an object that is decoded to plain values. Raises KschedxError if it does not fit."""

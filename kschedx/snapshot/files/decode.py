@@ -14,6 +14,7 @@ import stat
 import sys
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import cache, partial
 from itertools import chain, repeat
 from pathlib import Path
@@ -44,6 +45,8 @@ _MOST_DIGITS: Final = 300
 _LONG_LIST_BYTES: Final = PART_BYTES
 """A longer List is read in parts, and only the file of its objects is known, not their lines."""
 _OTHER_LIST: Final = re.compile(rb'"kind"\s*:\s*"(?!List")')
+_POD_TABLE: Final = b'"PodTable"'
+"""The first item of a large snapshot. It is too long to be a part."""
 _BETWEEN_ITEMS: Final = re.compile(rb"[\s,]*")
 _LOGS: Final = re.compile(r"(?:\s+|==== START logs for .*?\n==== END logs for [^\n]*)*", re.DOTALL)
 _ERROR_PLACE: Final = re.compile(r"(.*?)(?: - at `.*`)?(?: \(byte (\d+)\))?", re.DOTALL)
@@ -157,8 +160,16 @@ def _read_json(document: Document, builder: SnapshotBuilder) -> None:
         found = typed(raw)
         if found is not None:
             builder.add(*found, source, raw)
-        else:
+        elif not builder.add_table(*_stated(raw), raw, source):
             _Values(document, builder, source).read_items([_plain(raw)], *implied)
+
+
+def _stated(text: msgspec.Raw | memoryview, at: int = 0) -> tuple[str, str]:
+    """The apiVersion and kind with which an item begins; empty if it begins otherwise."""
+    head = _ITEM_HEAD.match(text, at)
+    if head is None:
+        return "", ""
+    return head[1].decode(errors="replace"), head[2].decode(errors="replace")
 
 
 def _typed(
@@ -229,7 +240,7 @@ def _read_in_parts(
     Then it has added nothing, unless that will fail: not all of the text is UTF-8.
     """
     first = next(blocks, b"")
-    if len(first) < _LONG_LIST_BYTES:
+    if len(first) < _LONG_LIST_BYTES or _POD_TABLE in first:
         return False
     found: list[_Found] = []
     most_held = sys.getallocatedblocks() + 2 * max_bytes // BYTES_PER_VALUE
@@ -248,19 +259,21 @@ def _read_in_parts(
     builder.annotate(outer.metadata)
     source = Source(document.name)
     for item in found:
-        if not isinstance(item, bytes):
+        if isinstance(item, bytes):
+            try:
+                value = _plain(item)
+            except (msgspec.DecodeError, RecursionError):
+                return False
+            _Values(document, builder, source).read_items([value], *implied)
+        elif len(item) == 2:
+            builder.add_all(*item, source)
+        else:
             builder.add(item[0], item[1], source, item[2])
-            continue
-        try:
-            value = _plain(item)
-        except (msgspec.DecodeError, RecursionError):
-            return False
-        _Values(document, builder, source).read_items([value], *implied)
     return True
 
 
-_Found = tuple[Kind, Object, bytes] | bytes
-"""An object, with its text if that is compared later; or the text alone of what has no type."""
+_Found = tuple[Kind, list[Object]] | tuple[Kind, Object, bytes] | bytes
+"""Objects of a kind; one, with its text if that is compared later; or the text of what has no type."""
 
 
 def _part_decoder(
@@ -269,16 +282,11 @@ def _part_decoder(
     typed = _typed(builder, implied)
 
     def decode(part: memoryview) -> Iterable[_Found]:
-        head = _ITEM_HEAD.match(part, 1)
-        if head is not None:
-            version, name = (text.decode(errors="replace") for text in head.groups())
-            kind = builder.kind(version, name)
-            if kind is not None and kind.type not in ROLLED_OUT and not is_old(version):
-                try:
-                    objects = _all_alike(kind.type, version, name)(part)
-                    return zip(repeat(kind), objects, repeat(b""))
-                except msgspec.ValidationError:  # items of several kinds, or a null
-                    pass
+        version, name = _stated(part, 1)
+        kind = builder.kind(version, name)
+        if kind is not None and kind.type not in ROLLED_OUT and not is_old(version):
+            with suppress(msgspec.ValidationError):  # items of several kinds, or a null
+                return [(kind, _all_alike(kind.type, version, name)(part))]
         return map(with_text, _raw_items(part))
 
     def with_text(raw: msgspec.Raw) -> _Found:
@@ -489,6 +497,8 @@ class _Values:
             return
         api_version = _string(value.get("apiVersion")) or api_version
         kind = stated or kind
+        if self._builder.add_table(api_version, kind, value, self._source(value)):
+            return
         known = self._builder.kind(api_version, kind)
         if known is not None:
             source = self._source(value)

@@ -30,11 +30,15 @@ class Limit:
 
     def count(self, text: bytes, name: str) -> None:
         """Count text that was read. Raises KschedxError if it is too much."""
-        self._left -= len(text)
+        self.take(len(text), name)
         most_values = self.max_bytes // BYTES_PER_VALUE
-        if self._left < 0 or (
-            len(text) > 2 * most_values and max(text.count(b","), text.count(b"\n")) > most_values
-        ):
+        if len(text) > 2 * most_values and max(text.count(b","), text.count(b"\n")) > most_values:
+            raise self.too_large(name)
+
+    def take(self, size: int, name: str) -> None:
+        """Count so many bytes. Raises KschedxError if they are too many."""
+        self._left -= size
+        if self._left < 0:
             raise self.too_large(name)
 
     def read(self, stream: IO[bytes] | gzip.GzipFile, name: str) -> bytes:

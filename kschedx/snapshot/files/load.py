@@ -22,7 +22,7 @@ from kschedx.snapshot.files.coverage import (
 )
 from kschedx.snapshot.files.decode import read_document, read_long_file
 from kschedx.snapshot.files.events import EVENT, Event, with_messages
-from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES
+from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
 from kschedx.snapshot.files.sources import documents
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -49,6 +49,7 @@ def read_files(
     """
     builder = SnapshotBuilder(extra_kinds=(EVENT,))
     for source in sources:
+        builder.table_limit = Limit(max_bytes)
         if read_long_file(source, max_bytes, builder):
             continue
         for document in documents(source, max_bytes):

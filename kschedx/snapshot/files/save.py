@@ -5,19 +5,25 @@ from __future__ import annotations
 import gzip
 import os
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import IO
+from typing import IO, Final
 
 import msgspec
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import StringMap
+from kschedx.api.node import Node, short_name
 from kschedx.api.words import visible_json
 from kschedx.snapshot import kinds
-from kschedx.snapshot.allow_list import allowed
+from kschedx.snapshot.allow_list import Rewriter, Text, allowed
+from kschedx.snapshot.files import tables
 from kschedx.snapshot.redact import public_words
 from kschedx.snapshot.snapshot import COMPLETE, REDACTED, TAKEN_AT, UNREAD, VERSION, Snapshot
+
+LARGE_PODS: Final = 10_000
+"""A snapshot with more pods is saved with tables."""
 
 
 def trimmed(snapshot: Snapshot) -> Snapshot:
@@ -40,8 +46,10 @@ def _matching(pattern: re.Pattern[str], text: str | None) -> str | None:
     return match and match.group()
 
 
-def encoded(snapshot: Snapshot, *, redacted: bool = False) -> Iterator[bytes]:
-    """The content of the file in parts, one object per line. Equal snapshots give equal bytes."""
+def encoded(
+    snapshot: Snapshot, *, redacted: bool = False, with_tables: bool = False
+) -> Iterator[bytes]:
+    """The content of the file in parts, one item per line. Equal snapshots give equal bytes."""
     # One annotation is always there: it tells that the objects have only some of their fields.
     annotations: StringMap = {UNREAD: ",".join(sorted(snapshot.unread))}
     if snapshot.version:
@@ -57,15 +65,48 @@ def encoded(snapshot: Snapshot, *, redacted: bool = False) -> Iterator[bytes]:
         annotations
     )
     separator = b"\n"
-    for kind in kinds.ALL:
-        head = f'{{"apiVersion":"{kind.api_version}","kind":"{kind.kind}",'.encode()
-        for item in snapshot.objects.get(kind.type, {}).values():
-            text = encode(item)[1:]
-            if not text.isascii() or b"\x7f" in text:
-                text = visible_json(text.decode()).encode()
-            yield separator + head + text
-            separator = b",\n"
+    for text in _items(snapshot, with_tables=with_tables):
+        harmless = text.isascii() and b"\x7f" not in text
+        yield separator + (text if harmless else visible_json(text.decode()).encode())
+        separator = b",\n"
     yield b"\n]}\n"
+
+
+def _items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
+    encode = msgspec.json.Encoder().encode
+    for kind in kinds.ALL:
+        items = snapshot.all(kind.type).values()
+        if with_tables and kind in tables.KINDS.values():
+            yield tables.encode_table(kind, items)
+        else:
+            head = f'{{"apiVersion":"{kind.api_version}","kind":"{kind.kind}",'.encode()
+            yield from (head + encode(item)[1:] for item in items)
+
+
+def with_short_digests(snapshot: Snapshot) -> Snapshot:
+    """Nodes name an image that nothing uses by the start of its digest, if that is unambiguous.
+
+    Digests are random, so they would be most of a compressed file.
+    """
+    used: set[str] = set()
+
+    def note(image: str) -> str:
+        used.add(image)
+        return image
+
+    note_images = Rewriter({Text.IMAGE: note})
+    for kind, items in snapshot.objects.items():
+        for item in items.values() if kind is not Node else ():
+            note_images(item)
+    nodes = snapshot.all(Node).values()
+    names = used.union(*(image.names for node in nodes for image in node.status.images))
+    short = {name: short_name(name) for name in names}
+    meanings = Counter(short.values())
+
+    def shortened(name: str) -> str:
+        return name if name in used or meanings[short[name]] > 1 else short[name]
+
+    return snapshot.with_objects(map(Rewriter({Text.IMAGE: shortened}), nodes))
 
 
 def write(parts: Iterable[bytes], path: Path) -> int:

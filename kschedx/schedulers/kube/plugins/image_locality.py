@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.node import reported_name
+from kschedx.api.node import reported_name, short_name
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.cluster.views import ClusterView, NodeView, PodView
@@ -76,10 +76,12 @@ class ImageLocality(KubePlugin, ScorePlugin):
 def _holders(names: frozenset[str], cluster: ClusterView) -> dict[str, tuple[int, set[str]]]:
     """Image name -> its size in bytes and the nodes that have it."""
     found: dict[str, tuple[int, set[str]]] = {}
+    meant = {short_name(name): name for name in sorted(names)} | {name: name for name in names}
+    sought = frozenset(meant)
     for node_name in sorted(cluster.nodes):
         for image in cluster.nodes[node_name].node.status.images:
-            if names.isdisjoint(image.names):
+            if sought.isdisjoint(image.names):
                 continue  # nearly always, and cheaper than an empty intersection
-            for name in names.intersection(image.names):
-                found.setdefault(name, (image.size_bytes, set()))[1].add(node_name)
+            for name in sought.intersection(image.names):
+                found.setdefault(meant[name], (image.size_bytes, set()))[1].add(node_name)
     return found

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.node import reported_name
+from kschedx.api.node import reported_name, short_name
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
 
@@ -31,7 +31,7 @@ class ImageLocality(Priority):
         sizes = {
             name: image.size_bytes for image in node.node.status.images for name in image.names
         }
-        there = sum(sizes.get(name, 0) for name in state)
+        there = sum(sizes.get(name, sizes.get(short_name(name), 0)) for name in state)
         if there < _LEAST_BYTES:
             return 0
         if there >= _MOST_BYTES:

@@ -1,0 +1,176 @@
+"""Many objects of one kind as a table: field by field, and equal values only once.
+
+docs/decisions/0008-large-snapshots-have-tables.md describes the format.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from functools import cache
+from itertools import chain, islice, repeat
+from operator import attrgetter, mul
+from typing import Annotated, Any, Final, get_args, get_origin
+
+import msgspec
+
+from kschedx.api.errors import KschedxError
+from kschedx.api.meta import Object, Struct
+from kschedx.api.node import Node
+from kschedx.api.pod import Pod
+from kschedx.api.words import printable
+from kschedx.snapshot.files.limits import BYTES_PER_VALUE, Limit
+from kschedx.snapshot.kinds import BY_TYPE, Kind
+
+API_VERSION: Final = "kschedx.io/v1"
+KINDS: Final = {"PodTable": BY_TYPE[Pod], "NodeTable": BY_TYPE[Node]}
+"""The kind of a table -> that of its objects."""
+
+_Numbers = list[Annotated[int, msgspec.Meta(ge=0, lt=1 << 31)]]
+_Uses = list[int] | None
+"""How often each row of a column occurs in the objects; None: once."""
+_NO_VALUES: Final = msgspec.Raw(b"[]")
+_encode: Final = msgspec.json.Encoder().encode
+_fields: Final = cache(msgspec.structs.fields)
+
+
+class _Column(msgspec.Struct, omit_defaults=True, forbid_unknown_fields=True):
+    """One value for each row. It has `values`, or `fields`, or `lengths` and `items`."""
+
+    values: msgspec.Raw = _NO_VALUES
+    fields: dict[str, _Column] = {}
+    """For objects: a column for each field that any of them sets."""
+    lengths: _Numbers = []
+    items: _Column | None = None
+    """For lists: the items of all of them. `lengths` says how many each has."""
+    picks: _Numbers | None = None
+    """If set, the column holds each value once, and this is the index of each row's value."""
+
+
+class _Table(msgspec.Struct):
+    objects: _Column
+
+
+def encode_table(kind: Kind, objects: Iterable[Object]) -> bytes:
+    """An item for a List."""
+    head = {"apiVersion": API_VERSION, "kind": f"{kind.name}Table"}
+    column = _split(list(objects), kind.type)
+    return _encode({**head, "metadata": {"name": kind.plural}, "objects": column})
+
+
+def _column(values: Sequence[Any], cls: Any) -> _Column:
+    texts = list(map(_encode, values))
+    different = dict(zip(texts, values, strict=True))
+    if 2 * len(different) > len(values):
+        return _split(values, cls)
+    column = _split(list(different.values()), cls)
+    indexes = {text: index for index, text in enumerate(different)}
+    column.picks = [indexes[text] for text in texts]
+    return column
+
+
+def _split(values: Sequence[Any], cls: Any) -> _Column:
+    if _is_object(cls):
+        fields = {}
+        for field in _fields(cls):
+            own = list(map(attrgetter(field.name), values))
+            if own.count(getattr(cls(), field.name)) < len(own):
+                fields[field.encode_name] = _column(own, field.type)
+        if fields:
+            return _Column(fields=fields)
+    elif get_origin(cls) is tuple:
+        items = _column(list(chain.from_iterable(values)), get_args(cls)[0])
+        return _Column(lengths=list(map(len, values)), items=items)
+    return _Column(msgspec.Raw(_encode(values)))
+
+
+def _is_object(cls: Any) -> bool:
+    return isinstance(cls, type) and issubclass(cls, Struct)
+
+
+def decode_table(
+    kind: Kind, table: msgspec.Raw | dict[str, Any], limit: Limit, file: str
+) -> list[Object]:
+    """The objects. Raises KschedxError if the table is invalid, or they exceed the limit."""
+    try:
+        text = _encode(table) if isinstance(table, dict) else table
+        column = msgspec.json.decode(text, type=_Table).objects
+        return _Reader(limit, file).rows(column, kind.type, None)
+    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+        raise KschedxError(
+            "invalid-table",
+            printable(f"{file}: the table of {kind.plural} is invalid: {str(error)[:200]}"),
+            hint="take the snapshot again; kschedx snapshot --plain writes one that you can edit",
+        ) from error
+
+
+class _Reader:
+    """Counts each use of a value towards the limit: a short table can describe huge objects."""
+
+    def __init__(self, limit: Limit, file: str) -> None:
+        self._limit = limit
+        self._file = file
+
+    def rows(self, column: _Column, cls: Any, uses: _Uses) -> list[Any]:
+        """Raises ValueError if columns do not fit their type or each other."""
+        picks = column.picks
+        if picks is None:
+            return self._values(column, cls, uses)
+        if uses is None:
+            picked = Counter(picks)
+        else:
+            _same_length(picks, uses)
+            picked = Counter()
+            for pick, times in zip(picks, uses, strict=True):
+                picked[pick] += times
+        if max(picked, default=-1) >= len(picked):
+            raise ValueError("picks do not match the values")
+        values = self._values(column, cls, [picked[pick] for pick in range(len(picked))])
+        return [values[pick] for pick in picks]
+
+    def _values(self, column: _Column, cls: Any, uses: _Uses) -> list[Any]:
+        if column.fields and _is_object(cls):
+            return self._objects(column, cls, uses)
+        if column.items is not None and get_origin(cls) is tuple:
+            return self._lists(column.lengths, column.items, get_args(cls)[0], uses)
+        if column.fields or column.items is not None:
+            raise ValueError("a column has the wrong type")
+        size = len(column.values)
+        if uses is not None:
+            texts = msgspec.json.decode(column.values, type=list[msgspec.Raw])
+            _same_length(texts, uses)
+            size = sum(map(mul, map(len, texts), uses))
+        self._limit.take(size, self._file)
+        return msgspec.json.decode(column.values, type=list[cls])
+
+    def _lists(self, lengths: list[int], column: _Column, cls: Any, uses: _Uses) -> list[Any]:
+        self._limit.take(BYTES_PER_VALUE * sum(lengths), self._file)
+        if uses is not None:
+            _same_length(lengths, uses)
+            uses = list(chain.from_iterable(map(repeat, uses, lengths)))
+        items = self.rows(column, cls, uses)
+        if len(items) != sum(lengths):
+            raise ValueError("lengths do not match the items")
+        return list(map(tuple, map(islice, repeat(iter(items)), lengths)))
+
+    def _objects(self, column: _Column, cls: Any, uses: _Uses) -> list[Any]:
+        """Unknown fields are ignored, as in any object."""
+        stated = {
+            field.name: self.rows(column.fields[field.encode_name], field.type, uses)
+            for field in _fields(cls)
+            if field.encode_name in column.fields
+        }
+        if not stated:
+            raise ValueError("a column has only unknown fields")
+        count, names, unset = _same_length(*stated.values()), cls.__struct_fields__, cls()
+        self._limit.take(BYTES_PER_VALUE * len(names) * count, self._file)
+        columns = [stated.get(name) or repeat(getattr(unset, name), count) for name in names]
+        if issubclass(cls, Object):  # pods and nodes take only keywords
+            return [cls(metadata=a, spec=b, status=c) for a, b, c in zip(*columns, strict=True)]
+        return list(map(cls, *columns))
+
+
+def _same_length(first: Sequence[Any], *others: Sequence[Any]) -> int:
+    if any(len(other) != len(first) for other in others):
+        raise ValueError("columns differ in length")
+    return len(first)
