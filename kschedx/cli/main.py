@@ -124,7 +124,9 @@ def main() -> NoReturn:
         sys.stdout.reconfigure(errors="replace")  # for terminals that only support ASCII
     gc.set_threshold(_COLLECT_AFTER)
     gc.disable()  # until the snapshot is read: none of it becomes garbage
-    sys.exit(run(sys.argv[1:], program=_program_name()))  # noqa: TID251 - the one place that exits
+    code = run(sys.argv[1:], program=_program_name())
+    gc.freeze()  # so that Python does not look for garbage when it ends
+    sys.exit(code)  # noqa: TID251 - the one place that exits
 
 
 def run(arguments: Sequence[str], program: str = "kschedx") -> int:

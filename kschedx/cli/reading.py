@@ -67,6 +67,9 @@ def read(
     setup = set_up(replace(request, volcano_settings=settings), snapshot.version)
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
+    # A frozen cycle keeps the objects until the process ends: freeing them one by one takes long.
+    kept: list[object] = [snapshot]
+    kept.append(kept)
     gc.freeze()
     gc.enable()
     if not display.quiet:

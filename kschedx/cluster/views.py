@@ -28,10 +28,12 @@ HostPort = tuple[str, str, int]
 def host_ports_of(containers: Iterable[Container]) -> tuple[HostPort, ...]:
     """The host ports that these containers use."""
     return tuple(
-        (port.host_ip or EVERY_ADDRESS, port.protocol or "TCP", port.host_port)
-        for container in containers
-        for port in container.ports
-        if port.host_port > 0
+        [
+            (port.host_ip or EVERY_ADDRESS, port.protocol or "TCP", port.host_port)
+            for container in containers
+            for port in container.ports
+            if port.host_port > 0
+        ]
     )
 
 
@@ -294,11 +296,7 @@ class ClusterView:
                 waiting[view.key] = view
             elif there is not None:
                 there.append(view)
-                on_nodes = gathered[view.namespace]
-                if node_name in on_nodes:
-                    on_nodes[node_name].append(view)
-                else:
-                    on_nodes[node_name] = [view]
+                gathered[view.namespace].setdefault(node_name, []).append(view)
         nodes = {
             name: _node_view(node, tuple(placed[name]), like)
             for name, node in snapshot.all(Node).items()
@@ -520,8 +518,9 @@ class ClusterView:
         changed = changed.with_snapshot(self.snapshot.with_objects(items))
         nodes = [item for item in items if isinstance(item, Node)]
         if nodes:
-            held = {name: view.pods for name, view in changed.nodes.items()}
-            changed = changed.with_nodes(NodeView(n, held.get(n.name, ())) for n in nodes)
+            old = changed.nodes
+            views = (NodeView(n, old[n.name].pods if n.name in old else ()) for n in nodes)
+            changed = changed.with_nodes(views)
         for pod in pods:
             name = pod.pod.spec.node_name
             if not name:

@@ -10,7 +10,7 @@ from kschedx.api.record import Record, field
 from kschedx.api.words import listed
 from kschedx.cluster.views import PodView
 from kschedx.engine.batch import Batch
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import FITS, Cause, Outcome
 from kschedx.engine.verdict import NodeTrace, Verdict
 
 
@@ -144,9 +144,14 @@ class Attempt(Record, dict=True):
     """What causes the error, if that is known."""
 
     @cached_property
+    def outcomes(self) -> Mapping[str, Outcome]:
+        """Of each node that was looked at."""
+        return {name: trace.outcome for name, trace in self.traces.items()}
+
+    @cached_property
     def feasible(self) -> tuple[str, ...]:
         """The nodes that can take the pod, in the cluster's order."""
-        return tuple(n for n, trace in self.traces.items() if trace.outcome is Outcome.FITS)
+        return tuple([name for name, outcome in self.outcomes.items() if outcome is FITS])
 
     @cached_property
     def outcome(self) -> Outcome:
@@ -155,4 +160,4 @@ class Attempt(Record, dict=True):
             return self.held.outcome
         if self.prefilter is not None:
             return self.prefilter.outcome
-        return min((trace.outcome for trace in self.traces.values()), default=Outcome.UNRESOLVABLE)
+        return min(self.outcomes.values(), default=Outcome.UNRESOLVABLE)

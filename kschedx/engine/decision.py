@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
+from itertools import chain
 
 from kschedx.api.record import Record, field
 from kschedx.engine.attempt import Attempt, Preemption
@@ -50,11 +51,9 @@ def texts_by_cause(attempt: Attempt) -> dict[str, int]:
     if attempt.prefilter is not None:
         sentences = (cause.sentence() for cause in attempt.prefilter.causes)
         return dict.fromkeys(sentences, attempt.node_count)
-    counts: Counter[str] = Counter()
-    for trace in attempt.traces.values():
-        first = trace.first
-        counts.update({cause.subject() for cause in first.causes} if first is not None else ())
-    return most_first(counts)
+    rejections = filter(None, (trace.first for trace in attempt.traces.values()))
+    subjects = ({cause.subject() for cause in first.causes} for first in rejections)
+    return most_first(Counter(chain.from_iterable(subjects)))
 
 
 def most_first(counts: Mapping[str, int]) -> dict[str, int]:

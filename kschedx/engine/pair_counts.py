@@ -51,6 +51,13 @@ class PairCounts(Record, Generic[K]):
         """The number of matches. A pod that matches two terms counts twice."""
         return len(self.base.get(pair, ())) + self.changes.get(pair, 0)
 
+    def any_in(self, labels: Mapping[K, K]) -> bool:
+        """Whether a domain of a node with these labels has matches."""
+        for key in self.keys:  # noqa: SIM110  # called for every node: a generator is slower
+            if key in labels and self.count((key, labels[key])) > 0:
+                return True
+        return False
+
     def example(self, pair: tuple[K, K]) -> Match[K] | None:
         """One of the matches; the same one each time."""
         for match in self.base.get(pair, ()):

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from kschedx.cluster.views import NodeView, PodView
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FITS, NOT_CHECKED, UNRESOLVABLE, Outcome
 from kschedx.engine.plugin import CycleError, FilterPlugin, NodeFilter
 from kschedx.engine.rules import Rules
 from kschedx.engine.verdict import NodeTrace, Verdict
@@ -61,7 +61,8 @@ class PluginRules(Rules):
 
     def _verdicts(self, states: States, node: NodeView, *, every: bool) -> list[Verdict]:
         found: list[Verdict] = []
-        for plugin, state in zip(self.plugins, states, strict=True):
+        for index, plugin in enumerate(self.plugins):  # faster than a strict zip
+            state = states[index]
             try:
                 causes = tuple(plugin.filter(state, node))
             except CycleError:
@@ -74,7 +75,7 @@ class PluginRules(Rules):
                     causes = tuple(plugin.detailed(state, node, causes))
                 verdict = Verdict(plugin.name, causes)
                 found.append(verdict)
-                if not every and verdict.outcome > Outcome.NOT_CHECKED:
+                if not every and verdict.outcome > NOT_CHECKED:
                     break
         return found
 
@@ -107,7 +108,7 @@ class PluginRules(Rules):
 
     def trace_with(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
         """As `trace`, with states that `after` has returned."""
-        held = self._held_for(node, states)
+        held = self._held_for(node, states) if self.nominated else None
         if held is not None:
             crowded = self._verdicts(held[1], held[0], every=every)
             if _rejects(crowded):
@@ -121,7 +122,7 @@ class PluginRules(Rules):
 
     def rejected_by_node_alone(self, node: NodeView) -> bool:
         return any(
-            cause.outcome > Outcome.NOT_CHECKED
+            cause.outcome > NOT_CHECKED
             for plugin, state in zip(self.plugins, self.states, strict=True)
             if isinstance(plugin, NodeFilter)
             for cause in plugin.filter(state, node)
@@ -130,24 +131,24 @@ class PluginRules(Rules):
     def outcome(self, states: States, node: NodeView) -> Outcome:
         """FITS, NOT_CHECKED, or the outcome of some rejection."""
         held = self._held_for(node, states)
-        crowded = Outcome.FITS if held is None else self._first_outcome(held[1], held[0])
-        if crowded > Outcome.NOT_CHECKED:
+        crowded = FITS if held is None else self._first_outcome(held[1], held[0])
+        if crowded > NOT_CHECKED:
             return crowded
         return max(crowded, self._first_outcome(states, node))
 
     def _first_outcome(self, states: States, node: NodeView) -> Outcome:
         """An error counts as a rejection: upstream's dry runs take any other status for one."""
-        outcome = Outcome.NOT_CHECKED if self.not_checked else Outcome.FITS
+        outcome = NOT_CHECKED if self.not_checked else FITS
         try:
             for plugin, state in zip(self.plugins, states, strict=True):
                 for cause in plugin.filter(state, node):
-                    if cause.outcome > Outcome.NOT_CHECKED:
+                    if cause.outcome > NOT_CHECKED:
                         return cause.outcome
-                    outcome = Outcome.NOT_CHECKED
+                    outcome = NOT_CHECKED
         except CycleError:
-            return Outcome.UNRESOLVABLE
+            return UNRESOLVABLE
         return outcome
 
 
 def _rejects(verdicts: Sequence[Verdict]) -> bool:
-    return any(verdict.outcome > Outcome.NOT_CHECKED for verdict in verdicts)
+    return any(verdict.outcome > NOT_CHECKED for verdict in verdicts)

@@ -3,7 +3,12 @@
 from __future__ import annotations
 
 from kschedx.api.record import Record
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import (
+    FITS,
+    NOT_CHECKED,
+    Cause,
+    Outcome,
+)
 
 
 class Verdict(Record):
@@ -17,7 +22,7 @@ class Verdict(Record):
         causes = self.causes
         if len(causes) == 1:  # almost always, and asked for millions of times
             return causes[0].outcome
-        return max((cause.outcome for cause in causes), default=Outcome.FITS)
+        return max([cause.outcome for cause in causes]) if causes else FITS
 
 
 class NodeTrace(Record):
@@ -33,17 +38,20 @@ class NodeTrace(Record):
         """The causes of all verdicts."""
         if len(self.verdicts) == 1:  # almost always
             return self.verdicts[0].causes
-        return tuple(cause for verdict in self.verdicts for cause in verdict.causes)
+        return tuple([cause for verdict in self.verdicts for cause in verdict.causes])
 
     @property
     def first(self) -> Verdict | None:
         """The verdict that the scheduler itself reports: its first rejection."""
-        for verdict in self.verdicts:
-            if verdict.outcome > Outcome.NOT_CHECKED:
+        for verdict in self.verdicts if len(self.verdicts) > 1 else ():
+            if verdict.outcome > NOT_CHECKED:
                 return verdict
         return self.verdicts[0] if self.verdicts else None
 
     @property
     def outcome(self) -> Outcome:
-        first = self.first
-        return Outcome.FITS if first is None else first.outcome
+        """That of `first`."""
+        for verdict in self.verdicts:
+            if (outcome := verdict.outcome) > NOT_CHECKED:
+                return outcome
+        return self.verdicts[0].outcome if self.verdicts else FITS

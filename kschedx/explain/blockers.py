@@ -7,7 +7,7 @@ that a cause which affects all nodes is visible as such.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.published import Facts, Hidden, NodeNames
@@ -15,7 +15,7 @@ from kschedx.api.record import Record, field
 from kschedx.api.words import counted, listed
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt, NodeScore
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import NOT_CHECKED, Cause, Outcome
 from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.engine.causes.placement import NodeCordoned, NodesNotSatisfying, UntoleratedTaint
 from kschedx.engine.verdict import NodeTrace, Verdict
@@ -131,7 +131,7 @@ _Key = tuple[str, str]
 """Code and subject of a cause."""
 
 
-class _Rejection(NamedTuple):
+class _Rejection(Record):
     """One cause on one node."""
 
     node: str
@@ -152,11 +152,12 @@ def blockers(traces: Iterable[NodeTrace]) -> tuple[tuple[Blocker, ...], tuple[Co
     rejections: dict[_Key, list[_Rejection]] = {}
     combined: dict[tuple[_Key, ...], list[str]] = {}
     traces = list(traces)
-    folded = _folded(traces)
-    for trace in traces:
-        causes = [(_key(cause, folded), plugin, cause) for plugin, cause in _causes(trace)]
+    by_node = [list(_causes(trace)) for trace in traces]
+    folded = _folded(by_node)
+    for trace, own in zip(traces, by_node, strict=True):
+        causes = [(_key(cause, folded), plugin, cause) for plugin, cause in own]
         # A rule that could not be checked does not make a certain cause less important.
-        certain = [item for item in causes if item[2].outcome is not Outcome.NOT_CHECKED]
+        certain = [item for item in causes if item[2].outcome is not NOT_CHECKED]
         keys = tuple(dict.fromkeys(key for key, _, _ in certain or causes))
         if len(keys) > 1:
             combined.setdefault(keys, []).append(trace.node)
@@ -174,11 +175,11 @@ def blockers(traces: Iterable[NodeTrace]) -> tuple[tuple[Blocker, ...], tuple[Co
     return tuple(grouped), tuple(combinations)
 
 
-def _folded(traces: Iterable[NodeTrace]) -> Mapping[_Key, str]:
+def _folded(by_node: Iterable[Iterable[tuple[str, Cause]]]) -> Mapping[_Key, str]:
     """One subject for causes that differ in nothing but a value, if there are many of them."""
     subjects: dict[_Key, set[str]] = {}
-    for trace in traces:
-        for _, cause in _causes(trace):
+    for causes in by_node:
+        for _, cause in causes:
             if type(cause).alike is Cause.alike:
                 continue  # it has no such value
             subjects.setdefault((cause.code, cause.alike()), set()).add(cause.subject())
@@ -197,7 +198,7 @@ def _key(cause: Cause, folded: Mapping[_Key, str]) -> _Key:
 
 def _causes(trace: NodeTrace) -> Iterator[tuple[str, Cause]]:
     """Each cause with its plugin, without the taint that only repeats that the node is cordoned."""
-    cordoned = any(isinstance(cause, NodeCordoned) for cause in trace.causes)
+    cordoned = NodeCordoned in map(type, trace.causes)
     for verdict in trace.verdicts:
         for cause in verdict.causes:
             if not (cordoned and is_cordon_taint(cause)):
@@ -218,7 +219,7 @@ def _blocker(subject: str, rejections: Sequence[_Rejection]) -> Blocker:
         nodes=tuple(dict.fromkeys(r.node for r in rejections)),
         alone=tuple(dict.fromkeys(r.node for r in rejections if r.alone)),
         evictable=tuple(dict.fromkeys(r.node for r in rejections if r.evictable)),
-        checked=any(r.cause.outcome is not Outcome.NOT_CHECKED for r in rejections),
+        checked=any(r.cause.outcome is not NOT_CHECKED for r in rejections),
         nearest=nearest.node,
         cause=ReportedCause.of(nearest.plugin, nearest.cause),
         short_by=nearest.cause.short_by(),
@@ -265,7 +266,7 @@ def node_results(
 
 def unchecked_nodes(attempt: Attempt) -> tuple[str, ...]:
     """Nodes that may or may not fit because some rule could not be checked, in cluster order."""
-    return tuple(n for n, t in attempt.traces.items() if t.outcome is Outcome.NOT_CHECKED)
+    return tuple(n for n, outcome in attempt.outcomes.items() if outcome is NOT_CHECKED)
 
 
 def unchecked_causes(attempt: Attempt) -> tuple[ReportedCause, ...]:
@@ -273,6 +274,6 @@ def unchecked_causes(attempt: Attempt) -> tuple[ReportedCause, ...]:
     causes: dict[_Key, ReportedCause] = {}
     for name in unchecked_nodes(attempt):
         for cause in causes_of(attempt.traces[name].verdicts):
-            if cause.outcome is Outcome.NOT_CHECKED:
+            if cause.outcome is NOT_CHECKED:
                 causes.setdefault((cause.code, cause.subject), cause)
     return tuple(causes.values())

@@ -32,7 +32,7 @@ def _printable(value: Any) -> Any:
         items = {_printable(key): _printable(item) for key, item in value.items()}
         return value if items == value else items
     if isinstance(value, tuple | list | frozenset):
-        parts = [_printable(item) for item in value]
+        parts = [printable(item) if type(item) is str else _printable(item) for item in value]
         if parts == list(value):
             return value
         return value._make(parts) if hasattr(value, "_make") else type(value)(parts)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import enum
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Final
 
 from kschedx.api.record import Record
 
@@ -26,6 +26,13 @@ class Outcome(enum.IntEnum):
             Outcome.UNRESOLVABLE: "UnschedulableAndUnresolvable",
             Outcome.NOT_CHECKED: "NotChecked",
         }[self]
+
+
+# For code that runs for every node: Python 3.11 takes long to find a member of an enum.
+FITS: Final = Outcome.FITS
+NOT_CHECKED: Final = Outcome.NOT_CHECKED
+UNSCHEDULABLE: Final = Outcome.UNSCHEDULABLE
+UNRESOLVABLE: Final = Outcome.UNRESOLVABLE
 
 
 class Cause(Record):

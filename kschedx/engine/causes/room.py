@@ -8,7 +8,12 @@ from kschedx.api.quantity import show_each
 from kschedx.api.storage import READ_WRITE_ONCE_POD
 from kschedx.api.words import counted
 from kschedx.cluster.views import EVERY_ADDRESS
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import (
+    UNRESOLVABLE,
+    UNSCHEDULABLE,
+    Cause,
+    Outcome,
+)
 
 
 class InsufficientResource(Cause):
@@ -27,7 +32,7 @@ class InsufficientResource(Cause):
 
     @property
     def outcome(self) -> Outcome:
-        return Outcome.UNSCHEDULABLE if self.preemptible else Outcome.UNRESOLVABLE
+        return UNSCHEDULABLE if self.preemptible else UNRESOLVABLE
 
     def sentence(self) -> str:
         need, total, free = show_each(

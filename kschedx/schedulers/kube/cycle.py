@@ -171,7 +171,7 @@ class KubeScheduler(PodByPodScheduler):
             return self._scored(replace(attempt, winners=(own_trace.node,)), profile, cluster)
         if attempt.feasible:
             return self._scored(attempt, profile, cluster)
-        if any(trace.outcome is Outcome.NOT_CHECKED for trace in traces.values()):
+        if attempt.outcome is Outcome.NOT_CHECKED:
             return attempt
         narrowed_by = attempt.narrowed_by
         if own_trace is not None:
@@ -181,7 +181,8 @@ class KubeScheduler(PodByPodScheduler):
                 narrowed_by = tuple(sorted({*narrowed_by, own_trace.first.plugin}))
         result: Preemption | None = None
         if dry_runs:
-            outcomes = {name: trace.outcome for name, trace in traces.items()}
+            outcomes = {own_trace.node: own_trace.outcome} if own_trace is not None else {}
+            outcomes |= attempt.outcomes
             result = preempt(filters, cluster, outcomes)
             if filters.devices is not None:
                 given_back = filters.devices.given_back(pod, traces.values())

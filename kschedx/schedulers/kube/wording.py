@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import chain
 from typing import Any, Final
 
 from kschedx.api.label_syntax import wording as syntax_wording
@@ -284,7 +285,7 @@ def text_of(cause: Cause, release: Release) -> str:
 
 def texts_of(verdict: Verdict, release: Release) -> list[str]:
     """The texts of a plugin's causes, each once even if several causes share it."""
-    return list(dict.fromkeys(text_of(cause, release) for cause in verdict.causes))
+    return list({text_of(cause, release): None for cause in verdict.causes})
 
 
 def fit_error(
@@ -305,11 +306,8 @@ def fit_error(
     if prefilter:
         text += f" {prefilter}."
     else:
-        histogram: Counter[str] = Counter()
-        checked = 0
-        for texts in per_node:
-            checked += 1
-            histogram.update(texts)
+        texts = list(per_node)
+        histogram, checked = Counter(chain.from_iterable(texts)), len(texts)
         if checked < node_count:
             for shared in absent:
                 histogram[shared] += node_count - checked

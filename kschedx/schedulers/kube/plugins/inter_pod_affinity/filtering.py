@@ -91,6 +91,8 @@ class Neighbourhood(Record):
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
     ) -> Neighbourhood:
         """The state after these pods were added to the node and removed from it."""
+        if not (self.near or self.apart or self._repelling((*added, *removed), node)):
+            return self
         near = self.near_counts.changed(self._near(added, node), self._near(removed, node))
         apart = self.apart_counts.changed(self._apart(added, node), self._apart(removed, node))
         repelling = self.repelling.changed(
@@ -125,6 +127,7 @@ class Neighbourhood(Record):
         return [
             match
             for pod in pods
+            if pod.has_affinity and pod.has_required_anti_affinity
             for term in pod.affinity.required_anti
             if self._matched_by(term)
             for match in _counted(term, pod, node)
@@ -147,6 +150,15 @@ class Neighbourhood(Record):
                     and term.selector.matches(self.pod.labels)
                 ):
                     yield key, node.labels[key]
+
+    def may_exclude(self, labels: Mapping[str, str]) -> bool:
+        """A quick test before `problems`: anti-affinity concerns few nodes."""
+        if self.near or self.perhaps_repelling:
+            return True
+        for term in self.apart:
+            if term.lacks_namespaces:
+                return True
+        return self.apart_counts.any_in(labels) or self.repelling.any_in(labels)
 
     def problems(self, labels: Mapping[str, str]) -> Iterator[Cause]:
         """What excludes a node with these labels: the first check that fails, as upstream."""

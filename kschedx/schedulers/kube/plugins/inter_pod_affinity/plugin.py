@@ -73,7 +73,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         return Prepared(state) if state.matters else SKIP
 
     def filter(self, state: Neighbourhood, node: NodeView) -> Iterable[Cause]:
-        return state.problems(node.labels)
+        return state.problems(node.labels) if state.may_exclude(node.labels) else ()
 
     def after(
         self,

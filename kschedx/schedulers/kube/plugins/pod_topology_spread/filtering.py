@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
+from kschedx.api.cached import cached_property
 from kschedx.api.record import Record, replace
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.views import ClusterView, NodeView, PodView
@@ -61,7 +62,7 @@ class DomainCounts:
         return DomainCounts(self._base, changes, self._ranking)
 
 
-class Spread(Record):
+class Spread(Record, dict=True):
     """A pod's hard constraints and the pods that they count."""
 
     pod: PodView
@@ -81,16 +82,21 @@ class Spread(Record):
         """By slot: matching pods by domain, over all nodes that count and have all keys."""
         counts: list[dict[str, int]] = [{} for _ in {each.slot for each in self.constraints}]
         pods = cluster.pods_in_namespace(self.pod.namespace)
-        for node in cluster.nodes.values():
-            if not has_all_keys(node, self.constraints):
-                continue
-            here: dict[int, tuple[str, int]] = {}
-            for constraint in self.constraints:
+        nodes = list(cluster.nodes.values())
+        for constraint in self.constraints:
+            nodes = [node for node in nodes if constraint.topology_key in node.labels]
+        # Of constraints that share a slot, the last one for which a node counts decides.
+        left = dict.fromkeys(range(len(counts)), nodes)
+        for constraint in reversed(self.constraints):
+            domains, others = counts[constraint.slot], []
+            for node in left[constraint.slot]:
                 if constraint.counts(node, self.pod, self.required):
-                    matching = constraint.matching(pods.get(node.name, ()))
-                    here[constraint.slot] = (node.labels[constraint.topology_key], matching)
-            for slot, (domain, matching) in here.items():
-                counts[slot][domain] = counts[slot].get(domain, 0) + matching
+                    matching = constraint.matching(pods[node.name]) if node.name in pods else 0
+                    domain = node.labels[constraint.topology_key]
+                    domains[domain] = domains.get(domain, 0) + matching
+                else:
+                    others.append(node)
+            left[constraint.slot] = others
         return counts
 
     def changed(
@@ -112,10 +118,21 @@ class Spread(Record):
             if difference and constraint.counts(node, self.pod, self.required):
                 domain = node.labels[constraint.topology_key]
                 counts[constraint.slot] = counts[constraint.slot].changed(domain, difference)
-        return replace(self, counts=tuple(counts))
+        return self if tuple(counts) == self.counts else replace(self, counts=tuple(counts))
 
-    def problems(self, labels: Mapping[str, str]) -> Iterator[Cause]:
+    def problems(self, labels: Mapping[str, str]) -> tuple[Cause, ...]:
         """The constraints that exclude a node with these labels."""
+        domains = tuple([labels.get(each.topology_key) for each in self.constraints])
+        found = self._by_domains.get(domains)
+        if found is None:
+            found = self._by_domains[domains] = tuple(self._problems(labels))
+        return found
+
+    @cached_property
+    def _by_domains(self) -> dict[tuple[str | None, ...], tuple[Cause, ...]]:
+        return {}
+
+    def _problems(self, labels: Mapping[str, str]) -> Iterator[Cause]:
         first: Outcome | None = None
         for constraint in self.constraints:
             cause = self._problem(constraint, self.counts[constraint.slot], labels)
