@@ -17,6 +17,7 @@ from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.remark import ignores
+from kschedx.fixes.edits.nodes import AddNode
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.schedulers.factory import Setup
 from kschedx.simulate.clock import Timing, duration
@@ -282,20 +283,24 @@ def simulate_all(
     rollouts.sort(
         key=lambda each: (order.index(each.outcome), each.workload.namespace, each.workload)
     )
-    room: dict[str, int] = {}
-    for edit in sizes(cluster)[:_MOST_SIZES] if stuck else ():
+
+    def helped_by(edit: AddNode, on_progress: OnProgress) -> int:
         _, larger = edit.apply(Pod(), cluster)
-        worst = replace(options, order="worst")
-        reports = [
-            simulate_upgrade(larger.snapshot, [touched(item)], setup, worst, control_plane)
+        worst, own = replace(options, order="worst"), control_plane.with_own_decisions()
+        reports = (
+            simulate_upgrade(larger.snapshot, [touched(item)], setup, worst, own)
             for item in stuck[:_MOST_WITH_NODE]
-        ]
-        room[edit.message] = sum(not report.outcome.finding for report in reports)
+        )
+        return sum(not report.outcome.finding for report in reports)
+
+    edits = sizes(cluster)[:_MOST_SIZES] if stuck else []
+    spread = options.spread if len(stuck) >= _MOST_WITH_NODE and edits else one_by_one
+    helped = spread(helped_by, edits, on_progress)
     return RolloutList(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         rollouts=tuple(rollouts),
-        room=room,
+        room={edit.message: count for edit, count in zip(edits, helped, strict=True)},
         assumptions=()
         if all(rollout.proved for rollout in rollouts)
         else tuple(_assumptions_for_all(options, len(extra))),

@@ -7,21 +7,62 @@ Differences: an attempt takes no time, so that no event arrives during one.
 
 from __future__ import annotations
 
-import heapq
 import math
+from bisect import insort
+from collections import deque
 from collections.abc import Collection, Iterable
 from operator import itemgetter
 from typing import ClassVar, Final
 
 from kschedx.api.record import replace
 from kschedx.cluster.views import PodView
-from kschedx.engine.queue import NodeEvent, PodEvent, Queue, QueuedPod, Rank, Seconds
+from kschedx.engine.queue import NodeEvent, PodEvent, Queue, QueuedPod, Rank, Rejects, Seconds
 
 FLUSH_EVERY_SECONDS: Final = 30
 
 _AGE_SECONDS: Final = 30
 
-Order = tuple[int, int, Seconds, int]
+Place = tuple[Seconds, ...]
+"""The lowest comes first."""
+
+
+class Line(dict[str, QueuedPod]):
+    """Pods by key, which take their turns by their places."""
+
+    def __init__(self) -> None:
+        self._places: deque[tuple[Place, QueuedPod]] = deque()
+        """Sorted. An entry that is no longer among the values was replaced or removed."""
+
+    def add(self, entry: QueuedPod, place: Place) -> None:
+        self[entry.pod.key] = entry
+        places = self._places
+        if not places or places[-1][0] < place:  # woken pods mostly come in their order
+            places.append((place, entry))
+        else:
+            insort(places, (place, entry), key=itemgetter(0))
+
+    def first(self) -> QueuedPod | None:
+        places = self._places
+        while places:
+            entry = places[0][1]
+            if self.get(entry.pod.key) is entry:
+                return entry
+            places.popleft()
+        return None
+
+    def take_while(self, rejected_by: Rejects) -> list[tuple[QueuedPod, frozenset[str]]]:
+        """Remove the first pods as long as they and their successors are rejected."""
+        taken = []
+        for _, entry in self._places:
+            if self.get(entry.pod.key) is entry:
+                plugins = rejected_by(entry.pod)
+                if not plugins:
+                    break
+                taken.append((entry, plugins))
+        del taken[-1:]
+        for entry, _ in taken:
+            del self[entry.pod.key]
+        return taken
 
 
 class PriorityQueue(Queue):
@@ -32,12 +73,9 @@ class PriorityQueue(Queue):
 
     def __init__(self, rank: Rank = lambda pod: 0) -> None:
         self._rank = rank
-        self._active: dict[str, QueuedPod] = {}
+        self._active = Line()
         self._unschedulable: dict[str, QueuedPod] = {}
         self._held: dict[str, QueuedPod] = {}
-        self._heap: list[tuple[Order, int, QueuedPod]] = []
-        """An entry that is no longer active was replaced or removed."""
-        self._pushed = 0
         self._sequence = 0
 
     def _helped(
@@ -54,14 +92,12 @@ class PriorityQueue(Queue):
         self._sequence += 1
         return self._sequence
 
-    def _order(self, entry: QueuedPod) -> Order:
+    def _order(self, entry: QueuedPod) -> Place:
         """By priority, then by time; the policy's rank comes first."""
         return self._rank(entry.pod), -entry.pod.priority, entry.timestamp, entry.sequence
 
     def _activate(self, entry: QueuedPod) -> None:
-        self._active[entry.pod.key] = entry
-        self._pushed += 1
-        heapq.heappush(self._heap, (self._order(entry), self._pushed, entry))
+        self._active.add(entry, self._order(entry))
 
     def add(self, pod: PodView, now: Seconds, *, held: bool = False) -> None:
         entry = QueuedPod(pod, now, self._next())
@@ -104,13 +140,7 @@ class PriorityQueue(Queue):
         del self._active[entry.pod.key]
 
     def peek(self) -> QueuedPod | None:
-        heap, active = self._heap, self._active
-        while heap:
-            entry = heap[0][2]
-            if active.get(entry.pod.key) is entry:
-                return entry
-            heapq.heappop(heap)
-        return None
+        return self._active.first()
 
     def put_back(self, entry: QueuedPod) -> None:
         self._activate(replace(entry, attempts=entry.attempts - 1))
@@ -132,10 +162,10 @@ class PriorityQueue(Queue):
         self._retry(ordered, now)
         return tuple([entry.pod for _, entry in ordered])
 
-    def _retry(self, woken: Iterable[tuple[Order, QueuedPod]], now: Seconds) -> None:
+    def _retry(self, woken: Iterable[tuple[Place, QueuedPod]], now: Seconds) -> None:
         """Where woken pods go."""
-        for _, entry in woken:
-            self._activate(entry)
+        for place, entry in woken:
+            self._active.add(entry, place)
 
     def advance(self, now: Seconds) -> None:
         """Upstream: flushUnschedulablePodsLeftover."""

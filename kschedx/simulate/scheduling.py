@@ -46,7 +46,9 @@ def run(world: World) -> bool:
 def _only_fails(world: World, pod: PodView) -> frozenset[str] | None:
     """The plugins that reject a pod whose failure changes nothing and is not recorded."""
     live = world.pods.get(pod.key)
-    if live is None or live.view is not pod or world.workload_of(live) in world.watched:
+    if live is None or live.view is not pod:
+        return None
+    if live.owner is not None and world.top_owner(live.owner) in world.watched:
         return None
     decision = world.decisions.about(pod, world.cluster)
     return None if decision.doubt or _changes_something(decision) else decision.rejected_by

@@ -8,7 +8,7 @@ from __future__ import annotations
 import heapq
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, ClassVar, Final
 
 from kschedx.api.change import replaced
@@ -104,7 +104,7 @@ class World:
         """Picks one of so many equally valid options, by index."""
         self.initial = initial = control_plane.initial_state(snapshot)
         self.cluster = initial.cluster
-        self.queue = self.scheduler.queue(lambda pod: policy.rank(self, pod))
+        self.queue = self.scheduler.queue(partial(policy.rank, self))
         self.now: Seconds = 0
         self.last_change: Seconds = 0
         self.pods_changed: Seconds = -(10**9)

@@ -7,14 +7,13 @@ rejections.
 
 from __future__ import annotations
 
-import heapq
 import math
 from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 
 from kschedx.api.release import Release
 from kschedx.cluster.views import PodView
-from kschedx.engine.priority_queue import Order, PriorityQueue
+from kschedx.engine.priority_queue import Line, Place, PriorityQueue
 from kschedx.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
 from kschedx.schedulers.kube.node_hints import wakes_after_node_change
 from kschedx.schedulers.kube.queueing_hints import REGISTERED, WITHOUT_CONDITION, wakes
@@ -32,8 +31,7 @@ class SchedulingQueue(PriorityQueue):
         super().__init__(rank)
         self.release = release
         self._pops_early = release.enabled("SchedulerPopFromBackoffQ")
-        self._backoff: dict[str, QueuedPod] = {}
-        self._backoff_heap: list[tuple[Seconds, Order, int, QueuedPod]] = []
+        self._backoff = Line()
         self._flushed_at: Seconds | None = None
         """No back-off that began since then is over yet."""
 
@@ -41,12 +39,7 @@ class SchedulingQueue(PriorityQueue):
         return *super()._parts(), self._backoff
 
     def _back_off(self, entry: QueuedPod) -> None:
-        self._back_off_until(self.expiry(entry), self._order(entry), entry)
-
-    def _back_off_until(self, end: Seconds, order: Order, entry: QueuedPod) -> None:
-        self._backoff[entry.pod.key] = entry
-        self._pushed += 1
-        heapq.heappush(self._backoff_heap, (end, order, self._pushed, entry))
+        self._backoff.add(entry, (self.expiry(entry), *self._order(entry)))
 
     def update(self, pod: PodView) -> None:
         super().update(pod)
@@ -56,16 +49,6 @@ class SchedulingQueue(PriorityQueue):
     def _take(self, entry: QueuedPod) -> None:
         if self._backoff.pop(entry.pod.key, None) is None:
             super()._take(entry)
-
-    def _first_to_end(self) -> QueuedPod | None:
-        """The pod whose back-off ends first. Drops outdated heap entries."""
-        heap, backoff = self._backoff_heap, self._backoff
-        while heap:
-            entry = heap[0][3]
-            if backoff.get(entry.pod.key) is entry:
-                return entry
-            heapq.heappop(heap)
-        return None
 
     def age(self) -> None:
         """Treat all failures so far as old enough for every back-off to be over."""
@@ -87,7 +70,7 @@ class SchedulingQueue(PriorityQueue):
     def peek(self) -> QueuedPod | None:
         first = super().peek()
         # With an empty active queue, pods are retried before their back-off ends.
-        return self._first_to_end() if first is None and self._pops_early else first
+        return self._backoff.first() if first is None and self._pops_early else first
 
     def expiry(self, entry: QueuedPod) -> Seconds:
         """When the pod's back-off ends. Upstream: getBackoffTime."""
@@ -115,27 +98,11 @@ class SchedulingQueue(PriorityQueue):
     def fail_while(self, rejected_by: Rejects, now: Seconds) -> None:
         if now != self._flushed_at:
             self.flush_backoff(now)
-        first = self.peek()
-        if first is None or not rejected_by(first.pod):
+        if self.peek() is None:
             return
-        part = self._active or self._backoff
-        heap = self._heap if self._active else self._backoff_heap
-        heap.sort()  # a sorted list is a heap, and so is the rest of it
-        done, last, plugins = 0, None, frozenset[str]()
-        for index, item in enumerate(heap):
-            entry = item[-1]
-            if part.get(entry.pod.key) is not entry:
-                continue
-            following = rejected_by(entry.pod)
-            if not following:
-                break
-            if last is not None:
-                pod = last.pod
-                del part[pod.key]
-                failed = QueuedPod(pod, now, self._next(), last.attempts + 1, plugins)
-                self._unschedulable[pod.key] = failed
-            done, last, plugins = index, entry, following
-        del heap[:done]
+        for entry, plugins in (self._active or self._backoff).take_while(rejected_by):
+            failed = QueuedPod(entry.pod, now, self._next(), entry.attempts + 1, plugins)
+            self._unschedulable[entry.pod.key] = failed
 
     def _helped(
         self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
@@ -157,17 +124,16 @@ class SchedulingQueue(PriorityQueue):
             and (not always.isdisjoint(plugins) or wakes(plugins, event, entry.pod, release))
         ]
 
-    def _retry(self, woken: Iterable[tuple[Order, QueuedPod]], now: Seconds) -> None:
-        ends: dict[tuple[Seconds, int], Seconds | None] = {}  # most pods failed together
-        for order, entry in woken:
-            failure = entry.timestamp, entry.attempts
-            if failure not in ends:
-                ends[failure] = self.expiry(entry) if self._backs_off(entry, now) else None
-            end = ends[failure]
+    def _retry(self, woken: Iterable[tuple[Place, QueuedPod]], now: Seconds) -> None:
+        timestamp = attempts = end = None
+        for place, entry in woken:
+            if entry.timestamp != timestamp or entry.attempts != attempts:  # most failed together
+                timestamp, attempts = entry.timestamp, entry.attempts
+                end = self.expiry(entry) if self._backs_off(entry, now) else None
             if end is None:
-                self._activate(entry)
+                self._active.add(entry, place)
             else:
-                self._back_off_until(end, order, entry)
+                self._backoff.add(entry, (end, *place))
 
     def wake_one(self, key: str, now: Seconds) -> None:
         """An update of the pod itself may help it. Upstream: Update."""
@@ -177,7 +143,7 @@ class SchedulingQueue(PriorityQueue):
 
     def flush_backoff(self, now: Seconds) -> None:
         """Pods whose back-off is over become active. Upstream: flushBackoffQCompleted."""
-        while (entry := self._first_to_end()) is not None and not self._backs_off(entry, now):
+        while (entry := self._backoff.first()) is not None and not self._backs_off(entry, now):
             del self._backoff[entry.pod.key]
             self._activate(entry)
         self._flushed_at = now
@@ -192,5 +158,5 @@ class SchedulingQueue(PriorityQueue):
 
     def next_backoff_end(self) -> int | None:
         """The second at which the next back-off is over; None if no pod backs off."""
-        first = self._first_to_end()
+        first = self._backoff.first()
         return None if first is None else math.floor(self.expiry(first)) + 1
