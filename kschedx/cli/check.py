@@ -23,6 +23,7 @@ from kschedx.cli.options import (
     output_option,
     with_groups,
 )
+from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import max_bytes, read, refuse_stdin_twice
 from kschedx.cli.writing import EXIT_FINDING, write_report
 
@@ -195,7 +196,8 @@ def check(
         accepted=_accepted(settings.baseline) if write_baseline is None else (),
     )
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
-    report = answer(snapshot, new, setup, settings, known)
+    with progress_bar(sys.stderr, "checking", quiet=display.quiet):
+        report = answer(snapshot, new, setup, settings, known)
     if write_baseline is not None:
         report = _accept(report, write_baseline)
     _write(report, output, no_color=display.no_color)

@@ -1,5 +1,6 @@
 """`kschedx preempt`: can preemption help a pod?"""
 
+import sys
 from typing import Annotated
 
 import typer
@@ -13,6 +14,7 @@ from kschedx.cli.options import (
     Sources,
     with_groups,
 )
+from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import read
 from kschedx.cli.writing import EXIT_FINDING, write_report
 
@@ -42,6 +44,7 @@ def preempt(
     from kschedx.answers.preempt import preempt as answer
     from kschedx.render.text.preempt import render_preempt
 
-    report = answer(snapshot, pod, namespace, setup)
+    with progress_bar(sys.stderr, "replaying", quiet=display.quiet):
+        report = answer(snapshot, pod, namespace, setup)
     write_report(report, render_preempt, output, no_color=display.no_color)
     return EXIT_FINDING if exit_code and not report.winners else 0

@@ -14,21 +14,26 @@ QUIET_SECONDS: Final = 1.0
 
 
 @contextmanager
-def progress_bar(stream: TextIO, *, quiet: bool = False) -> Iterator[OnProgress]:
-    """A bar on this stream if it is a terminal; it disappears at the end."""
+def progress_bar(stream: TextIO, doing: str, *, quiet: bool = False) -> Iterator[OnProgress]:
+    """A bar on this stream if it is a terminal; it disappears at the end.
+
+    `doing` is shown with the time so far, also where nothing is counted.
+    """
     if quiet or not stream.isatty():
         yield lambda what, done, total: None
         return
     from rich.console import Console
-    from rich.progress import BarColumn, Progress, TaskID, TextColumn
+    from rich.progress import BarColumn, Progress, TaskID, TextColumn, TimeElapsedColumn
 
     progress = Progress(
         TextColumn("{task.description}"),
         BarColumn(),
         TextColumn("{task.fields[count]}"),
+        TimeElapsedColumn(),
         console=Console(file=stream),
         transient=True,
     )
+    progress.add_task(doing, total=None, count="")
     tasks: dict[str, TaskID] = {}
     lock = threading.Lock()
     finished = False

@@ -24,7 +24,7 @@ def queues(*, sources: Sources, output: Output = OutputFormat.TEXT, display: Dis
     from kschedx.answers.queues import queues as answer
     from kschedx.render.text.queues import render_queues
 
-    with progress_bar(sys.stderr, quiet=display.quiet) as on_progress:
+    with progress_bar(sys.stderr, "replaying", quiet=display.quiet) as on_progress:
         report = answer(snapshot, setup, on_progress)
     write_report(report, render_queues, output, no_color=display.no_color)
     return 0

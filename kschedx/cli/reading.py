@@ -49,7 +49,10 @@ def read(
     limit = max_bytes(sources)
     if sources.filenames:
         _refuse_cluster_options(sources)
-        base = read_files(sources.filenames, complete=sources.complete, max_bytes=limit)
+        # The command that fills a pipe may ask for a password on the same terminal.
+        piped = any(name == "-" or name.startswith("/dev/") for name in sources.filenames)
+        with progress_bar(sys.stderr, "reading files", quiet=display.quiet or piped):
+            base = read_files(sources.filenames, complete=sources.complete, max_bytes=limit)
     else:
         base = _read_cluster(sources, display, partial=partial)
     if not partial:
@@ -148,7 +151,7 @@ def _read_cluster(sources: Sources, display: Display, *, partial: bool) -> "Snap
     seconds = None if timeout is None else parse_duration(timeout)
     cluster = connect(ClusterOptions(sources.context, sources.kubeconfig, seconds))
     try:
-        with progress_bar(sys.stderr, quiet=display.quiet) as on_progress:
+        with progress_bar(sys.stderr, "reading the cluster", quiet=display.quiet) as on_progress:
             return read_cluster(
                 cluster, essential=() if partial else ESSENTIAL, progress=on_progress
             )

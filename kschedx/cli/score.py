@@ -1,5 +1,6 @@
 """`kschedx score`: which node would the scheduler choose?"""
 
+import sys
 from typing import Annotated
 
 import typer
@@ -13,6 +14,7 @@ from kschedx.cli.options import (
     Sources,
     with_groups,
 )
+from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import read
 from kschedx.cli.writing import write_report
 
@@ -41,6 +43,7 @@ def score(
     from kschedx.answers.score import score as answer
     from kschedx.render.text.score import render_score
 
-    report = answer(snapshot, pod, namespace, setup).top(top)
+    with progress_bar(sys.stderr, "replaying", quiet=display.quiet):
+        report = answer(snapshot, pod, namespace, setup).top(top)
     write_report(report, render_score, output, no_color=display.no_color)
     return 0

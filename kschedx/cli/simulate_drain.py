@@ -141,7 +141,7 @@ def answer(
     from kschedx.answers.drain import simulate_drain as simulate
     from kschedx.render.text.drain import render_drain
 
-    with progress_bar(sys.stderr, quiet=display.quiet) as on_progress:
+    with progress_bar(sys.stderr, "simulating", quiet=display.quiet) as on_progress:
         report = simulate(snapshot, nodes, setup, plan, on_progress)
     write_report(report, render_drain, output, no_color=display.no_color)
     return EXIT_FINDING if report.outcome.finding else 0

@@ -227,7 +227,7 @@ def simulate_upgrade(
         spread=spread,
     )
     if every:
-        with progress_bar(sys.stderr, quiet=display.quiet) as on_progress:
+        with progress_bar(sys.stderr, "simulating", quiet=display.quiet) as on_progress:
             report: RolloutReport | RolloutList = simulate_all(
                 snapshot, setup, options, namespace, on_progress
             )
@@ -245,7 +245,8 @@ def simulate_upgrade(
             replicas=replicas,
             applied=applied,
         )
-        report = simulate_change(snapshot, setup, (target, namespace), change, options)
+        with progress_bar(sys.stderr, "simulating", quiet=display.quiet):
+            report = simulate_change(snapshot, setup, (target, namespace), change, options)
     write_report(report, render_upgrade, output, no_color=display.no_color)
     return EXIT_FINDING if report.outcome.finding else 0
 

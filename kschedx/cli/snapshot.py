@@ -61,7 +61,7 @@ def snapshot(
     from kschedx.render.text.snapshot import render_snapshot
     from kschedx.snapshot.files.save import write
 
-    with progress_bar(sys.stderr, quiet=display.quiet) as on_progress:
+    with progress_bar(sys.stderr, "saving", quiet=display.quiet) as on_progress:
         taken = take_snapshot(
             read_snapshot,
             file,
@@ -70,8 +70,10 @@ def snapshot(
             plain=plain,
             on_pod=lambda done, total: on_progress("Pending pods", done, total),
         )
+        content = list(taken.content) if file == STDOUT else []  # all or nothing
+        size = 0 if file == STDOUT else write(taken.content, Path(file))
     if file == STDOUT:
-        sys.stdout.buffer.writelines(list(taken.content))  # all or nothing
+        sys.stdout.buffer.writelines(content)
         return
-    report = replace(taken.report, size_bytes=write(taken.content, Path(file)))
+    report = replace(taken.report, size_bytes=size)
     write_report(report, render_snapshot, output, no_color=display.no_color)

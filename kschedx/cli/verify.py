@@ -41,7 +41,7 @@ def verify(
     from kschedx.api.record import replace
     from kschedx.render.text.verify import render_verify
 
-    with progress_bar(sys.stderr, quiet=display.quiet) as on_progress:
+    with progress_bar(sys.stderr, "verifying", quiet=display.quiet) as on_progress:
         report = answer(snapshot, setup, namespace=namespace, on_progress=on_progress)
     report = replace(report, notes=snapshot.notes)
     write_report(report, render_verify, output, no_color=display.no_color)

@@ -116,7 +116,7 @@ def why(
         all_fixes=all_fixes,
         spread=spread,
     )
-    with progress_bar(sys.stderr, quiet=display.quiet) as on_progress:
+    with progress_bar(sys.stderr, "explaining", quiet=display.quiet) as on_progress:
         report = why_group_or_queue(snapshot, question, setup, on_progress) or answer(
             snapshot, question, setup, on_progress
         )

@@ -1,11 +1,13 @@
 """The progress bar appears in terminals, after a while."""
 
 import io
+import threading
 import time
 
 import pytest
 
 from kschedx.cli import progress
+from kschedx.cli.main import run
 
 
 class Terminal(io.StringIO):
@@ -14,7 +16,7 @@ class Terminal(io.StringIO):
 
 
 def shown(stream: io.StringIO, seconds: float, *, quiet: bool = False) -> str:
-    with progress.progress_bar(stream, quiet=quiet) as on_progress:
+    with progress.progress_bar(stream, "reading", quiet=quiet) as on_progress:
         on_progress("pods", 500, 1_200)
         time.sleep(seconds)
         on_progress("pods", 1_200, 1_200)
@@ -41,3 +43,29 @@ def test_a_long_wait_shows_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(progress, "QUIET_SECONDS", 0.0)
 
     assert "500 of 1,200" in shown(Terminal(), 0.5)
+
+
+@pytest.mark.parametrize(
+    ("command", "doing"),
+    [
+        ("why prod/api-7 -f example:pending", "explaining"),
+        ("preempt prod/api-7 -f example:pending", "replaying"),
+        ("score prod/api-7 -f example:pending", "replaying"),
+        ("verify -f example:pending", "verifying"),
+        ("simulate-upgrade sts/db -f example:upgrade", "simulating"),
+        ("check example:upgrade -f example:pending", "checking"),
+        ("snapshot /dev/null -f example:pending", "saving"),
+    ],
+)
+def test_commands_say_what_they_do(
+    command: str, doing: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    terminal = Terminal()
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.setattr("sys.stderr", terminal)
+    monkeypatch.setattr(threading.Timer, "start", lambda timer: timer.function())
+
+    run(command.split())
+
+    assert "reading files" in terminal.getvalue()
+    assert doing in terminal.getvalue()
