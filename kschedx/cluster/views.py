@@ -211,7 +211,8 @@ class NodeView:
 
     def without(self, pods: Iterable[PodView]) -> NodeView:
         """The same node without these pods, which are identified by key."""
-        gone = tuple(pods)
+        here = {pod.key for pod in self.pods}
+        gone = tuple([pod for pod in pods if pod.key in here])
         keys = {pod.key for pod in gone}
         return self._changed(tuple(p for p in self.pods if p.key not in keys), (), gone)
 

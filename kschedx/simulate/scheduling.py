@@ -46,7 +46,7 @@ def run(world: World) -> bool:
 def _only_fails(world: World, pod: PodView) -> frozenset[str] | None:
     """The plugins that reject a pod whose failure changes nothing and is not recorded."""
     live = world.pods.get(pod.key)
-    if live is None or live.view is not pod:
+    if live is None or live.node or live.view is not pod:
         return None
     if live.owner is not None and world.top_owner(live.owner) in world.watched:
         return None

@@ -37,6 +37,10 @@ MANIFESTS: dict[str, list[Raw]] = {
     "a node with room": [pod(), NODE],
     "more room on the real node": [pod(), {**NODE, "metadata": {"name": "n1"}}],
     "a node by name": [pod(spec={"nodeName": "n1"})],
+    "a node by name, beside a pod that is scheduled": [
+        pod(spec={"nodeName": "n1"}),
+        pod(metadata={"name": "small"}, spec={"containers": [{"name": "c", "image": "c"}]}),
+    ],
     "a node by name that does not exist": [pod(spec={"nodeName": "huge"})],
 }
 
