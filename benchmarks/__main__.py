@@ -7,6 +7,7 @@ import os
 import sys
 import tempfile
 from contextlib import suppress
+from itertools import groupby
 from pathlib import Path
 from statistics import median_low
 
@@ -15,8 +16,8 @@ from benchmarks.rows import ROWS, Row, make
 from benchmarks.table import Measured, page, table
 
 PAGE = Path(__file__).parents[1] / "docs" / "benchmarks.md"
-ENOUGH_SECONDS = 30
-"""A command that takes so long is not run again."""
+ENOUGH_SECONDS = 90
+"""A command whose runs have taken so long is not run again."""
 
 
 def chosen(names: list[str]) -> list[Row]:
@@ -31,16 +32,21 @@ def chosen(names: list[str]) -> list[Row]:
     ]
 
 
-def measure(bench: Bench, row: Row, runs: int) -> Measured | str:
-    """The command and the one beside it take turns: both meet the same machine."""
-    own: list[Used] = []
-    beside: list[Used | str] = []
+def measure(bench: Bench, rows: list[Row], runs: int) -> dict[Row, Measured | str]:
+    """Commands that are compared take turns: the speed of a machine changes over time."""
+    own: dict[Row, list[Used]] = {row: [] for row in rows}
+    beside: dict[Row, list[Used | str]] = {row: [] for row in rows}
     try:
-        while len(own) < runs and sum(used.seconds for used in own) < ENOUGH_SECONDS:
-            own.append(bench.run(row.command))
-            beside.append(run_beside(bench, row))
+        for row in rows * runs:
+            if sum(used.seconds for used in own[row]) < ENOUGH_SECONDS:
+                own[row].append(bench.run(row.command))
+                beside[row].append(run_beside(bench, row))
     except NotMeasuredError as error:
-        return str(error)
+        return dict.fromkeys(rows, str(error))
+    return {row: medians(bench, row, own[row], beside[row]) for row in rows}
+
+
+def medians(bench: Bench, row: Row, own: list[Used], beside: list[Used | str]) -> Measured:
     others = [used for used in beside if isinstance(used, Used)]
     written = (bench.folder / row.writes).stat().st_size / 1e6 if row.writes else None
     return Measured(median_low(own), median_low(others) if others else beside[0], written)
@@ -58,7 +64,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
     parser.add_argument("name", nargs="*", help="measure only these rows, and do not write docs")
     parser.add_argument("--list", action="store_true", help="name the rows")
-    parser.add_argument("--runs", type=int, default=3, help="take the median of so many (3)")
+    parser.add_argument("--runs", type=int, default=5, help="take the median of so many (5)")
     options = parser.parse_args()
     rows = chosen(options.name)
     if options.list:
@@ -69,10 +75,10 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         bench = Bench(Path(folder), make)
         with suppress(KeyboardInterrupt):  # what is measured by then is printed
-            for row in rows:
-                print(f"{row.name} ...", file=sys.stderr, flush=True)
+            for name, together in groupby(rows, lambda row: "growth" if row.nodes else row.name):
+                print(f"{name} ...", file=sys.stderr, flush=True)
                 with bench.servers:
-                    results[row] = measure(bench, row, options.runs)
+                    results |= measure(bench, list(together), options.runs)
     print(table(results))
     if len(results) == len(ROWS):
         PAGE.write_text(page(results, options.runs, load))

@@ -35,7 +35,7 @@ class TakenSnapshot(Record):
     report: SnapshotReport
 
 
-def take_snapshot(
+def take_snapshot(  # noqa: PLR0913 - the options of the command
     snapshot: Snapshot,
     file: str,
     setup: Setup,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 import msgspec
@@ -67,10 +68,13 @@ def reported_name(image: str) -> str:
     return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"
 
 
+_WITH_DIGEST: Final = re.compile(r"([^@]*@sha256:[0-9a-f]{12})[0-9a-f]{52}")
+
+
 def short_name(image: str) -> str:
     """With the first 12 digits of its digest: how nodes in a large snapshot name unused images."""
-    repository, mark, digest = image.rpartition("@sha256:")
-    return f"{repository}{mark}{digest[:12]}" if mark and len(digest) == 64 else image
+    match = _WITH_DIGEST.fullmatch(image)
+    return image if match is None else match[1]
 
 
 class NodeCondition(Struct, frozen=True):

@@ -1,21 +1,27 @@
 """Remembered decisions equal those of the scheduler."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from unittest.mock import patch
 
 from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
 
 from kschedx.api.node import Node
-from kschedx.api.release import Release
+from kschedx.api.pod import Pod
+from kschedx.api.release import Release, parse_release
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Preemption
 from kschedx.engine.decision import Decision, rejecting_plugins, texts_by_cause
 from kschedx.engine.scheduler import Decisions, Scheduler
+from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.schedulers.kube.queue import SchedulingQueue
 from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.orders import Choices
 from kschedx.simulate.scenarios.rollout.change import touched
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
 from kschedx.snapshot.snapshot import Snapshot
-from tests.simulate.clusters import POLICIES, TIMING, scheduler, workload
-from tests.simulate.test_laws import clusters
+from tests.simulate.clusters import POLICIES, TIMING, cluster, pod, scheduler, workload
+from tests.simulate.test_laws import CPUS, clusters
 
 
 class Checked(Decisions):
@@ -27,9 +33,9 @@ class Checked(Decisions):
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         decisions = self.remembered.session(pods, cluster)
-        for pod in pods:
-            decision = decisions[pod.key]
-            own = self.scheduler.attempt(pod, cluster, every_rule=False)
+        for view in pods:
+            decision = decisions[view.key]
+            own = self.scheduler.attempt(view, cluster, every_rule=False)
             assert decision.winners == own.winners
             if not decision.winners:
                 assert decision.rejected_by == rejecting_plugins(own)
@@ -70,3 +76,24 @@ def test_decisions_can_be_remembered_for_other_runs_and_snapshots(
         for snapshot in (one, less, other, one):
             steps = [touched(workload(snapshot, "web"))]
             Rollout(control_plane, snapshot, steps, TIMING, policy).simulate()
+
+
+@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@given(clusters(), st.lists(CPUS, min_size=3, max_size=12), st.sampled_from(["1.32", "1.35"]))
+def test_pods_that_fail_together_end_as_if_each_was_tried(
+    snapshot: Snapshot, cpus: list[str], version: str
+) -> None:
+    crowd = cluster(*(pod(f"crowd-{n}", cpu) for n, cpu in enumerate(cpus)))
+    snapshot = snapshot.with_objects(crowd.all(Pod).values())
+    steps, release = [touched(workload(snapshot, "web"))], parse_release(version)
+
+    def runs() -> Iterator[object]:
+        rollout = Rollout(ControlPlane(KubeScheduler(release), release), snapshot, steps, TIMING)
+        for choices in (Choices(), Choices(last=True)):
+            events = rollout.simulate(choices).events
+            yield choices, [(e.at, e.code, e.pod.key, e.node, e.facts) for e in events]
+
+    with patch.object(SchedulingQueue, "fail_while"):
+        one_by_one = list(runs())
+
+    assert list(runs()) == one_by_one

@@ -257,18 +257,24 @@ def _read_in_parts(
     if outer is None or outer.items or outer.kind != _LIST:
         return False
     builder.annotate(outer.metadata)
-    source = Source(document.name)
+    return _add_found(found, document, builder)
+
+
+def _add_found(found: Iterable[_Found], document: Document, builder: SnapshotBuilder) -> bool:
+    """Returns False at the first text that is not JSON."""
+    source, implied = Source(document.name), _implied(document)
     for item in found:
-        if isinstance(item, bytes):
-            try:
-                value = _plain(item)
-            except (msgspec.DecodeError, RecursionError):
-                return False
-            _Values(document, builder, source).read_items([value], *implied)
-        elif len(item) == 2:
-            builder.add_all(*item, source)
-        else:
-            builder.add(item[0], item[1], source, item[2])
+        match item:
+            case bytes():
+                try:
+                    value = _plain(item)
+                except (msgspec.DecodeError, RecursionError):
+                    return False
+                _Values(document, builder, source).read_items([value], *implied)
+            case (kind, objects):
+                builder.add_all(kind, objects, source)
+            case (kind, one, text):
+                builder.add(kind, one, source, text)
     return True
 
 
