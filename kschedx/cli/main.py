@@ -28,9 +28,6 @@ from kschedx.cli.plain_values import take_plain_values
 EXIT_INTERRUPTED: Final = 130
 EXIT_PIPE_CLOSED: Final = 141
 COMPLETE_VARIABLE: Final = "_KSCHEDX_COMPLETE"
-_COLLECT_AFTER: Final = 100_000
-"""Allocations between garbage collections, which skip what was read. More of them need more memory
-in simulations, and that makes them slower."""
 
 COMMANDS: Final = (
     "why",
@@ -122,7 +119,6 @@ def main() -> NoReturn:
         sys.stdout = Path(os.devnull).open("w")  # noqa: SIM115 - stays open like the real one
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # for terminals that only support ASCII
-    gc.set_threshold(_COLLECT_AFTER)
     gc.disable()  # until the snapshot is read: none of it becomes garbage
     code = run(sys.argv[1:], program=_program_name())
     gc.freeze()  # so that Python does not look for garbage when it ends

@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from kschedx.schedulers.factory import AutoscalerSettings, Request, Setup
     from kschedx.snapshot.snapshot import Snapshot
 
+_COLLECT_AFTER: Final = 100_000
+"""Allocations between garbage collections. With more, simulations need more memory and get slower."""
 _DURATION: Final = re.compile(r"(?:(\d+)h)?(?:(\d+)m)?(?:(\d+(?:\.\d+)?)s)?|(\d+)")
 
 
@@ -70,17 +72,24 @@ def read(
     setup = set_up(replace(request, volcano_settings=settings), snapshot.version)
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
-    # A frozen cycle keeps the objects until the process ends: freeing them one by one takes long.
-    kept: list[object] = [snapshot]
-    kept.append(kept)
-    gc.freeze()
-    gc.enable()
+    _collect_garbage_beside(snapshot)
     if not display.quiet:
         for note in snapshot.notes:
             print(f"note: {printable(note)}", file=sys.stderr)  # noqa: T201
     if display.verbose:
         _print_details(snapshot, setup)
     return snapshot, setup
+
+
+def _collect_garbage_beside(snapshot: "Snapshot") -> None:
+    """Start the garbage collector. It skips what was read."""
+    # A frozen cycle keeps the objects until the process ends: freeing them one by one takes long.
+    kept: list[object] = [snapshot]
+    kept.append(kept)
+    gc.freeze()
+    objects = sum(map(len, snapshot.objects.values()))
+    gc.set_threshold(max(_COLLECT_AFTER, 10 * objects))  # the views of a cluster are no garbage
+    gc.enable()
 
 
 def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":

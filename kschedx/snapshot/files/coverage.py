@@ -26,8 +26,9 @@ def missing_nodes(snapshot: Snapshot) -> str:
     nodes = snapshot.all(Node)
     if snapshot.complete or not nodes:
         return ""
-    hosts = {pod.spec.node_name for pod in snapshot.all(Pod).values() if not pod.terminal}
-    missing = sorted(hosts - {"", *nodes})
+    known = {"", *nodes}
+    lost = (pod for pod in snapshot.all(Pod).values() if pod.spec.node_name not in known)
+    missing = sorted({pod.spec.node_name for pod in lost if not pod.terminal})
     if not missing:
         return ""
     return f"pods run on {counted(len(missing), 'node')} that were not read ({listed(missing)})"
@@ -62,14 +63,14 @@ def missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
 
     `listed_in`: the namespaces whose pods a bundle holds, perhaps none.
     """
-    nodes, pods = snapshot.all(Node).values(), snapshot.all(Pod).values()
+    nodes = snapshot.all(Node).values()
     if snapshot.complete or not nodes:
         return ""
     missing = sorted(set(snapshot.all(Namespace)) - {*listed_in, *_WITHOUT_PODS})
     if listed_in and missing:
         pods_of = f"the pods of {counted(len(missing), 'namespace')} ({listed(missing)})"
         return f"{pods_of} were not read: nodes with such pods have less room than shown"
-    namespaces = listed_in or {pod.namespace for pod in pods}
+    namespaces = listed_in or (snapshot.read_in or {}).get(Pod, ())
     # A bundle of all namespaces would have files for these, too.
     some = listed_in and not snapshot.all(Namespace) and not _WITHOUT_PODS.issubset(listed_in)
     # Nodes that report their images are real, and real nodes run pods of the system.

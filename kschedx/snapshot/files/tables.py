@@ -116,6 +116,9 @@ class _Reader:
         picks = column.picks
         if picks is None:
             return self._values(column, cls, uses)
+        if picks and not any(picks):  # most columns have one value
+            _same_length(picks, picks if uses is None else uses)
+            return self._values(column, cls, [sum(uses) if uses else len(picks)]) * len(picks)
         if uses is None:
             picked = Counter(picks)
         else:
