@@ -5,10 +5,9 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Final
 
-from kschedx.api.cached import cached_property
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Container, Pod

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from kschedx.api.cached import cached_property
+from functools import cached_property
+
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.cluster.ownership import REVISION_LABEL, Owner, ordinal

@@ -9,9 +9,9 @@ minimum is exact after any change, upstream's only after changes on one node, as
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.api.cached import cached_property
 from kschedx.api.record import Record, replace
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.views import ClusterView, NodeView, PodView
