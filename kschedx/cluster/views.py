@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from functools import cached_property, lru_cache
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Final
 
 from kschedx.api.meta import Object
@@ -122,18 +122,6 @@ class PodView:
         return apart is not None and bool(apart.required)
 
 
-def selected(pods: tuple[PodView, ...], selector: Selector) -> list[PodView]:
-    """Those of a node's pods that match. On most nodes none has the labels."""
-    if not _labels_among(pods).issuperset(selector.exact):
-        return []
-    return [pod for pod in pods if selector.matches(pod.labels)]
-
-
-@lru_cache(maxsize=1 << 14)
-def _labels_among(pods: tuple[PodView, ...]) -> frozenset[tuple[str, str]]:
-    return frozenset([label for pod in pods for label in pod.labels.items()])
-
-
 class NodeView:
     """A node and the pods that hold room on it. Upstream: framework NodeInfo."""
 
@@ -203,6 +191,16 @@ class NodeView:
     def required_anti_affinities(self) -> frozenset[AffinityTerms]:
         """Those of its pods, each once."""
         return frozenset(pod.affinity for pod in self.pods_with_required_anti_affinity)
+
+    def selected(self, pods: Sequence[PodView], selector: Selector) -> list[PodView]:
+        """Those of some of its pods that match. On most nodes no pod has the labels."""
+        if len(pods) > 1 and not self._pod_labels.issuperset(selector.exact):
+            return []
+        return [pod for pod in pods if selector.matches(pod.labels)]
+
+    @cached_property
+    def _pod_labels(self) -> frozenset[tuple[str, str]]:
+        return frozenset([label for pod in self.pods for label in pod.labels.items()])
 
     def with_pod(self, pod: PodView) -> NodeView:
         """The same node with one more pod."""

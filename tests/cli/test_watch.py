@@ -1,5 +1,6 @@
 """kschedx watch: lines and metrics while a file changes, and the alert rules."""
 
+import gc
 import re
 import shutil
 import signal
@@ -15,6 +16,7 @@ import pytest
 
 from kschedx.answers.watch import watch
 from kschedx.cli.main import run
+from kschedx.cluster.views import PodView
 from kschedx.render.prometheus import render_metrics
 from kschedx.reports.watch import PendingWorkload, WatchReport
 from tests.builders import node, pod, setup, snapshot
@@ -161,3 +163,13 @@ def test_prometheus_accepts_the_alerts() -> None:
     if promtool is None:
         pytest.skip("needs promtool")
     subprocess.run([promtool, "check", "rules", str(ALERTS)], check=True, capture_output=True)
+
+
+def test_no_pod_of_an_earlier_reading_stays_in_memory() -> None:
+    def views_after_a_reading() -> int:
+        run(["why", "-f", "example:spread"])
+        gc.unfreeze()
+        gc.collect()
+        return sum(type(each) is PodView for each in gc.get_objects())
+
+    assert views_after_a_reading() == views_after_a_reading()

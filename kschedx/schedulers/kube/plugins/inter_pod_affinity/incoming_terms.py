@@ -15,7 +15,7 @@ from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING
 from kschedx.api.workloads import Namespace
 from kschedx.cluster.affinity import AffinityTerm
-from kschedx.cluster.views import ClusterView, NodeView, PodView, selected
+from kschedx.cluster.views import ClusterView, NodeView, PodView
 
 CORRECT_FROM: Final = {34: 13, 35: 10, 36: 6}
 """Minor version -> its first patch release that reads NotIn and DoesNotExist correctly."""
@@ -44,8 +44,9 @@ class IncomingTerm(Record):
         names = cluster.namespaces_with_pods if self.namespaces is None else sorted(self.namespaces)
         for namespace in names:
             for name, pods in cluster.pods_in_namespace(namespace).items():
-                for pod in selected(pods, self.term.selector):
-                    yield pod, cluster.nodes[name]
+                node = cluster.nodes[name]
+                for pod in node.selected(pods, self.term.selector):
+                    yield pod, node
 
     def where(self) -> str:
         """The namespaces as the pod's author wrote them."""

@@ -20,7 +20,7 @@ from kschedx.api.selectors import EVERYTHING, NOTHING, Selector, SelectorError, 
 from kschedx.api.workloads import ReplicaSet, ReplicationController, Service, StatefulSet
 from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated
 from kschedx.cluster.services import services_of
-from kschedx.cluster.views import NodeView, PodView, selected
+from kschedx.cluster.views import NodeView, PodView
 from kschedx.snapshot.snapshot import Snapshot
 
 DO_NOT_SCHEDULE: Final = "DoNotSchedule"
@@ -68,9 +68,9 @@ class SpreadConstraint(Record):
             and untolerated(node.node.spec.taints, pod.pod.spec.tolerations)
         )
 
-    def matching(self, pods: tuple[PodView, ...]) -> int:
-        """How many of these pods of the namespace count. Upstream: countPodsMatchSelector."""
-        found = selected(pods, self.selector) if pods else ()
+    def matching(self, node: NodeView, pods: tuple[PodView, ...]) -> int:
+        """How many of the node's pods in the namespace count. Upstream: countPodsMatchSelector."""
+        found = node.selected(pods, self.selector) if pods else ()
         if not found or (self.selector.empty and not self.empty_counts_all):
             return 0
         return sum(not pod.terminating for pod in found)

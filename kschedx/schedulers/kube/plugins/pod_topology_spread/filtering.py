@@ -91,7 +91,9 @@ class Spread(Record, dict=True):
             domains, others = counts[constraint.slot], []
             for node in left[constraint.slot]:
                 if constraint.counts(node, self.pod, self.required):
-                    matching = constraint.matching(pods[node.name]) if node.name in pods else 0
+                    matching = (
+                        constraint.matching(node, pods[node.name]) if node.name in pods else 0
+                    )
                     domain = node.labels[constraint.topology_key]
                     domains[domain] = domains.get(domain, 0) + matching
                 else:

@@ -56,7 +56,7 @@ class SpreadScores(Record):
                 domains = counts[constraint.slot]
                 domain = node.labels.get(constraint.topology_key, "")
                 if domain in domains and constraint.counts(node, pod, required):
-                    domains[domain] += constraint.matching(pods_there)
+                    domains[domain] += constraint.matching(node, pods_there)
         return cls(
             constraints,
             tuple(counts),
@@ -75,7 +75,7 @@ class SpreadScores(Record):
             if domain is None:
                 continue
             if constraint.topology_key == HOSTNAME:
-                count = constraint.matching(self.pods.get(node.name, ()))
+                count = constraint.matching(node, self.pods.get(node.name, ()))
             else:
                 count = self.counts[constraint.slot][domain]
             score += count * weight + float(constraint.max_skew - 1)
