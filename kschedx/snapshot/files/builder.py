@@ -137,7 +137,7 @@ class SnapshotBuilder:
         self, api_version: str, name: str, table: Raw | dict[str, Any], source: Source
     ) -> bool:
         """Add the objects of a table. Returns False if this is not one."""
-        kind = tables.KINDS.get(name) if api_version == tables.API_VERSION else None
+        kind = tables.KINDS.get(name) if api_version.startswith(tables.GROUP) else None
         if kind is None or self.table_limit is None:
             return False
         self.add_all(kind, tables.decode_table(kind, table, self.table_limit, source.file), source)

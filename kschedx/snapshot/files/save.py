@@ -76,7 +76,7 @@ def _items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
     encode = msgspec.json.Encoder().encode
     for kind in kinds.ALL:
         items = snapshot.all(kind.type).values()
-        if with_tables and kind in tables.KINDS.values():
+        if with_tables and items and kind in tables.KINDS.values():
             yield tables.encode_table(kind, items)
         else:
             head = f'{{"apiVersion":"{kind.api_version}","kind":"{kind.kind}",'.encode()

@@ -22,13 +22,16 @@ from kschedx.api.words import printable
 from kschedx.snapshot.files.limits import BYTES_PER_VALUE, Limit
 from kschedx.snapshot.kinds import BY_TYPE, Kind
 
-API_VERSION: Final = "kschedx.io/v1"
+GROUP: Final = "kschedx.io/"
+API_VERSION: Final = f"{GROUP}v1"
 KINDS: Final = {"PodTable": BY_TYPE[Pod], "NodeTable": BY_TYPE[Node]}
 """The kind of a table -> that of its objects."""
 
 _Numbers = list[Annotated[int, msgspec.Meta(ge=0, lt=1 << 31)]]
 _Uses = list[int] | None
 """How often each row of a column occurs in the objects; None: once."""
+_OBJECT_BYTES: Final = 512
+"""What a pod or a node counts for besides its values."""
 _NO_VALUES: Final = msgspec.Raw(b"[]")
 _encode: Final = msgspec.json.Encoder().encode
 _fields: Final = cache(msgspec.structs.fields)
@@ -47,7 +50,8 @@ class _Column(msgspec.Struct, omit_defaults=True, forbid_unknown_fields=True):
     """If set, the column holds each value once, and this is the index of each row's value."""
 
 
-class _Table(msgspec.Struct):
+class _Table(msgspec.Struct, rename="camel"):
+    api_version: str
     objects: _Column
 
 
@@ -94,8 +98,12 @@ def decode_table(
     """The objects. Raises KschedxError if the table is invalid, or they exceed the limit."""
     try:
         text = _encode(table) if isinstance(table, dict) else table
-        column = msgspec.json.decode(text, type=_Table).objects
-        return _Reader(limit, file).rows(column, kind.type, None)
+        decoded = msgspec.json.decode(text, type=_Table)
+        if decoded.api_version != API_VERSION:
+            raise ValueError(f"this version of kschedx reads only {API_VERSION}")
+        if not decoded.objects.fields or decoded.objects.picks is not None:
+            raise ValueError("its objects need fields, and cannot have picks")
+        return _Reader(limit, file, len(text)).rows(decoded.objects, kind.type, None)
     except (msgspec.MsgspecError, ValueError, RecursionError) as error:
         raise KschedxError(
             "invalid-table",
@@ -107,7 +115,8 @@ def decode_table(
 class _Reader:
     """Counts each use of a value towards the limit: a short table can describe huge objects."""
 
-    def __init__(self, limit: Limit, file: str) -> None:
+    def __init__(self, limit: Limit, file: str, most_rows: int) -> None:
+        self._most_rows = most_rows
         self._limit = limit
         self._file = file
 
@@ -147,7 +156,10 @@ class _Reader:
         return msgspec.json.decode(column.values, type=list[cls])
 
     def _lists(self, lengths: list[int], column: _Column, cls: Any, uses: _Uses) -> list[Any]:
-        self._limit.take(BYTES_PER_VALUE * sum(lengths), self._file)
+        if sum(lengths) > self._most_rows:
+            raise ValueError("lengths do not match the items")
+        used = lengths if uses is None else map(mul, lengths, uses)
+        self._limit.take(BYTES_PER_VALUE * sum(used), self._file)
         if uses is not None:
             _same_length(lengths, uses)
             uses = list(chain.from_iterable(map(repeat, uses, lengths)))
@@ -169,6 +181,7 @@ class _Reader:
         self._limit.take(BYTES_PER_VALUE * len(names) * count, self._file)
         columns = [stated.get(name) or repeat(getattr(unset, name), count) for name in names]
         if issubclass(cls, Object):  # pods and nodes take only keywords
+            self._limit.take(_OBJECT_BYTES * count, self._file)
             return [cls(metadata=a, spec=b, status=c) for a, b, c in zip(*columns, strict=True)]
         return list(map(cls, *columns))
 

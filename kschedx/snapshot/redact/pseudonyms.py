@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, Protocol
 
 from kschedx.api.label_syntax import key_complaint, value_complaint
+from kschedx.api.node import short_name
 from kschedx.api.numbers import parse_integer
 from kschedx.snapshot.redact import public_words
 
@@ -218,7 +219,9 @@ def split_image(image: str) -> tuple[str, str, str]:
 
 
 def _image_pseudonyms(images: Iterable[str], taken: set[str]) -> dict[str, str]:
-    parts = {image: split_image(image) for image in images}
+    names = sorted(images)  # a short name comes before the full one that it stands for
+    full = {short_name(image): image for image in names}
+    parts = {image: split_image(full.get(image, image)) for image in names}
     repositories = _numbered("image", {repository for repository, _, _ in parts.values()}, taken)
     tags = _numbered("tag", {tag[1:] for _, tag, _ in parts.values()} - {"", "latest"}, taken)
     digests = sorted({digest for _, _, digest in parts.values() if digest})

@@ -68,7 +68,7 @@ def test_another_program_may_format_the_file(dump: Any) -> None:
     assert read(dump(json.loads(with_tables(before)))).objects == before.objects
 
 
-def test_a_table_may_be_empty() -> None:
+def test_a_kind_without_objects_needs_no_table() -> None:
     assert read(with_tables(snapshot(pod()))).objects == snapshot(pod()).objects
 
 
@@ -98,6 +98,7 @@ DAMAGED: dict[str, Any] = {
     "a negative pick": {"nodeName": {"values": ["n1", "n2"], "picks": [0, -1]}},
     "fields of a text": {"nodeName": {"fields": {"a": {"values": [1, 2]}}}},
     "too many items": {"volumes": {"lengths": [0, 1], "items": {"values": [{}, {}]}}},
+    "a huge list": {"volumes": {"lengths": [10**9], "items": {}, "picks": [0, 0]}},
     "an unknown encoding": {"nodeName": {"values": ["a", "b"], "prefix": "n"}},
     "an invalid quantity": {"resources": {"values": [{"requests": {"cpu": "x"}}, None]}},
 }
@@ -109,10 +110,22 @@ def test_a_damaged_table_is_refused(spec: Any) -> None:
         read(table(spec))
 
 
-def test_each_use_of_a_value_counts_towards_the_limit() -> None:
-    names = {"fields": {"name": {"values": ["x" * 100]}}, "picks": [0] * 100}
-    volumes = {"lengths": [100], "items": names, "picks": [0] * 200}
-    text = table({"volumes": volumes}, [f"p{n}" for n in range(200)])
+@pytest.mark.parametrize("change", [{"apiVersion": "kschedx.io/v2"}, {"objects": {}}])
+def test_pods_are_never_skipped_silently(change: dict[str, Any]) -> None:
+    (item,) = json.loads(table({"nodeName": {"values": ["n1", "n2"]}}))
+
+    with pytest.raises(KschedxError, match="the table of pods is invalid"):
+        read(json.dumps([item | change]))
+
+
+@pytest.mark.parametrize(
+    ("fields", "count"),
+    [({"name": {"values": ["x" * 100]}}, 100), ({"ports": {"lengths": [0], "items": {}}}, 1000)],
+)
+def test_each_use_of_a_value_counts_towards_the_limit(fields: Any, count: int) -> None:
+    items = {"fields": fields, "picks": [0] * count}
+    containers = {"lengths": [count], "items": items, "picks": [0] * 200}
+    text = table({"containers": containers}, [f"p{n}" for n in range(200)])
 
     assert len(read(text).all(Pod)) == 200
     with pytest.raises(KschedxError, match="too much text"):
@@ -149,3 +162,10 @@ def test_a_new_pod_finds_an_image_with_a_short_digest(option: str, capsys: Captu
 
     assert scores(with_short_digests(cluster)) == scores(cluster)
     assert scores(cluster) != scores(snapshot(holder("other:1"), node("n2")))
+
+
+def test_redaction_keeps_a_short_digest_and_the_full_one_together() -> None:
+    cluster = with_short_digests(snapshot(holder(IMAGE), node("n2")))
+    write(encoded(cluster.with_objects([user(IMAGE)])), Path("s.json"))
+
+    assert run(["snapshot", "public.json", "--redact", "-f", "s.json"]) == 0
