@@ -50,6 +50,11 @@ smallest clusters is *linear*. `|` marks the target, 1.2 times that line; a bar 
 {plot}
 ```
 
+## Seconds depend on the machine
+
+Shared virtual machines differ by a factor of two or more, also from one minute to the next. Use the time of `oracle` to compare two
+runs of this page. [Decision 9](decisions/0009-nothing-is-compiled.md) says where the time goes.
+
 ## Measure it yourself
 
 `make bench` takes half an hour and writes this page. `python -m benchmarks why-live growth` measures only the rows with these names,

@@ -97,6 +97,8 @@ def _find_pod(snapshot: Snapshot, name: str, namespace: str | None) -> Pod:
     elsewhere = [pod.key for pod in pods if pod.name == name]
     similar = elsewhere or _similar_pods(name, keys or {pod.name: pod.key for pod in pods})
     hint = f"the snapshot contains {counted(len(pods), 'pod')}" if pods else _nothing("pods")
+    if snapshot.redacted:
+        hint = "the snapshot is redacted; kschedx why without a name lists its Pending pods"
     place = f" in namespace {namespace}" if namespace is not None else ""
     raise KschedxError("no-such-pod", f"no pod {name}{place}", hint=_did_you_mean(similar) or hint)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final, TextIO
@@ -10,7 +11,10 @@ from typing import Final, TextIO
 from kschedx.api.words import OnProgress
 
 QUIET_SECONDS: Final = 1.0
-"""A shorter wait shows nothing."""
+"""A command that ends sooner shows nothing."""
+_FLICKER_SECONDS: Final = 0.2
+"""Nor does a shorter step of a long command."""
+_BEGAN: Final = time.monotonic()
 
 
 @contextmanager
@@ -53,7 +57,7 @@ def progress_bar(stream: TextIO, doing: str, *, quiet: bool = False) -> Iterator
             tasks[what], completed=done, total=total, visible=done != total, count=count
         )
 
-    timer = threading.Timer(QUIET_SECONDS, start)
+    timer = threading.Timer(max(_BEGAN + QUIET_SECONDS - time.monotonic(), _FLICKER_SECONDS), start)
     timer.daemon = True
     timer.start()
     try:

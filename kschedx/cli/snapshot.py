@@ -47,9 +47,9 @@ def snapshot(
 ) -> None:
     """Save everything that affects scheduling to a file.
 
-    All commands read the file with -f. It contains no Secrets or
-    environment variables, no ConfigMap but Volcano's settings, and only the annotations that
-    affect scheduling. If you may not list a kind, the file marks it as unread.
+    All commands read the file with -f. It contains no Secrets or environment variables, no
+    ConfigMaps except Volcano's settings and Cluster Autoscaler's status, and only the annotations
+    that affect scheduling. If you may not list a kind, the file marks it as unread.
 
     Examples:
       kschedx snapshot cluster.json
@@ -61,7 +61,9 @@ def snapshot(
     from kschedx.render.text.snapshot import render_snapshot
     from kschedx.snapshot.files.save import write
 
-    with progress_bar(sys.stderr, "saving", quiet=display.quiet) as on_progress:
+    with progress_bar(
+        sys.stderr, "redacting" if redact else "saving", quiet=display.quiet
+    ) as on_progress:
         taken = take_snapshot(
             read_snapshot,
             file,

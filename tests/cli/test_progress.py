@@ -40,7 +40,9 @@ def test_a_short_wait_shows_nothing() -> None:
 
 
 def test_a_long_wait_shows_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(progress, "QUIET_SECONDS", 0.0)
+    """Earlier steps of the command count, too."""
+    monkeypatch.setattr(progress, "_BEGAN", time.monotonic() - progress.QUIET_SECONDS)
+    monkeypatch.setattr(progress, "_FLICKER_SECONDS", 0.0)
 
     assert "500 of 1,200" in shown(Terminal(), 0.5)
 

@@ -246,3 +246,11 @@ def test_a_snapshot_without_pods_or_nodes_is_an_error(
         f"error[essential-unread]: the snapshot has no {kind.lower()}s"
     )
     assert run(["snapshot", str(tmp_path / "again.json"), "-f", str(file)]) == 0
+
+
+def test_a_real_name_is_not_in_a_redacted_snapshot(tmp_path: Path, capsys: Captured) -> None:
+    file = str(tmp_path / "s.json")
+    run(["snapshot", file, "-f", "example:pending", "--redact"])
+
+    assert run(["why", "api-7", "-f", file]) == 3
+    assert "hint: the snapshot is redacted" in capsys.readouterr().err
