@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from kschedx.cli.main import run
+from kschedx.snapshot.files.parts import PART_BYTES
 
 CLUSTER = Path(__file__).parents[1] / "fixtures" / "hostile" / "clean-node.yaml"
 Raw = dict[str, Any]
@@ -51,6 +52,19 @@ def test_the_check_fails(
 ) -> None:
     path = tmp_path / "manifests.json"
     path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+
+    assert run(["check", str(path), "-f", str(CLUSTER)]) == 1
+    assert "unschedulable  Pod default/big" in capsys.readouterr().out
+
+
+def test_a_long_file_is_checked_like_a_short_one(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    items = [pod(metadata={"namespace": "default"}, status={"phase": "Succeeded"})]
+    path = tmp_path / "manifests.json"
+    path.write_text(
+        json.dumps({"apiVersion": "v1", "kind": "List", "items": items}) + " " * PART_BYTES
+    )
 
     assert run(["check", str(path), "-f", str(CLUSTER)]) == 1
     assert "unschedulable  Pod default/big" in capsys.readouterr().out

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from itertools import repeat
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any, Final
 
 from msgspec import Raw
@@ -118,21 +117,6 @@ class SnapshotBuilder:
             if not self._trimmed:
                 self._originals[place] = original if isinstance(original, dict) else bytes(original)
 
-    def add_all(self, kind: Kind, items: Sequence[Object], source: Source) -> None:
-        """As `add`, for many objects of a kind that needs no originals."""
-        metas = [item.metadata for item in items]
-        if kind.namespaced:
-            keys = [f"{m.namespace}/{m.name}" if m.namespace and m.name else "" for m in metas]
-        else:
-            keys = [m.name for m in metas]
-        new, known = dict(zip(keys, items, strict=True)), self._objects.get(kind.type, {})
-        if kind.only or "" in new or len(new) < len(keys) or not known.keys().isdisjoint(keys):
-            for item in items:
-                self.add(kind, item, source, b"")
-        elif new:
-            self._objects.setdefault(kind.type, {}).update(new)
-            self._sources.update(zip(zip(repeat(kind.type), keys), repeat(source)))
-
     def add_table(
         self, api_version: str, name: str, table: Raw | dict[str, Any], source: Source
     ) -> bool:
@@ -140,7 +124,8 @@ class SnapshotBuilder:
         kind = tables.KINDS.get(name) if api_version.startswith(tables.GROUP) else None
         if kind is None or self.table_limit is None:
             return False
-        self.add_all(kind, tables.decode_table(kind, table, self.table_limit, source.file), source)
+        for item in tables.decode_table(kind, table, self.table_limit, source.file):
+            self.add(kind, item, source, b"")
         return True
 
     def add_value(self, kind: Kind, value: Any, source: Source) -> None:

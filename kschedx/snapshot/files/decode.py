@@ -257,29 +257,21 @@ def _read_in_parts(
     if outer is None or outer.items or outer.kind != _LIST:
         return False
     builder.annotate(outer.metadata)
-    return _add_found(found, document, builder)
-
-
-def _add_found(found: Iterable[_Found], document: Document, builder: SnapshotBuilder) -> bool:
-    """Returns False at the first text that is not JSON."""
-    source, implied = Source(document.name), _implied(document)
+    source = Source(document.name)
     for item in found:
-        match item:
-            case bytes():
-                try:
-                    value = _plain(item)
-                except (msgspec.DecodeError, RecursionError):
-                    return False
-                _Values(document, builder, source).read_items([value], *implied)
-            case (kind, objects):
-                builder.add_all(kind, objects, source)
-            case (kind, one, text):
-                builder.add(kind, one, source, text)
+        if not isinstance(item, bytes):
+            builder.add(item[0], item[1], source, item[2])
+            continue
+        try:
+            value = _plain(item)
+        except (msgspec.DecodeError, RecursionError):
+            return False
+        _Values(document, builder, source).read_items([value], *implied)
     return True
 
 
-_Found = tuple[Kind, list[Object]] | tuple[Kind, Object, bytes] | bytes
-"""Objects of a kind; one, with its text if that is compared later; or the text of what has no type."""
+_Found = tuple[Kind, Object, bytes] | bytes
+"""An object, with its text if that is compared later; or the text alone of what has no type."""
 
 
 def _part_decoder(
@@ -292,7 +284,8 @@ def _part_decoder(
         kind = builder.kind(version, name)
         if kind is not None and kind.type not in ROLLED_OUT and not is_old(version):
             with suppress(msgspec.ValidationError):  # items of several kinds, or a null
-                return [(kind, _all_alike(kind.type, version, name)(part))]
+                objects = _all_alike(kind.type, version, name)(part)
+                return zip(repeat(kind), objects, repeat(b""))
         return map(with_text, _raw_items(part))
 
     def with_text(raw: msgspec.Raw) -> _Found:
