@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
-from itertools import repeat
 from typing import Final, NamedTuple
 
 from kschedx.api.label_syntax import key_complaint
@@ -240,25 +239,21 @@ class _Sum(Record):
 def _reports_resources(pod: Pod) -> bool:
     """Whether the kubelet says anything of the pod's resources that differs from the spec."""
     status = pod.status
-    if status.resources is not None:
+    if status.resources is not None or (status.conditions and resize_infeasible(pod)):
         return True
-    for condition in status.conditions:
-        if condition.reason == "Infeasible" and resize_infeasible(pod):
-            return True
-    for report in status.container_statuses:
-        if (report.resources or report.allocated_resources) and _differs(
-            report, pod.spec.containers
-        ):
-            return True
-    reports = status.init_container_statuses
-    return bool(reports) and any(map(_differs, reports, repeat(pod.spec.init_containers)))
-
-
-def _differs(report: ContainerStatus, containers: Iterable[Container]) -> bool:
-    wanted = next((c.resources.requests for c in containers if c.name == report.name), None)
-    if report.resources is not None and report.resources.requests != wanted:
-        return True
-    return bool(report.allocated_resources) and report.allocated_resources != wanted
+    for reports, containers in (
+        (status.container_statuses, pod.spec.containers),
+        (status.init_container_statuses, pod.spec.init_containers),
+    ):
+        for report in reports:
+            if report.resources is None and not report.allocated_resources:
+                continue
+            wanted = next((c.resources.requests for c in containers if c.name == report.name), None)
+            if report.resources is not None and report.resources.requests != wanted:
+                return True
+            if report.allocated_resources and report.allocated_resources != wanted:
+                return True
+    return False
 
 
 def _statuses(pod: Pod) -> Iterable[ContainerStatus]:
@@ -359,8 +354,6 @@ def _plain_shape(pod: Pod, *, use_status: bool) -> _Shape | None:
         return None
     if use_status and _reports_resources(pod):
         return None
-    if len(spec.containers) == 1:  # most pods
-        return (tuple(spec.containers[0].resources.requests.items()),)
     return tuple([tuple(c.resources.requests.items()) for c in spec.containers])
 
 

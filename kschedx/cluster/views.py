@@ -193,7 +193,7 @@ class NodeView:
         return frozenset(pod.affinity for pod in self.pods_with_required_anti_affinity)
 
     def selected(self, pods: Sequence[PodView], selector: Selector) -> list[PodView]:
-        """Those of some of its pods that match. On most nodes no pod has the labels."""
+        """The pods that match the selector. All of `pods` must be on this node."""
         if len(pods) > 1 and not self._pod_labels.issuperset(selector.exact):
             return []
         return [pod for pod in pods if selector.matches(pod.labels)]

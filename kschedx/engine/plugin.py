@@ -47,7 +47,7 @@ class PreEnqueuePlugin:
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterable[Cause]:
         """Why the pod is held back; nothing yielded means that it may be tried.
 
-        Of the cluster only its snapshot may decide this.
+        The answer may depend only on the pod and the snapshot.
         """
         raise NotImplementedError
 
@@ -88,7 +88,7 @@ class FilterPlugin(Plugin):
     def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
         """Whether it looks at more than the node in question: at other nodes, pods or claims.
 
-        Of the cluster only its snapshot and its required anti-affinities may decide this.
+        The answer may depend only on the pod, the snapshot and `required_anti_affinities`.
         """
         return True
 

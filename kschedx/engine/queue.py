@@ -96,7 +96,7 @@ class Queue:
     def fail_while(self, rejected_by: Rejects, now: Seconds) -> None:
         """A short cut for `pop` and `fail`: after each event, most woken pods only fail again.
 
-        Leaves at least the pod before the first one that `rejected_by` returns nothing for.
+        It stops one pod early: that pod may still change places with the next one.
         """
 
     def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:

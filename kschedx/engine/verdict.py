@@ -3,12 +3,7 @@
 from __future__ import annotations
 
 from kschedx.api.record import Record
-from kschedx.engine.causes.cause import (
-    FITS,
-    NOT_CHECKED,
-    Cause,
-    Outcome,
-)
+from kschedx.engine.causes.cause import FITS, NOT_CHECKED, Cause, Outcome
 
 
 class Verdict(Record):
@@ -50,8 +45,5 @@ class NodeTrace(Record):
 
     @property
     def outcome(self) -> Outcome:
-        """That of `first`."""
-        for verdict in self.verdicts:
-            if (outcome := verdict.outcome) > NOT_CHECKED:
-                return outcome
-        return self.verdicts[0].outcome if self.verdicts else FITS
+        first = self.first
+        return FITS if first is None else first.outcome

@@ -21,10 +21,7 @@ from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.placement import HOSTNAME, untolerated
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Attempt, Preemption
-from kschedx.engine.causes.cause import (
-    NOT_CHECKED,
-    Cause,
-)
+from kschedx.engine.causes.cause import NOT_CHECKED, Cause
 from kschedx.engine.causes.claims import ClaimNotBound, ClaimNotFound
 from kschedx.engine.causes.devices import DeviceClassNotFound, SelectorFailed
 from kschedx.engine.causes.neighbours import NoPodToBeNear, SkewTooLarge

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 from fractions import Fraction
-from functools import lru_cache
 from typing import Final
 
 from kschedx.api.pod import Pod
@@ -72,7 +71,10 @@ class Calendar(Record):
             return cls(datetime.fromisoformat(_EPOCH), known=False)
 
     def timestamp(self, now: Seconds) -> str:
-        return _timestamp(self.start.replace(tzinfo=None), int(now // 1))
+        try:
+            return f"{self.start + timedelta(seconds=int(now // 1)):%Y-%m-%dT%H:%M:%SZ}"
+        except OverflowError:  # a grace period can be 292 billion years
+            return _LATEST
 
     def seconds(self, timestamp: str | None) -> int | None:
         """Negative for the past; None if it is not a timestamp."""
@@ -82,14 +84,6 @@ class Calendar(Record):
             return int((datetime.fromisoformat(timestamp) - self.start).total_seconds())
         except (ValueError, TypeError):
             return None
-
-
-@lru_cache(maxsize=256)
-def _timestamp(start: datetime, seconds: int) -> str:
-    try:
-        return f"{start + timedelta(seconds=seconds):%Y-%m-%dT%H:%M:%SZ}"
-    except OverflowError:  # a grace period can be 292 billion years
-        return _LATEST
 
 
 def _timestamps(snapshot: Snapshot) -> list[str]:

@@ -8,12 +8,7 @@ from kschedx.api.quantity import show_each
 from kschedx.api.storage import READ_WRITE_ONCE_POD
 from kschedx.api.words import counted
 from kschedx.cluster.views import EVERY_ADDRESS
-from kschedx.engine.causes.cause import (
-    UNRESOLVABLE,
-    UNSCHEDULABLE,
-    Cause,
-    Outcome,
-)
+from kschedx.engine.causes.cause import UNRESOLVABLE, UNSCHEDULABLE, Cause, Outcome
 
 
 class InsufficientResource(Cause):

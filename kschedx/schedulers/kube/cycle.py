@@ -181,8 +181,7 @@ class KubeScheduler(PodByPodScheduler):
                 narrowed_by = tuple(sorted({*narrowed_by, own_trace.first.plugin}))
         result: Preemption | None = None
         if dry_runs:
-            outcomes = {own_trace.node: own_trace.outcome} if own_trace is not None else {}
-            outcomes |= attempt.outcomes
+            outcomes = {name: trace.outcome for name, trace in traces.items()}
             result = preempt(filters, cluster, outcomes)
             if filters.devices is not None:
                 given_back = filters.devices.given_back(pod, traces.values())

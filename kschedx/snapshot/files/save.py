@@ -84,7 +84,7 @@ def _items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
 
 
 def with_short_digests(snapshot: Snapshot) -> Snapshot:
-    """Nodes name an image that nothing uses by the start of its digest, if that is unambiguous.
+    """Shorten the digests of unused images on nodes, unless two would become equal.
 
     Digests are random, so they would be most of a compressed file.
     """

@@ -127,7 +127,7 @@ class Neighbourhood(Record):
         return [
             match
             for pod in pods
-            if pod.has_affinity and pod.has_required_anti_affinity
+            if pod.has_required_anti_affinity
             for term in pod.affinity.required_anti
             if self._matched_by(term)
             for match in _counted(term, pod, node)

@@ -82,23 +82,16 @@ class Spread(Record, dict=True):
         """By slot: matching pods by domain, over all nodes that count and have all keys."""
         counts: list[dict[str, int]] = [{} for _ in {each.slot for each in self.constraints}]
         pods = cluster.pods_in_namespace(self.pod.namespace)
-        nodes = list(cluster.nodes.values())
-        for constraint in self.constraints:
-            nodes = [node for node in nodes if constraint.topology_key in node.labels]
-        # Of constraints that share a slot, the last one for which a node counts decides.
-        left = dict.fromkeys(range(len(counts)), nodes)
-        for constraint in reversed(self.constraints):
-            domains, others = counts[constraint.slot], []
-            for node in left[constraint.slot]:
+        for node in cluster.nodes.values():
+            if not has_all_keys(node, self.constraints):
+                continue
+            here: dict[int, tuple[str, int]] = {}
+            for constraint in self.constraints:
                 if constraint.counts(node, self.pod, self.required):
-                    matching = (
-                        constraint.matching(node, pods[node.name]) if node.name in pods else 0
-                    )
-                    domain = node.labels[constraint.topology_key]
-                    domains[domain] = domains.get(domain, 0) + matching
-                else:
-                    others.append(node)
-            left[constraint.slot] = others
+                    matching = constraint.matching(node, pods.get(node.name, ()))
+                    here[constraint.slot] = (node.labels[constraint.topology_key], matching)
+            for slot, (domain, matching) in here.items():
+                counts[slot][domain] = counts[slot].get(domain, 0) + matching
         return counts
 
     def changed(
