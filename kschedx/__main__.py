@@ -1,6 +1,24 @@
-"""`python -m kschedx` is `kschedx`."""
+"""Where the process starts, for `kschedx` and for `python -m kschedx`."""
 
-from kschedx.cli.main import main
+import gc
+import os
+import sys
+from contextlib import suppress
+
+from kschedx import __version__
+
+
+def main() -> None:
+    """Run the command line. `--version` alone does not wait for typer to load."""
+    if sys.argv[1:] == ["--version"]:
+        with suppress(OSError):  # the usual way reports it
+            os.write(1, f"kschedx {__version__}\n".encode())
+            return
+    gc.disable()  # until the snapshot is read: none of it becomes garbage
+    from kschedx.cli.main import run_and_exit
+
+    run_and_exit()
+
 
 if __name__ == "__main__":
     main()

@@ -45,7 +45,7 @@ def start() -> None:
         import msgspec  # noqa: F401
     except ImportError:
         sys.exit("this file is kschedx for @PLATFORM@, with glibc on Linux")  # noqa: TID251
-    from kschedx.cli.main import main
+    from kschedx.__main__ import main
 
     main()
 

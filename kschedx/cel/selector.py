@@ -10,12 +10,11 @@ Differences: list attributes (off by default) have no value.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from functools import cached_property, lru_cache
-from typing import Final
+from collections.abc import Callable, Mapping
+from functools import cached_property, lru_cache, partial
+from typing import TYPE_CHECKING, Final
 
 from kschedx.api.record import Record, field
-from kschedx.cel.checker import Checker
 from kschedx.cel.errors import (
     CompileError,
     EvaluationError,
@@ -23,12 +22,12 @@ from kschedx.cel.errors import (
     NotEvaluatedError,
     StoppedError,
 )
-from kschedx.cel.evaluator import Planner, Run, evaluate
-from kschedx.cel.explain import Decision, decide
-from kschedx.cel.parser import parse
-from kschedx.cel.tree import Node
-from kschedx.cel.types import ANY, BOOL, DYN
 from kschedx.cel.values import Defaults, Quantity, Semver, type_name
+
+if TYPE_CHECKING:  # the compiler loads slowly, and most clusters have no selectors
+    from kschedx.cel.evaluator import Planner
+    from kschedx.cel.explain import Decision
+    from kschedx.cel.tree import Node
 
 _DYNAMIC_ATTRIBUTES: Final = 37
 """Since this minor release attributes can be lists, to the type checker at least."""
@@ -100,7 +99,7 @@ class Selector(Record, eq=False):
 
     expression: str
     _tree: Node
-    _run: Run
+    _evaluate: Callable[[dict[str, object]], object]
     _plan: Planner
 
     def matches(self, device: Device) -> bool:
@@ -109,7 +108,7 @@ class Selector(Record, eq=False):
         Raises NotEvaluatedError if kschedx cannot tell.
         """
         try:
-            value = evaluate(self._run, device.names)
+            value = self._evaluate(device.names)
         except StoppedError as error:
             raise EvaluationError(str(error)) from None
         except RecursionError:
@@ -122,6 +121,8 @@ class Selector(Record, eq=False):
 
     def decided_by(self, device: Device) -> Decision:
         """Why the device matches, does not match, or why the expression fails. Never raises."""
+        from kschedx.cel.explain import Decision, decide
+
         try:
             names = device.names
         except EvaluationError as error:  # no part of the expression is to blame
@@ -135,6 +136,11 @@ def compile_selector(expression: str, minor: int) -> Selector:
 
     Raises CompileError with the scheduler's text, NotEvaluatedError if kschedx cannot tell.
     """
+    from kschedx.cel.checker import Checker
+    from kschedx.cel.evaluator import Planner, evaluate
+    from kschedx.cel.parser import parse
+    from kschedx.cel.types import ANY, BOOL, DYN
+
     mistakes: list[Mistake] = []
     try:
         tree = parse(expression, mistakes)
@@ -148,7 +154,7 @@ def compile_selector(expression: str, minor: int) -> Selector:
             kind = checked.types[tree]
             raise CompileError(f"must evaluate to bool or the unknown type, not {kind}")
         plan = Planner(checked)
-        return Selector(expression, tree, plan.plan(tree), plan)
+        return Selector(expression, tree, partial(evaluate, plan.plan(tree)), plan)
     except RecursionError:
         raise NotEvaluatedError("the expression is nested too deeply for kschedx") from None
 

@@ -102,24 +102,25 @@ def _help(command: Callable[..., int | None]) -> str:
 
 def _add_commands(arguments: Sequence[str]) -> None:
     """Load the command that is called; all of them if another word comes first, such as --help."""
-    if arguments[:1] == ["--version"]:
-        return
-    called = [name for name in COMMANDS if name in arguments[:1]] or COMMANDS
+    called, only_listed = list(COMMANDS), False
+    if COMPLETE_VARIABLE not in os.environ:
+        called = [name for name in COMMANDS if name in arguments[:1]] or called
+        only_listed = list(arguments) in ([], ["-h"], ["--help"])
     kept = [command for command in app.registered_commands if command.name not in COMMANDS]
     app.registered_commands = kept  # without those of the last call in this process
     for name in called:
         function = name.replace("-", "_")
         command = getattr(import_module(f"kschedx.cli.{function}"), function)
-        app.command(name, help=_help(command), cls=HelpCommand)(command)
+        add = app.command(name, help=_help(command), cls=HelpCommand)
+        add((lambda: None) if only_listed else command)  # typer is slow to set up options
 
 
-def main() -> NoReturn:
+def run_and_exit() -> NoReturn:
     """Run the command line of this process and exit."""
     if sys.stdout is None:  # the caller closed it
         sys.stdout = Path(os.devnull).open("w")  # noqa: SIM115 - stays open like the real one
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # for terminals that only support ASCII
-    gc.disable()  # until the snapshot is read: none of it becomes garbage
     code = run(sys.argv[1:], program=_program_name())
     gc.freeze()  # so that Python does not look for garbage when it ends
     sys.exit(code)  # noqa: TID251 - the one place that exits
@@ -152,7 +153,7 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
 
 
 def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, Any]) -> int:
-    _add_commands(() if COMPLETE_VARIABLE in os.environ else arguments)
+    _add_commands(arguments)
     command = typer.main.get_command(app)
     if COMPLETE_VARIABLE in os.environ:
         typer.completion.get_completion_inspect_parameters()  # makes typer's protocols known

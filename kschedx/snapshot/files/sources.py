@@ -11,7 +11,6 @@ import string
 import sys
 import zlib
 from collections.abc import Iterator
-from importlib import resources
 from pathlib import Path
 from typing import Final
 
@@ -25,6 +24,7 @@ EXAMPLE: Final = "example:"
 
 KUSTOMIZATION: Final = "Kustomization"
 """The only YAML file whose name may lack a suffix."""
+_EXAMPLES: Final = Path(__file__).parents[2] / "examples"
 _SUFFIXES: Final = (".json", ".yaml", ".yml")
 _FIRST_BYTES: Final = frozenset(
     bytes((code,)) for code in b"{[#-% \n" + string.ascii_letters.encode()
@@ -121,8 +121,7 @@ def example_names() -> list[str]:
 
 def _example_files() -> dict[str, str]:
     """The file of each bundled example."""
-    folder = resources.files("kschedx") / "examples"
-    files = [item.name for item in folder.iterdir()]
+    files = [item.name for item in _EXAMPLES.iterdir()]
     return {_uncompressed(f).rpartition(".")[0]: f for f in files if f.endswith(_SUFFIXES)}
 
 
@@ -133,7 +132,7 @@ def _example(name: str) -> Document:
         raise KschedxError(
             "no-such-example", f"there is no example {name!r}", hint=f"examples: {examples}"
         )
-    content = (resources.files("kschedx") / "examples" / file).read_bytes()
+    content = (_EXAMPLES / file).read_bytes()
     return Document(f"{EXAMPLE}{name}", content)
 
 
