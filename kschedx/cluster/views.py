@@ -139,6 +139,10 @@ class NodeView:
         """What pods may take in all. A resource that is not reported counts as 0."""
         return {name: amount(name, q) for name, q in self.node.status.allocatable.items()}
 
+    @cached_property
+    def image_names(self) -> frozenset[str]:
+        return frozenset([name for image in self.node.status.images for name in image.names])
+
     def most_of(self, pod: PodView) -> int:
         """How many such pods the node could hold if it were empty."""
         needs = {PODS: 1, **pod.requests}

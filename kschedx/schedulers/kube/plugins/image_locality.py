@@ -78,10 +78,9 @@ def _holders(names: frozenset[str], cluster: ClusterView) -> dict[str, tuple[int
     found: dict[str, tuple[int, set[str]]] = {}
     meant = {short_name(name): name for name in sorted(names)} | {name: name for name in names}
     sought = frozenset(meant)
-    for node_name in sorted(cluster.nodes):
+    holders = [n.name for n in cluster.nodes.values() if not sought.isdisjoint(n.image_names)]
+    for node_name in sorted(holders):
         for image in cluster.nodes[node_name].node.status.images:
-            if sought.isdisjoint(image.names):
-                continue  # nearly always, and cheaper than an empty intersection
             for name in sought.intersection(image.names):
                 found.setdefault(meant[name], (image.size_bytes, set()))[1].add(node_name)
     return found
