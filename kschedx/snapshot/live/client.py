@@ -1,6 +1,6 @@
 """The connection to a live cluster: TLS, proxies, and errors in words that hold no secret.
 
-Only GET is ever used. The kubernetes package is imported inside functions because it loads slowly.
+Only GET is ever used. The kubernetes package loads slowly, so it is imported only for proxies.
 """
 
 from __future__ import annotations
@@ -11,10 +11,13 @@ import re
 import ssl
 import tempfile
 from collections.abc import Generator, Iterable, Mapping
+from functools import partial
 from ipaddress import ip_address
+from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import SplitResult, unquote, urlsplit
+from urllib.request import getproxies
 
 from kschedx import __version__
 from kschedx.api.errors import KschedxError
@@ -30,11 +33,15 @@ CONNECTIONS: Final = 6
 """The number of lists that are read at the same time."""
 MAX_ANSWER_BYTES: Final = 2**34
 """Long answers are not held in memory."""
+_PIECE_BYTES: Final = 64 << 10
+"""urllib3 waits for this many compressed bytes before it returns any text."""
 _CONNECT_SECONDS: Final = 10.0
 _READ_SECONDS: Final = 60.0
 _SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 _CERTIFICATE_PROBLEM: Final = re.compile(r"certificate verify failed: ([^(]*)")
 _OK: Final = 200
+_HEADERS: Final = {"User-Agent": f"kschedx/{__version__}", "Accept-Encoding": "gzip"}
+"""gzip is faster even on the same machine: the server sends plain text in many small pieces."""
 
 
 class ClusterOptions(Record):
@@ -82,9 +89,6 @@ class Cluster:
         self._timeout = urllib3.Timeout(
             connect=request_seconds or _CONNECT_SECONDS, read=request_seconds or _READ_SECONDS
         )
-        self._headers = {"User-Agent": f"kschedx/{__version__}"}
-        if not _is_loopback(address.hostname or ""):
-            self._headers["Accept-Encoding"] = "gzip"
         self.shown = shown
         """The cluster in messages, such as "context prod"."""
         self.namespace = target.namespace
@@ -105,7 +109,7 @@ class Cluster:
         """
         import urllib3
 
-        headers = urllib3.HTTPHeaderDict({"Accept": accept, **self._headers})
+        headers = urllib3.HTTPHeaderDict({"Accept": accept, **_HEADERS})
         for name, value in self._login.headers():
             headers.add(name, value)
         timeout = self._timeout if seconds is None else urllib3.Timeout(total=seconds)
@@ -132,8 +136,9 @@ class Cluster:
     def _blocks(self, response: BaseHTTPResponse) -> Generator[bytes, None, None]:
         """The unpacked body. Raises NoAnswerError, or KschedxError if it never ends."""
         size = 0
+        pieces = iter(partial(response.read, _PIECE_BYTES), b"")  # faster than stream()
         try:
-            while block := response.read(PART_BYTES):  # stream() takes long for many small chunks
+            while block := b"".join(islice(pieces, PART_BYTES // _PIECE_BYTES)):
                 yield block
                 size += len(block)
                 if size > MAX_ANSWER_BYTES:
@@ -248,31 +253,43 @@ def _tls(server: Server, login: Login, shown: str) -> ssl.SSLContext:
 
 
 def _pool(server: Server, context: ssl.SSLContext, shown: str) -> PoolManager:
-    """The official client's connections, through a proxy if there is one. Raises KschedxError."""
+    """The connections, through a proxy if there is one. Raises KschedxError."""
+    import urllib3
+
+    urllib3.disable_warnings()
+    local = _is_loopback(urlsplit(_url(server)).hostname or "")
+    may_use_proxy = server.proxy_url or (getproxies() and not local)
+    pool = _proxy_pool(server, shown) if may_use_proxy else urllib3.PoolManager()
+    pool.connection_pool_kw.update(
+        maxsize=CONNECTIONS,
+        ssl_context=context,  # keys stay in memory, not in files
+        cert_reqs=context.verify_mode,
+        server_hostname=server.tls_server_name or None,
+    )
+    return pool
+
+
+def _proxy_pool(server: Server, shown: str) -> PoolManager:
+    """The official client decides which proxy applies, if any. Raises KschedxError."""
     import urllib3
     from kubernetes.client import ApiClient, Configuration
 
-    urllib3.disable_warnings()
     problem, hint = "the address of the proxy is not valid", "check proxy-url and $HTTPS_PROXY"
     try:
         configuration: Any = Configuration(host=_url(server))
-        if server.proxy_url or _is_loopback(urlsplit(_url(server)).hostname or ""):
-            configuration.proxy, configuration.no_proxy = server.proxy_url or None, None
+        if server.proxy_url:
+            configuration.proxy, configuration.no_proxy = server.proxy_url, None
         address = urlsplit(configuration.proxy or "")
         if address.username is not None and not address.scheme.startswith("socks"):
             user = f"{unquote(address.username)}:{unquote(address.password or '')}"
             configuration.proxy_headers = urllib3.make_headers(proxy_basic_auth=user)
             configuration.proxy = f"{address.scheme}://{_without_user(address)}"
-        configuration.connection_pool_maxsize = CONNECTIONS
-        configuration.verify_ssl = not server.insecure_skip_tls_verify
-        configuration.tls_server_name = server.tls_server_name or None
         pool: PoolManager = ApiClient(configuration).rest_client.pool_manager
     except ImportError:
         problem, hint = "a SOCKS proxy needs the Python package PySocks", "install it with kschedx"
     except (ValueError, urllib3.exceptions.HTTPError):
         pass
     else:
-        pool.connection_pool_kw["ssl_context"] = context  # keys stay in memory, not in files
         return pool
     raise KschedxError("proxy-unusable", f"{shown}: {problem}", hint=hint)
 

@@ -5,12 +5,14 @@ from __future__ import annotations
 import gzip
 import json
 import ssl
+import threading
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from kschedx.api.errors import KschedxError
+from kschedx.snapshot.files.parts import PART_BYTES
 from kschedx.snapshot.live import client
 from kschedx.snapshot.live.client import ClusterOptions, NoAnswerError, connect, context_names
 from kschedx.snapshot.live.kubeconfig import Server
@@ -177,6 +179,36 @@ def test_an_answer_without_end(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
         answer = connect(ClusterOptions(kubeconfig=str(path))).get("/api/v1/pods")
         with pytest.raises(KschedxError, match="sent more than 16 GiB in one answer"):
             list(answer.more)
+
+
+def test_a_compressed_list_can_be_decoded_before_its_end_arrives(tmp_path: Path) -> None:
+    text = b"".join(b'{"metadata":{"name":"pod-%d"}},' % number for number in range(400_000))
+    packed, begun = gzip.compress(text, 1), threading.Event()
+    assert len(packed) < PART_BYTES < len(text)
+
+    def reply(handler: Handler) -> None:
+        head = b"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: %d\r\n\r\n"
+        handler.wfile.write(head % len(packed) + packed[:-1])
+        if begun.wait(60):
+            handler.wfile.write(packed[-1:])
+
+    with tls_server(reply) as (address, _):
+        trust = {"server": address, "insecure-skip-tls-verify": True}
+        path = write_kubeconfig(tmp_path / "config", trust, {})
+        answer = connect(ClusterOptions(None, str(path), 10)).get("/api/v1/pods")
+        begun.set()
+        assert b"".join((answer.body, *answer.more)) == text
+
+
+@pytest.mark.parametrize("proxy", ["", "http://proxy:3128"])
+def test_certificates_are_checked_with_and_without_a_proxy(proxy: str) -> None:
+    server = Server(server="https://10.0.0.1", proxy_url=proxy, tls_server_name="api")
+    context = ssl.create_default_context()
+
+    settings = client._pool(server, context, "test").connection_pool_kw
+
+    assert settings["ssl_context"] is context
+    assert (settings["cert_reqs"], settings["server_hostname"]) == (ssl.CERT_REQUIRED, "api")
 
 
 PROXIES = {
