@@ -547,6 +547,8 @@ class ClusterView:
 
     def with_snapshot(self, snapshot: Snapshot) -> ClusterView:
         """The same pods on the same nodes, with other objects to look up (claims, classes)."""
+        if snapshot is self.snapshot:
+            return self
         new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
         return self._known_to(new, (*_OF_NODES, "nominated"))
 

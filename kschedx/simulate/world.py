@@ -116,6 +116,8 @@ class World:
         self.replica_sets: dict[Owner, tuple[Owner, ...]] = dict(initial.replica_sets)
         """Deployment -> its ReplicaSets."""
         self.revisions: dict[Owner, Revisions] = {}
+        self.controllers: dict[Owner, object] = {}
+        """What controllers keep between syncs."""
         self.dirty: dict[Owner, None] = {}
         """Controllers that have something to do."""
         self.touched: dict[str, LivePod] = {}
@@ -287,9 +289,7 @@ class World:
 
     def _free_devices(self, pod: Pod) -> None:
         """The pod has ended, and its devices are free unless other pods use them too."""
-        snapshot = given_back([pod], self.snapshot)
-        if snapshot is not self.snapshot:
-            self.cluster = self.cluster.with_snapshot(snapshot)
+        self.cluster = self.cluster.with_snapshot(given_back([pod], self.snapshot))
 
     def _delete_claims(self, pod: Pod) -> None:
         """The claims that belong to the pod, and deleted ones that only the pod has kept."""
@@ -303,8 +303,7 @@ class World:
             deleted = claim.metadata.deletion_timestamp is not None
             if own or (deleted and self.user_of(claim) is None):
                 snapshot = snapshot.without_object(PersistentVolumeClaim, key)
-        if snapshot is not self.snapshot:
-            self.cluster = self.cluster.with_snapshot(snapshot)
+        self.cluster = self.cluster.with_snapshot(snapshot)
 
     def _mark(self, owner: Owner | None) -> None:
         """The controller, and the one above it, have something to do."""

@@ -6,10 +6,14 @@ Differences: failed pods are replaced without the exponential back-off.
 
 from __future__ import annotations
 
+import enum
+from bisect import insort
+from collections.abc import Iterator
+from operator import attrgetter
 from typing import Final
 
 from kschedx.api.change import replaced
-from kschedx.api.node import NO_EXECUTE
+from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.pod import Affinity, NodeAffinity, Pod
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.api.workloads import ControllerRevision, DaemonSet
@@ -23,7 +27,7 @@ from kschedx.simulate.controllers.templates import (
     pod_suffix,
     template_hash,
 )
-from kschedx.simulate.controllers.turns import Turns
+from kschedx.simulate.controllers.turns import MOST_EQUALS, Turns
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
@@ -90,21 +94,76 @@ def _stays_on(world: World, item: DaemonSet, node: str) -> bool:
     )
 
 
-class _Sync:
-    """One pass over a set."""
+class _State(enum.Enum):
+    """Where a node stands in a rolling update. It can be in several states."""
+
+    CANDIDATE = enum.auto()
+    """Its old pod is available, and waits for its turn."""
+    URGENT = enum.auto()
+    """Its old pod is not available, and is replaced at once."""
+    IN_PROGRESS = enum.auto()
+    """It counts towards maxUnavailable or maxSurge."""
+    AVAILABLE = enum.auto()
+    UNWANTED = enum.auto()
+    """It has an old pod, and should run none."""
+
+
+class _Controller:
+    """The controller of one set, as long as the set, its revisions and the nodes stay the same.
+
+    A rollout syncs several times for each node, so a sync looks only at nodes whose pods changed.
+    """
 
     def __init__(self, world: World, item: DaemonSet) -> None:
         self.world = world
         self.item = item
         self.owner = Owner.of(item)
         self.revisions = world.revisions[self.owner]
+        self.nodes = world.snapshot.all(Node)
         self.tolerations = all_tolerations(item)
-        self.should_run = nodes_for(world, item)
+        self.should_run = set(nodes_for(world, item))
+        self.limits = daemon_set_limits(item, len(self.should_run))
         self.on_node: dict[str, list[LivePod]] = {}
-        for live in world.pods_of(self.owner):
-            node = target_node(live)
-            if node and not (live.terminal and live.terminating):
-                self.on_node.setdefault(node, []).append(live)
+        self.old_pods: set[str] = set()
+        self.due = set(self.should_run)
+        """Nodes that the next sync looks at."""
+        self.nodes_in: dict[_State, set[str]] = {state: set() for state in _State}
+        self._node_of: dict[str, str] = {}
+        self._events_seen = len(world.events)
+        for key in world.owned.get(self.owner, ()):
+            self._notice(key)
+
+    def is_current(self, item: DaemonSet) -> bool:
+        world = self.world
+        return (
+            self.item is item
+            and self.revisions == world.revisions[self.owner]
+            and self.nodes is world.snapshot.all(Node)
+        )
+
+    def _catch_up(self) -> None:
+        """Every change of a pod that matters here is recorded as an event."""
+        for event in self.world.events[self._events_seen :]:
+            if event.pod.owner == self.owner:
+                self._notice(event.pod.key)
+        self._events_seen = len(self.world.events)
+
+    def _notice(self, key: str) -> None:
+        """This pod is new, has changed, or is gone."""
+        self.old_pods.discard(key)
+        if node := self._node_of.pop(key, ""):
+            self.on_node[node] = [live for live in self.on_node[node] if live.key != key]
+            self.due.add(node)
+        live = self.world.pods.get(key)
+        if live is None or live.owner != self.owner:
+            return
+        if self.outdated(live):
+            self.old_pods.add(key)
+        node = target_node(live)
+        if node and not (live.terminal and live.terminating):
+            self._node_of[key] = node
+            insort(self.on_node.setdefault(node, []), live, key=attrgetter("key"))
+            self.due.add(node)
 
     def available(self, live: LivePod) -> bool:
         return live.available(self.item.spec.min_ready_seconds, self.world.now)
@@ -115,23 +174,24 @@ class _Sync:
     def run(self) -> None:
         if self.item.metadata.deletion_timestamp is not None:
             return
+        self._catch_up()
         # The rolling step waits until every node has the pods that it should have.
-        if not self._manage() and self.item.spec.update_strategy.type != ON_DELETE:
-            limits = daemon_set_limits(self.item, len(self.should_run))
-            if limits.max_surge == 0:
-                self._replace(limits.max_unavailable)
-            else:
-                self._surge(limits.max_surge)
-        if not any(self.outdated(live) for live in self.world.pods_of(self.owner)):
+        if not self._manage():
+            self._update_states()
+            if self.item.spec.update_strategy.type != ON_DELETE:
+                roll = self._surge if self.limits.max_surge else self._replace
+                roll()
+        self._catch_up()
+        if not self.old_pods:
             self.world.revisions[self.owner] = self.revisions.advanced()
-        pods = self.world.pods_of(self.owner)
+        pods = (live for name in self.due for live in self.on_node.get(name, ()))
         self.world.resync_when_available(self.owner, pods, self.item.spec.min_ready_seconds)
 
     def _manage(self) -> bool:
         """Whether anything was or should have been written. Upstream: manage."""
         needing: list[str] = []
         going: dict[str, str] = {}
-        for name in sorted({*self.should_run, *self.on_node}):
+        for name in sorted(self.due):
             pods = self.on_node.get(name, [])
             alive = [live for live in pods if not live.terminating]
             if name in self.should_run and not pods:
@@ -179,60 +239,71 @@ class _Sync:
         old = [live for live in pods if self.outdated(live)]
         return [live for live in pods if not self.outdated(live)], old
 
-    def _replace(self, allowed: int) -> None:
-        """With maxSurge 0 an old pod goes before its successor comes. Upstream: rollingUpdate."""
-        unavailable = 0
-        now: list[LivePod] = []
-        candidates: list[LivePod] = []
-        for name in sorted({*self.should_run, *self.on_node}):
-            new, old = self._by_revision(name)
-            if len(old) + len(new) != 1:
-                unavailable += 1
-            elif new:
-                unavailable += not self.available(new[0])
-            elif not self.available(old[0]):
-                unavailable += 1
-                now.append(old[0])
-            else:
-                candidates.append(old[0])
-        for live in (*now, *self._some(candidates, allowed - unavailable, beside=False)):
-            self.world.delete(live.key, why="its revision is old")
+    def _update_states(self) -> None:
+        """Update the nodes that are due. A node stays due while a Ready pod is not available yet."""
+        due, self.due = self.due, set()
+        for names in self.nodes_in.values():
+            names -= due
+        states = self._states_with_surge if self.limits.max_surge else self._states_without_surge
+        for name in due:
+            pods = self.on_node.get(name, [])
+            for state in states(name) if pods or name in self.should_run else ():
+                self.nodes_in[state].add(name)
+            if any(live.ready and not self.available(live) for live in pods):
+                self.due.add(name)
 
-    def _some(self, candidates: list[LivePod], many: int, *, beside: bool) -> list[LivePod]:
-        """So many of them, in the order of Go's map."""
+    def _states_without_surge(self, name: str) -> Iterator[_State]:
+        new, old = self._by_revision(name)
+        pods = new + old
+        if len(pods) != 1 or not self.available(pods[0]):
+            yield _State.IN_PROGRESS
+        if len(pods) == 1 and old:
+            yield _State.CANDIDATE if self.available(old[0]) else _State.URGENT
+
+    def _states_with_surge(self, name: str) -> Iterator[_State]:
+        new, old = self._by_revision(name)
+        if any(self.available(live) for live in (old or new)[:1]):
+            yield _State.AVAILABLE
+        if old and new:
+            yield _State.IN_PROGRESS
+        elif old and name not in self.should_run:
+            yield _State.UNWANTED
+        elif old:
+            yield _State.CANDIDATE if self.available(old[0]) else _State.URGENT
+
+    def _old_pods_in(self, state: _State, most: int | None = None) -> list[LivePod]:
+        """The old pod of each such node, by node name."""
+        return [self._by_revision(name)[1][0] for name in sorted(self.nodes_in[state])[:most]]
+
+    def _next(self, allowed: int, *, beside: bool) -> list[LivePod]:
+        """The old pods to replace now. Candidates come in the order of Go's map."""
+        chosen = self._old_pods_in(_State.URGENT)
+        many = allowed - len(self.nodes_in[_State.IN_PROGRESS])
+        if many <= 0:
+            return chosen
+        candidates = self._old_pods_in(_State.CANDIDATE, many + MOST_EQUALS)
         if len(candidates) <= many:
-            return candidates
+            return chosen + candidates
         successor = self.world.cluster.view(Pod(spec=self.item.spec.template.spec))
         turns = Turns(self.world, successor, beside=beside)
-        left = list(candidates)
-        chosen: list[LivePod] = []
-        while len(chosen) < many:
-            live = turns.next(left)
-            left.remove(live)
+        for _ in range(many):
+            live = turns.next(candidates)
+            candidates.remove(live)
             chosen.append(live)
         return chosen
 
-    def _surge(self, allowed: int) -> None:
+    def _replace(self) -> None:
+        """With maxSurge 0 an old pod goes before its successor comes. Upstream: rollingUpdate."""
+        for live in self._next(self.limits.max_unavailable, beside=False):
+            self.world.delete(live.key, why="its revision is old")
+
+    def _surge(self) -> None:
         """With maxSurge the successor comes beside the old pod."""
-        surging = available = 0
-        wanted: list[LivePod] = []
-        candidates: list[LivePod] = []
-        elsewhere: list[LivePod] = []
-        for name in sorted({*self.should_run, *self.on_node}):
-            new, old = self._by_revision(name)
-            available += any(self.available(live) for live in (old or new)[:1])
-            if not old:
-                continue
-            if new:
-                surging += 1
-            elif name not in self.should_run:
-                elsewhere.append(old[0])
-            else:
-                (candidates if self.available(old[0]) else wanted).append(old[0])
-        for live in (*wanted, *self._some(candidates, allowed - surging, beside=True)):
+        for live in self._next(self.limits.max_surge, beside=True):
             self._create(target_node(live))
         # On nodes that should run none, they stay until enough are available on the others.
-        more = max(available - len(self.should_run), 0)
+        elsewhere = self._old_pods_in(_State.UNWANTED)
+        more = max(len(self.nodes_in[_State.AVAILABLE]) - len(self.should_run), 0)
         gone = [live for live in elsewhere if not self.available(live)]
         gone += [live for live in elsewhere if self.available(live)][:more]
         for live in gone:
@@ -269,4 +340,7 @@ def sync(world: World, item: DaemonSet) -> None:
         world, world.snapshot.get(DaemonSet, f"{item.namespace}/{item.name}") or item
     )
     world.revisions[owner] = known.with_template(template_hash(template), template)
-    _Sync(world, item).run()
+    controller = world.controllers.get(owner)
+    if not isinstance(controller, _Controller) or not controller.is_current(item):
+        controller = world.controllers[owner] = _Controller(world, item)
+    controller.run()
