@@ -5,6 +5,8 @@ import sys
 
 import pytest
 
+from kschedx import __version__
+
 HEAVY = ("kubernetes", "urllib3", "yaml", "msgspec", "mcp", "socketserver")
 
 REPORT_LOADED = """
@@ -35,6 +37,14 @@ def test_an_answer_needs_no_converter_of_options() -> None:
 
     assert "msgspec" in loaded
     assert [name for name in ("kubernetes", "mcp", "pydantic", "rich") if name in loaded] == []
+
+
+def test_the_version_alone_does_not_load_typer() -> None:
+    command = [sys.executable, "-X", "importtime", "-m", "kschedx", "--version"]
+    ended = subprocess.run(command, capture_output=True, text=True, check=True)
+
+    assert ended.stdout == f"kschedx {__version__}\n"
+    assert "typer" not in ended.stderr
 
 
 def loaded_by(arguments: list[str]) -> list[str]:
