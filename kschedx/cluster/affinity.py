@@ -16,6 +16,7 @@ from kschedx.api.meta import LabelSelector
 from kschedx.api.pod import Affinity, PodAffinity, PodAffinityTerm
 from kschedx.api.record import Record
 from kschedx.api.selectors import NOTHING, Selector, SelectorError, parse
+from kschedx.cluster.label_index import LabelIndex, pin_of
 
 
 class AffinityTerm:
@@ -134,3 +135,13 @@ def _preferred(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]
 def affinity_terms(affinity: Affinity, namespace: str) -> AffinityTerms:
     """The terms of a pod in this namespace. Equal ones are one object, so it can be a key."""
     return _parse_terms(_AffinityShape(affinity, namespace))
+
+
+@lru_cache(maxsize=8)
+def required_anti_terms(
+    affinities: frozenset[AffinityTerms],
+) -> LabelIndex[tuple[AffinityTerm, AffinityTerms]]:
+    """Each term with the affinity that has it, by the labels of the pods that it may select."""
+    return LabelIndex(
+        ((term, own), pin_of(term.selector)) for own in affinities for term in own.required_anti
+    )

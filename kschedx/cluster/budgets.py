@@ -12,7 +12,23 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from kschedx.api.record import Record
 from kschedx.api.selectors import Selector, SelectorError, parse
+from kschedx.cluster.label_index import LabelIndex, Pin, pin_of
 from kschedx.cluster.replicas import share
+
+_Parsed = tuple[str, PodDisruptionBudget, Selector]
+
+
+def by_namespace(budgets: Iterable[PodDisruptionBudget]) -> dict[str, LabelIndex[_Parsed]]:
+    """Each budget with its key and its selector, unless the selector is invalid."""
+    found: dict[str, list[tuple[_Parsed, Pin | None]]] = {}
+    for budget in budgets:
+        try:
+            selector = parse(budget.spec.selector)
+        except SelectorError:
+            continue
+        parsed = f"{budget.namespace}/{budget.name}", budget, selector
+        found.setdefault(budget.namespace, []).append((parsed, pin_of(selector)))
+    return {namespace: LabelIndex(own) for namespace, own in found.items()}
 
 
 class BudgetIndex:
@@ -22,13 +38,7 @@ class BudgetIndex:
     """
 
     def __init__(self, budgets: Mapping[str, PodDisruptionBudget], pods: Iterable[Pod]) -> None:
-        self._selectors: dict[str, list[tuple[str, Selector]]] = {}
-        for key, budget in budgets.items():
-            try:
-                selector = parse(budget.spec.selector)
-            except SelectorError:
-                continue
-            self._selectors.setdefault(budget.namespace, []).append((key, selector))
+        self._selectors = by_namespace(budgets.values())
         self._known: dict[tuple[str, frozenset[tuple[str, str]]], list[str]] = {}
         self.pods: dict[str, list[str]] = {}
         """Budget -> the keys of its pods."""
@@ -43,8 +53,8 @@ class BudgetIndex:
         shape = pod.namespace, frozenset(pod.labels.items())  # that of its siblings, too
         known = self._known.get(shape)
         if known is None:
-            own = self._selectors[pod.namespace]
-            known = [key for key, selector in own if selector.matches(pod.labels)]
+            own = self._selectors[pod.namespace].near(pod.labels)
+            known = [key for key, _, selector in own if selector.matches(pod.labels)]
             self._known[shape] = known
         return known
 

@@ -1,4 +1,4 @@
-"""LabelIndex: things that apply to some nodes, found by a node's labels.
+"""LabelIndex: things that apply to some nodes or pods, found by their labels.
 
 With one local volume or one capacity per node, a node looks at its own and not at all the others'.
 """
@@ -9,10 +9,12 @@ import heapq
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Generic, TypeVar
 
+from kschedx.api.selectors import IN, Selector
+
 T = TypeVar("T")
 
 Pin = tuple[str, frozenset[str]]
-"""A label and its values, one of which a node must have."""
+"""A label and its values, one of which a node or pod must have."""
 
 
 def narrowest(pins: Iterable[Pin]) -> Pin | None:
@@ -20,8 +22,15 @@ def narrowest(pins: Iterable[Pin]) -> Pin | None:
     return min(pins, key=lambda pin: (len(pin[1]), pin[0]), default=None)
 
 
+def pin_of(selector: Selector) -> Pin | None:
+    """One of the labels that the selector requires."""
+    pins = [(key, frozenset((value,))) for key, value in selector.exact]
+    pins += [(r.key, r.values) for r in selector.requirements or () if r.operator == IN]
+    return narrowest(pins)
+
+
 class LabelIndex(Generic[T]):
-    """Items in a fixed order, each with a pin that a node must meet, or None for any node."""
+    """Items in a fixed order, each with a pin that labels must meet, or None for any labels."""
 
     def __init__(self, items: Iterable[tuple[T, Pin | None]]) -> None:
         self._items: list[T] = []

@@ -15,7 +15,7 @@ from kschedx.api.quantity import PODS, amount
 from kschedx.api.selectors import Selector
 from kschedx.api.workloads import Namespace
 from kschedx.cluster.accounting import Accounting, Amounts, counted_requests, nonzero_requests
-from kschedx.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms
+from kschedx.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms, required_anti_terms
 from kschedx.cluster.device_claims import given_back, with_claims
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -324,6 +324,11 @@ class ClusterView:
         return {node: tuple(pods) for node, pods in held.items()}
 
     @cached_property
+    def terminating(self) -> tuple[PodView, ...]:
+        """Pods on nodes that are being deleted."""
+        return tuple([pod for node in self.nodes.values() for pod in node.pods if pod.terminating])
+
+    @cached_property
     def affinity_nodes(self) -> tuple[NodeView, ...]:
         """Nodes that hold a pod with any inter-pod term."""
         return tuple(node for node in self.nodes.values() if node.pods_with_affinity)
@@ -343,11 +348,8 @@ class ClusterView:
 
         Supposes that the labels of the pod's namespace are right.
         """
-        selecting = {
-            affinity
-            for affinity in self.required_anti_affinities
-            if any(term.may_match(pod.namespace, pod.labels) for term in affinity.required_anti)
-        }
+        terms = required_anti_terms(self.required_anti_affinities).near(pod.labels)
+        selecting = {own for term, own in terms if term.may_match(pod.namespace, pod.labels)}
         for node in self.required_anti_affinity_nodes if selecting else ():
             if not selecting.isdisjoint(node.required_anti_affinities):
                 pods = node.pods_with_required_anti_affinity
@@ -442,9 +444,15 @@ class ClusterView:
         new = ClusterView(self.snapshot, self.accounting, changed, waiting, by_namespace)
         if waiting is self.waiting:
             self._known_to(new, ("nominated",))
-        affected = (view for name in nodes for view in (self.nodes.get(name), nodes[name]))
-        matters = any(view is not None and view.pods_with_affinity for view in affected)
-        return new if matters else self._known_to(new, _OF_NODES)
+        return self._known_to(new, self._unaffected_by(nodes))
+
+    def _unaffected_by(self, nodes: Mapping[str, NodeView | None]) -> Iterable[str]:
+        """Those of _OF_NODES that stay the same if these nodes change."""
+        pairs = [(self.nodes.get(name), view) for name, view in nodes.items()]
+        if not any(view and view.pods_with_affinity for pair in pairs for view in pair):
+            return _OF_NODES
+        same = all(_repelling(old) == _repelling(new) for old, new in pairs)
+        return ("required_anti_affinities",) if same else ()
 
     def _known_to(self, new: ClusterView, names: Iterable[str]) -> ClusterView:
         """The new view, with these cached properties if they were needed here."""
@@ -559,6 +567,10 @@ _OF_NODES: Final = (
     "required_anti_affinities",
 )
 """Cached properties of a cluster that depend only on nodes that hold pods with inter-pod terms."""
+
+
+def _repelling(node: NodeView | None) -> frozenset[AffinityTerms]:
+    return frozenset() if node is None else node.required_anti_affinities
 
 
 def _node_view(node: Node, pods: tuple[PodView, ...], like: ClusterView | None) -> NodeView:

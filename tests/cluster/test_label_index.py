@@ -1,7 +1,9 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kschedx.cluster.label_index import LabelIndex, narrowest
+from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
+from kschedx.api.selectors import parse
+from kschedx.cluster.label_index import LabelIndex, narrowest, pin_of
 
 KEYS = st.sampled_from(["zone", "host", "disk"])
 VALUES = st.sampled_from(["a", "b", "c"])
@@ -25,3 +27,15 @@ def test_the_narrowest_pin_has_the_fewest_values() -> None:
 
     assert narrowest([wide, narrow, ("host", frozenset("abc"))]) == narrow
     assert narrowest([]) is None
+
+
+@given(exact=LABELS, key=KEYS, operator=st.sampled_from(["In", "NotIn"]), labels=LABELS)
+def test_the_pin_of_a_selector_hides_no_match(
+    exact: dict[str, str], key: str, operator: str, labels: dict[str, str]
+) -> None:
+    selector = parse(LabelSelector(exact, (LabelSelectorRequirement(key, operator, ("a", "b")),)))
+    labels |= exact
+
+    found = list(LabelIndex([(selector, pin_of(selector))]).near(labels))
+
+    assert found or not selector.matches(labels)

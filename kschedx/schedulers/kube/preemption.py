@@ -17,7 +17,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.selectors import Selector, SelectorError, parse
+from kschedx.cluster.budgets import by_namespace
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import COMMON_CRITERIA, best, ranked, unchecked
@@ -75,16 +75,7 @@ class Budgets:
         """1.37: budgets after the first violated one are not charged."""
         self.labels_needed = not release.since(38)
         """Until 1.37 budgets with an empty selector, and pods without labels, do not count."""
-        self._by_namespace: dict[str, list[tuple[str, PodDisruptionBudget, Selector]]] = {}
-        for budget in budgets:
-            try:
-                selector = parse(budget.spec.selector)
-            except SelectorError:
-                continue
-            if not (selector.empty and self.labels_needed):
-                key = f"{budget.namespace}/{budget.name}"
-                own = self._by_namespace.setdefault(budget.namespace, [])
-                own.append((key, budget, selector))
+        self._by_namespace = by_namespace(budgets)
 
     def violated(self, pods: Sequence[PodView]) -> dict[str, tuple[str, ...]]:
         """Pod key -> the budgets that its eviction breaks, if all are evicted in this order.
@@ -94,10 +85,13 @@ class Budgets:
         left: dict[str, int] = {}
         violated: dict[str, tuple[str, ...]] = {}
         for pod in pods:
-            if self.labels_needed and not pod.labels:
+            budgets = self._by_namespace.get(pod.namespace)
+            if budgets is None or (self.labels_needed and not pod.labels):
                 continue
             broken: list[str] = []
-            for key, budget, selector in self._by_namespace.get(pod.namespace, ()):
+            for key, budget, selector in budgets.near(pod.labels):
+                if selector.empty and self.labels_needed:
+                    continue
                 if not selector.matches(pod.labels) or pod.name in budget.status.disrupted_pods:
                     continue
                 left[key] = left.get(key, budget.status.disruptions_allowed) - 1
