@@ -11,7 +11,7 @@ from typing import Final
 
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.published import Facts, Hidden, NodeNames
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, field, replace
 from kschedx.api.words import counted, listed
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt, NodeScore
@@ -173,6 +173,18 @@ def blockers(traces: Iterable[NodeTrace]) -> tuple[tuple[Blocker, ...], tuple[Co
     grouped = [_blocker(subject, group) for (_, subject), group in rejections.items()]
     grouped.sort(key=lambda blocker: _importance(blocker, len(traces)))
     return tuple(grouped), tuple(combinations)
+
+
+def blockers_of_all(
+    traces: Mapping[str, NodeTrace], narrowed_by: tuple[str, ...], node_names: Iterable[str]
+) -> tuple[tuple[Blocker, ...], tuple[Combination, ...]]:
+    """The `blockers` of `traces_of_all`. One node stands for all excluded ones, which is faster."""
+    excluded = tuple([name for name in node_names if name not in traces])
+    grouped, combinations = blockers(traces_of_all(traces, narrowed_by, [*traces, *excluded[:1]]))
+    if excluded:
+        last = replace(grouped[-1], nodes=excluded, alone=excluded, details=(Detail("", excluded),))
+        grouped = (*grouped[:-1], last)
+    return grouped, combinations
 
 
 def _folded(by_node: Iterable[Iterable[tuple[str, Cause]]]) -> Mapping[_Key, str]:

@@ -16,6 +16,7 @@ from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.claims import StorageExhausted
 from kschedx.engine.causes.devices import DevicesElsewhere
 from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
+from kschedx.engine.verdict import NodeTrace
 from kschedx.explain.agreement import Agreement, AgreementStatus, Replayed, compare
 from kschedx.explain.also_blocked import AlsoBlocked
 from kschedx.explain.blockers import (
@@ -23,7 +24,7 @@ from kschedx.explain.blockers import (
     Combination,
     NodeResult,
     ReportedCause,
-    blockers,
+    blockers_of_all,
     causes_of,
     node_results,
     traces_of_all,
@@ -338,12 +339,13 @@ def explain(
         )
     before_nodes = attempt.held or attempt.prefilter
     rejection = causes_of([before_nodes] if before_nodes is not None else [])
-    traces = []
+    by_node: Mapping[str, NodeTrace] = {}
+    names: Iterable[str] = ()
     if before_nodes is None and not attempt.error:
-        traces = list(attempt.traces.values())
-        if attempt.narrowed_to is not None:
-            traces = list(traces_of_all(attempt.traces, attempt.narrowed_by, cluster.nodes))
-    grouped, combinations = blockers(traces)
+        by_node = attempt.traces
+        names = by_node if attempt.narrowed_to is None else cluster.nodes
+    traces = traces_of_all(by_node, attempt.narrowed_by, names)
+    grouped, combinations = blockers_of_all(by_node, attempt.narrowed_by, names)
     evidence = replace(evidence, blockers=grouped)
     served = situation is not Situation.SCHEDULER_NOT_SERVED
     waits_for_retry = situation is Situation.FITS_NOW and pod.metadata.uid and not supposed

@@ -142,12 +142,12 @@ def _unbound_claims(
 
 def _inaccessible_volumes(by_node: CausesByNode, cluster: ClusterView) -> Iterator[Remark]:
     """From which nodes a volume is accessible, and why the pod does not fit those."""
-    volumes: dict[str, tuple[VolumeOutOfReach, list[str]]] = {}
+    volumes: dict[str, tuple[VolumeOutOfReach, set[str]]] = {}
     excluded: set[str] = set()
     for name, on_node in by_node.items():
         for cause in on_node:
             if isinstance(cause, VolumeOutOfReach):
-                volumes.setdefault(cause.volume, (cause, []))[1].append(name)
+                volumes.setdefault(cause.volume, (cause, set()))[1].add(name)
             elif isinstance(cause, NodeAffinityMismatch):
                 excluded.add(name)
     allowed = [name for name in by_node if name not in excluded]
@@ -286,7 +286,8 @@ def loses_data(claim: str, cluster: ClusterView) -> bool:
 
 
 def _lost_disks(causes: Iterable[Cause], cluster: ClusterView) -> Iterator[Remark]:
-    for cause in dict.fromkeys(c for c in causes if isinstance(c, VolumeOutOfReach)):
+    by_claim = {c.claim: c for c in causes if isinstance(c, VolumeOutOfReach)}
+    for cause in by_claim.values():
         missing = missing_hosts(cause.volume, cluster)
         if missing:
             volume = cluster.snapshot.get(PersistentVolume, cause.volume)

@@ -137,7 +137,7 @@ def what_if(attempt: Attempt, cluster: ClusterView, place: Place) -> WhatIf:
 
 
 def _after_terminating(pod: PodView, cluster: ClusterView, place: Place) -> AfterTerminating | None:
-    leaving = [pod for node in cluster.nodes.values() for pod in node.pods if pod.terminating]
+    leaving = cluster.terminating
     nodes = place(pod, cluster.without_pods(p.key for p in leaving)) if leaving else ()
     if not nodes:
         return None

@@ -230,7 +230,8 @@ class PreemptReport(PodReport, kw_only=True):
 
     def _about_shortlist(self, shortlist: Shortlist) -> str:
         stops = f"the scheduler compares only {shortlist.size} candidates, from a random start"
-        others = [name for name in shortlist.may_nominate if name not in self.nominated]
+        best = set(self.nominated)
+        others = [name for name in shortlist.may_nominate if name not in best]
         if others:
             return f"{stops}, so it may choose {listed(others, 'or')} instead"
         same = "one of these" if len(self.nominated) > 1 else self.nominated[0]

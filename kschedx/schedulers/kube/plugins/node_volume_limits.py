@@ -220,6 +220,15 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
 
     name: ClassVar[str] = "NodeVolumeLimits"
     has_prefilter: ClassVar[bool] = True
+    _latest: list[tuple[Snapshot, Mapping[str, set[Handle]]]] = []  # noqa: RUF012 - one for each record
+    """The attachments of the last snapshot: `verify` asks for them once for each pod."""
+
+    def _attached(self, snapshot: Snapshot) -> Mapping[str, set[Handle]]:
+        latest = self._latest[0] if self._latest else None
+        if latest is None or latest[0] is not snapshot:
+            latest = snapshot, _attachments(snapshot)
+            self._latest[:] = [latest]
+        return latest[1]
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         snapshot = cluster.snapshot
@@ -229,9 +238,9 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             return SKIP
         attached: Mapping[str, set[Handle]] = {}
         anywhere: frozenset[Handle] | None = frozenset()
-        if self.release.minor >= 32:
+        if self.release.minor >= 32 and snapshot.read(CSINode):
             if snapshot.read(VolumeAttachment):
-                attached = _attachments(snapshot)
+                attached = self._attached(snapshot)
             elif snapshot.read(PersistentVolume):
                 anywhere = _attachable_anywhere(cluster, volumes)
             else:
