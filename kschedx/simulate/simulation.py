@@ -32,6 +32,8 @@ victims keep coming back."""
 MOST_REFUSALS: Final = 100
 """Nor does a run in which a kubelet refuses more pods of one controller at the same moment: they are
 recreated and refused again, as in a real cluster."""
+_EVENTS_PER_POD: Final = 10
+"""Allowed besides MOST_EVENTS for each pod of a watched workload."""
 _OVERDUE_SECONDS: Final = 60
 """The kubelet of a pod that should have been gone this long ago does nothing more."""
 _START_FAILURES: Final = frozenset(
@@ -139,7 +141,8 @@ class Simulation:
 
         `until`: run only until this is true, however long nothing changes.
         """
-        for _ in range(MOST_EVENTS):
+        pods = sum(len(self.world.pods_of_workload(owner)) for owner in self.world.watched)
+        for _ in range(MOST_EVENTS + _EVENTS_PER_POD * pods):
             self._settle()
             if until is not None and until():
                 return

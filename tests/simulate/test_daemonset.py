@@ -2,8 +2,12 @@
 
 from typing import Any
 
+import pytest
+
 from kschedx.api.change import replaced
 from kschedx.api.workloads import DaemonSet
+from kschedx.simulate import simulation
+from kschedx.simulate.controllers import daemonset
 from kschedx.simulate.scenarios.rollout.change import with_template
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
@@ -86,3 +90,40 @@ def test_the_rolling_step_waits_while_a_quota_refuses_a_pod_elsewhere() -> None:
     rollout = rolled(snapshot)
 
     assert _deleted(rollout) == []
+
+
+def _on_nodes(count: int, own: Raw | None = None) -> Snapshot:
+    names = [f"n{number}" for number in range(count)]
+    return cluster(*map(node, names), daemon_set("web", "1", *names, own=own))
+
+
+@pytest.mark.parametrize("min_ready_seconds", [0, 7])
+@pytest.mark.parametrize(("surge", "unavailable"), [(0, 1), (0, "20%"), (1, 0), ("20%", 0)])
+def test_looking_at_changed_nodes_equals_looking_at_all(
+    surge: int | str,
+    unavailable: int | str,
+    min_ready_seconds: int,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    rolling = {"maxSurge": surge, "maxUnavailable": unavailable}
+    strategy = {"type": "RollingUpdate", "rollingUpdate": rolling}
+    snapshot = _on_nodes(45, {"updateStrategy": strategy, "minReadySeconds": min_ready_seconds})
+
+    def events() -> list[object]:
+        steps = _step(snapshot, "second"), _step(snapshot, "third")
+        rollout = rolled(snapshot, *steps, never_ready=True)
+        assert rollout.complete
+        return [(event.at, event.code, event.pod.key, event.node) for event in rollout.events]
+
+    remembering = events()
+    monkeypatch.setattr(daemonset._Controller, "is_current", lambda *_: False)
+
+    assert remembering == events()
+
+
+def test_a_long_rollout_does_not_count_as_endless(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(simulation, "MOST_EVENTS", 20)
+
+    rollout = rolled(_on_nodes(10, {"minReadySeconds": 5}))
+
+    assert (rollout.settled, rollout.complete) == (True, True)

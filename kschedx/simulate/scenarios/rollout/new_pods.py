@@ -8,7 +8,9 @@ has room for it before the rollout: all that it could get is the room that the r
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import islice
 from typing import Final
+from weakref import WeakKeyDictionary
 
 from kschedx.api.change import replaced
 from kschedx.api.meta import ObjectMeta
@@ -32,11 +34,21 @@ MOST_SIMULATED: Final = 4
 
 ExtraPods = Mapping[Owner, PodView]
 """Workload -> one more pod of it, which has no room in the cluster."""
+_SAMPLE: Final = 32
+"""About this many nodes are tried first: in most clusters one of them has room."""
+_known: Final = WeakKeyDictionary[ClusterView, ExtraPods]()
+"""All rollouts that begin with one cluster have the same extra pods."""
 
 
 def extra_pods(control_plane: ControlPlane, snapshot: Snapshot) -> ExtraPods:
     """Those of the highest priority first: preemption helps least against them."""
     state = control_plane.initial_state(snapshot)
+    if state.cluster not in _known:
+        _known[state.cluster] = _extra_pods(control_plane, state)
+    return _known[state.cluster]
+
+
+def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
     extra: dict[Owner, PodView] = {}
     for owner, keys in sorted(state.owned.items()):
         live = state.pods[min(keys)]
@@ -71,6 +83,10 @@ def _waiting(pod: Pod) -> Pod:
 def _has_room(pod: PodView, control_plane: ControlPlane, cluster: ClusterView) -> bool:
     """Whether it gets a node, or at least may."""
     if control_plane.scheduler.held(pod, cluster) is not None:
+        return True
+    rules = control_plane.scheduler.rules_if_tried(pod, cluster)
+    sample = islice(cluster.nodes.values(), 0, None, 1 + len(cluster.nodes) // _SAMPLE)
+    if rules is not None and any(map(rules.fits, sample)):
         return True
     decision = control_plane.decisions.session([pod], cluster)[pod.key]
     evicts = decision.preemption is not None and bool(decision.preemption.nominated)
