@@ -24,7 +24,7 @@ from kschedx.cli.options import (
     with_groups,
 )
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import max_bytes, read, refuse_stdin_twice
+from kschedx.cli.reading import max_bytes, read, reading_bar, refuse_stdin_twice
 from kschedx.cli.writing import EXIT_FINDING, write_report
 
 if TYPE_CHECKING:
@@ -189,12 +189,13 @@ def check(
         node_loss=node_loss,
     )
     limit = max_bytes(sources)
-    new = read_manifests(paths, namespace, limit, allow_empty=allow_empty)
-    _refuse_unchecked(new, paths, sources, allow_empty=allow_empty)
-    known = Known(
-        base=read_manifests(base, namespace, limit) if base else None,
-        accepted=_accepted(settings.baseline) if write_baseline is None else (),
-    )
+    with reading_bar([*paths, *(base or ())], display):
+        new = read_manifests(paths, namespace, limit, allow_empty=allow_empty)
+        _refuse_unchecked(new, paths, sources, allow_empty=allow_empty)
+        known = Known(
+            base=read_manifests(base, namespace, limit) if base else None,
+            accepted=_accepted(settings.baseline) if write_baseline is None else (),
+        )
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
     with progress_bar(sys.stderr, "checking", quiet=display.quiet):
         report = answer(snapshot, new, setup, settings, known)

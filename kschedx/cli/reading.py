@@ -1,15 +1,17 @@
 """From the options of a command to a snapshot and the schedulers to replay."""
 
 import gc
+import io
 import math
 import re
 import sys
 from collections.abc import Sequence
+from contextlib import AbstractContextManager, suppress
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final
 
 from kschedx.api.errors import EXIT_USAGE, KschedxError, UsageError
-from kschedx.api.words import printable
+from kschedx.api.words import OnProgress, printable
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.progress import progress_bar
 
@@ -51,9 +53,7 @@ def read(
     limit = max_bytes(sources)
     if sources.filenames:
         _refuse_cluster_options(sources)
-        # The command that fills a pipe may ask for a password on the same terminal.
-        piped = any(name == "-" or name.startswith("/dev/") for name in sources.filenames)
-        with progress_bar(sys.stderr, "reading files", quiet=display.quiet or piped):
+        with reading_bar(sources.filenames, display):
             base = read_files(sources.filenames, complete=sources.complete, max_bytes=limit)
     else:
         base = _read_cluster(sources, display, partial=partial)
@@ -79,6 +79,23 @@ def read(
     if display.verbose:
         _print_details(snapshot, setup)
     return snapshot, setup
+
+
+def reading_bar(paths: Sequence[str], display: Display) -> AbstractContextManager[OnProgress]:
+    """Shown while files are read.
+
+    The command that fills a pipe may ask for a password on the same terminal. So the bar waits for
+    the first byte of standard input, and is not shown for other pipes.
+    """
+    quiet = display.quiet or any(path.startswith("/dev/") for path in paths)
+    if "-" in paths and not quiet:
+        stdin = getattr(sys.stdin, "buffer", None)
+        quiet = True
+        with suppress(OSError, ValueError):  # reading reports it
+            quiet = not (
+                isinstance(stdin, io.BufferedReader) and not stdin.isatty() and stdin.peek()
+            )
+    return progress_bar(sys.stderr, "reading files", quiet=quiet)
 
 
 def _collect_garbage_beside(snapshot: "Snapshot") -> None:

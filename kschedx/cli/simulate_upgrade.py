@@ -20,7 +20,7 @@ from kschedx.cli.options import (
     with_groups,
 )
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import max_bytes, read, seconds
+from kschedx.cli.reading import max_bytes, read, reading_bar, seconds
 from kschedx.cli.upgrade_nodes import Cloud, NodeUpgrade, upgrade_nodes
 from kschedx.cli.writing import EXIT_FINDING, write_report
 
@@ -234,11 +234,9 @@ def simulate_upgrade(
     else:
         applied = None
         if to is not None:
-            applied = targets(
-                read_manifests((to,), namespace, max_bytes=max_bytes(sources)),
-                snapshot,
-                setup.server,
-            )
+            with reading_bar((to,), display):
+                manifests = read_manifests((to,), namespace, max_bytes=max_bytes(sources))
+            applied = targets(manifests, snapshot, setup.server)
         change = RequestedChange(
             images=[_image(text) for text in image or ()],
             requests=[parse_requests(text) for text in requests or ()],
