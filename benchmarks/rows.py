@@ -8,7 +8,7 @@ from functools import partial
 from itertools import chain
 
 from benchmarks.bench import Bench
-from benchmarks.clusters import devices, drain, karpenter, large, volcano, workloads
+from benchmarks.clusters import devices, drain, every_node, karpenter, large, volcano, workloads
 from benchmarks.clusters.objects import Raw, write_case, write_list
 from benchmarks.live import serve
 
@@ -55,6 +55,8 @@ CLUSTERS: dict[str, Callable[[], Iterable[Raw]]] = {
     "rollout.json": lambda: chain(workloads.cluster(), workloads.waiting()),
     "roomy.json": partial(workloads.cluster, cpu="16"),
     "manifests.json": workloads.manifests,
+    "daemons.json": every_node.cluster,
+    "full.json": partial(every_node.cluster, full=True),
     "drain.json": drain.cluster,
     "one-new-pod.json": partial(karpenter.cluster, nodes=100, pools=5, pods=1),
     "new-pods.json": partial(karpenter.cluster, nodes=2000, pools=20, pods=5000),
@@ -83,6 +85,7 @@ def make(bench: Bench, name: str) -> None:
 
 LARGEST = "5,000 nodes, 50,000 pods"
 BUSY = "1,000 nodes, 10,000 pods"
+VARIED = "2,000 nodes, 20,000 pods"
 ROWS = (
     Row("version", "`kschedx --version`", "kschedx --version", AtMost(0.1)),
     Row("help", "`kschedx --help`", "kschedx --help", AtMost(0.15)),
@@ -117,6 +120,21 @@ ROWS = (
         f"`why` for 300 Pending pods of 30 kinds: {BUSY}",
         "kschedx why -f queue.json --complete",
         AtMost(5),
+    ),
+    Row(
+        "why-daemon",
+        f"`why` for one pod of a DaemonSet: {VARIED}",
+        "kschedx why agent-0 -f full.json --complete",
+    ),
+    Row(
+        "why-daemons",
+        f"`why` for 200 Pending pods of a DaemonSet: {VARIED}",
+        "kschedx why -l app=agent -f full.json --complete",
+    ),
+    Row(
+        "why-budgets",
+        f"`why` for a pod that evicts others, 800 disruption budgets: {VARIED}",
+        "kschedx why urgent -f full.json --complete",
     ),
     Row(
         "why-devices",
@@ -173,6 +191,11 @@ ROWS = (
         AtMost(10),
     ),
     Row(
+        "verify-volumes",
+        f"`verify` with anti-affinity and 2,000 volumes: {VARIED}",
+        "kschedx verify -f daemons.json --complete",
+    ),
+    Row(
         "upgrade",
         f"`simulate-upgrade` of 30 pods among 200 that wait: {BUSY}",
         "kschedx simulate-upgrade sts/database -f rollout.json --complete",
@@ -183,6 +206,16 @@ ROWS = (
         f"`simulate-upgrade --all`, 300 workloads: {BUSY}",
         "kschedx simulate-upgrade --all -f rollout.json --complete",
         AtMost(30),
+    ),
+    Row(
+        "upgrade-among",
+        f"`simulate-upgrade` of one of 800 workloads with anti-affinity: {VARIED}",
+        "kschedx simulate-upgrade deploy/app-0 -f daemons.json --complete",
+    ),
+    Row(
+        "upgrade-daemon",
+        f"`simulate-upgrade` of a DaemonSet, node by node: {VARIED}",
+        "kschedx simulate-upgrade ds/agent -f daemons.json --complete",
     ),
     Row(
         "upgrade-nodes",

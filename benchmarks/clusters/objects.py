@@ -18,10 +18,20 @@ API_VERSIONS = {
     "policy/v1": ("PodDisruptionBudget",),
     "resource.k8s.io/v1": ("DeviceClass", "ResourceClaim", "ResourceSlice"),
     "scheduling.volcano.sh/v1beta1": ("PodGroup", "Queue"),
-    "storage.k8s.io/v1": ("StorageClass",),
-    "v1": ("Node", "Pod"),
+    "storage.k8s.io/v1": ("CSINode", "StorageClass", "VolumeAttachment"),
+    "v1": ("Node", "PersistentVolume", "PersistentVolumeClaim", "Pod"),
 }
-WITHOUT_NAMESPACE = {"DeviceClass", "Node", "NodePool", "Queue", "ResourceSlice", "StorageClass"}
+WITHOUT_NAMESPACE = {
+    "CSINode",
+    "DeviceClass",
+    "Node",
+    "NodePool",
+    "PersistentVolume",
+    "Queue",
+    "ResourceSlice",
+    "StorageClass",
+    "VolumeAttachment",
+}
 NAMESPACE = "prod"
 VERSION_OF = {kind: version for version, kinds in API_VERSIONS.items() for kind in kinds}
 
