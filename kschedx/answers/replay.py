@@ -139,8 +139,8 @@ class Replay:
         rolls_out = partial(self._rolls_out, pod)
         return fixes_for_pod(attempt, self.cluster, self.scheduler, rolls_out, thorough=thorough)
 
-    def _rolls_out(self, pod: Pod, edits: Edits) -> bool:
-        """Whether the pod's workload can be changed in this way while it runs."""
+    def _rolls_out(self, pod: Pod, edits: Edits) -> bool | None:
+        """Whether the pod's workload can be changed in this way while it runs; None if unknown."""
         workload = template_owner(pod, self.snapshot)
         if workload is None or isinstance(workload, ReplicaSet):
             return True

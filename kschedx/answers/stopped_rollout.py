@@ -6,6 +6,8 @@ older revision.
 
 from __future__ import annotations
 
+from typing import Final
+
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import listed
@@ -25,21 +27,41 @@ from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.workloads import LowerPartition, SetStrategy
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.description import describe, outcome_of
 from kschedx.simulate.scenarios.rollout.fixes import rollout_fixes, strategies
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.simulate.world import SchedulingPolicy, World
 from kschedx.snapshot.snapshot import Snapshot
+
+MOST_LOOKS_FOR_FIX: Final = 500_000
+"""Nodes that the scheduler may look at in the rollout of a fix: 500 pods on 1,000 nodes."""
+
+
+class _TooLongError(Exception):
+    """The rollout is still making progress."""
+
+
+class _Limited(SchedulingPolicy):
+    """Ends a long run. If pods were evicted, it goes on: they may find no other node."""
+
+    last_look: int
+
+    def on_assumed(self, world: World, live: LivePod) -> None:
+        if world.decisions.looked_at > self.last_look and not world.evictions:
+            raise _TooLongError
 
 
 def rolls_out(
     edits: Edits, pod: Pod, workload: Rollable, cluster: ClusterView, control_plane: ControlPlane
-) -> bool:
+) -> bool | None:
     """Whether a change of the pod's template reaches the pod, and leaves no more pods waiting.
 
     The change replaces all pods of the workload: played as `simulate-upgrade` plays it.
+    None if the rollout is too long to play to its end.
     """
     if isinstance(workload, Deployment) and workload.spec.paused:
         return False
@@ -50,7 +72,11 @@ def rolls_out(
     snapshot = cluster.snapshot
     if not replaces_waiting_pods(workload):
         snapshot = snapshot.without_object(Pod, pod.key)
-    played = Rollout(control_plane, snapshot, [changed]).simulate()
+    limited = _Limited(control_plane.decisions.looked_at + MOST_LOOKS_FOR_FIX)
+    try:
+        played = Rollout(control_plane, snapshot, [changed], policy=limited).simulate()
+    except _TooLongError:
+        return None
     if not played.settled or any(live.key == pod.key for live in played.old):
         return False
     if outcome_of(played) is not RolloutOutcome.DEADLOCK:

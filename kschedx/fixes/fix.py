@@ -30,7 +30,7 @@ class Fix(Record):
     placed_count: int | None = None
     """How many of those get a node."""
     complete: bool = True
-    """False if it helps only in part: the result says how far."""
+    """False if it helps only in part, or was checked only in part: the result says how far."""
     harm: str = ""
     """Why not to do it; empty if it does no harm."""
     steps: tuple[Step, ...] = ()

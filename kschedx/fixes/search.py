@@ -112,14 +112,15 @@ def fixes_for_pod(
     attempt: Attempt,
     cluster: ClusterView,
     scheduler: Scheduler,
-    rolls_out: Callable[[Edits], bool] = lambda _: True,
+    rolls_out: Callable[[Edits], bool | None] = lambda _: True,
     *,
     thorough: bool = False,
 ) -> Fixes:
     """Fixes for a pod that fits no node, in the order in which to try them.
 
     Among equally cheap fixes, the one that helps more pods of the same controller comes first.
-    `rolls_out` says whether a change of the template works for the pod's whole workload.
+    `rolls_out` says whether a change of the template works for the pod's whole workload, or
+    returns None if it does not know.
     `thorough`: find more than the first few.
     """
     replays = _PodReplays(attempt.pod.pod, cluster, scheduler, rolls_out)
@@ -131,7 +132,9 @@ def fixes_for_pod(
     limit_hit = replays.exhausted and len(fixes) < most
     siblings = () if large else _siblings(attempt.pod.pod, cluster)
     described = [replays.described(fix, siblings) for fix in fixes]
-    items = tuple(sorted(described, key=lambda fix: (fix.cost, -(fix.placed_count or 0))))
+    items = tuple(
+        sorted(described, key=lambda fix: (not fix.complete, fix.cost, -(fix.placed_count or 0)))
+    )
     return Fixes(
         items,
         tuple(replays.harmful[: most if thorough else _MOST_HARMFUL]),
@@ -164,7 +167,7 @@ class _PodReplays:
         pod: Pod,
         cluster: ClusterView,
         scheduler: Scheduler,
-        rolls_out: Callable[[Edits], bool],
+        rolls_out: Callable[[Edits], bool | None],
     ) -> None:
         self.rolls_out = rolls_out
         self.pod = pod
@@ -208,7 +211,10 @@ class _PodReplays:
         cost = fix.harm or harm(fix.edits, self.pod, self.cluster)
         if not cost:
             changes = any(isinstance(edit, PodEdit) for edit in fix.edits)
-            return fix if not changes or self.rolls_out(fix.edits) else None
+            works = self.rolls_out(fix.edits) if changes else True
+            if works is None:
+                return replace(fix, complete=False)
+            return fix if works else None
         one_kind = len({edit.code for edit in fix.edits}) == 1
         if one_kind and not _alike(fix.edits, self.harmful):
             self.harmful.append(replace(fix, harm=cost))
@@ -320,6 +326,11 @@ class _PodReplays:
             count = every if placed == waiting else f"{placed} of the {waiting}"
             result += f" ({count} waiting pods of {owner.kind} {owner.name})"
             fix = replace(fix, waiting_count=waiting, placed_count=placed)
+        if not fix.complete:
+            result += (
+                "; not checked: whether the rollout completes (too many pods; run kschedx "
+                "simulate-upgrade with this change first)"
+            )
         made = steps(fix.edits, self.pod, self.cluster)
         return replace(fix, result=result, steps=made)
 

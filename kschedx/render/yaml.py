@@ -7,7 +7,7 @@ from typing import Any, Final
 import yaml
 
 from kschedx.api.errors import KschedxError
-from kschedx.api.words import CI_COMMAND, has_hidden_characters
+from kschedx.api.words import CI_COMMAND, has_hidden_characters, printable
 from kschedx.cluster.ownership import WITH_TEMPLATE
 from kschedx.fixes.commands import compact
 from kschedx.fixes.fix import Fix
@@ -42,7 +42,8 @@ def render_kustomization(fix: Fix) -> str:
             "this fix changes no workload, so there is no patch for it",
             hint="leave out -o yaml to see what to do",
         )
-    return _shown({"patches": patches})
+    warning = "" if fix.complete else f"# {printable(fix.result)}\n"
+    return warning + _shown({"patches": patches})
 
 
 def _shown(values: dict[str, Any]) -> str:
