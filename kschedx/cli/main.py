@@ -117,7 +117,9 @@ def _add_commands(arguments: Sequence[str]) -> None:
 
 def run_and_exit() -> NoReturn:
     """Run the command line of this process and exit."""
-    if sys.stdout is None:  # the caller closed it
+    if sys.stdin is None:  # the caller closed it
+        sys.stdin = Path(os.devnull).open()  # noqa: SIM115 - stays open like the real one
+    if sys.stdout is None:
         sys.stdout = Path(os.devnull).open("w")  # noqa: SIM115 - stays open like the real one
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # for terminals that only support ASCII

@@ -1,12 +1,11 @@
 """From the options of a command to a snapshot and the schedulers to replay."""
 
 import gc
-import io
 import math
 import re
 import sys
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final
 
@@ -82,20 +81,9 @@ def read(
 
 
 def reading_bar(paths: Sequence[str], display: Display) -> AbstractContextManager[OnProgress]:
-    """Shown while files are read.
-
-    The command that fills a pipe may ask for a password on the same terminal. So the bar waits for
-    the first byte of standard input, and is not shown for other pipes.
-    """
-    quiet = display.quiet or any(path.startswith("/dev/") for path in paths)
-    if "-" in paths and not quiet:
-        stdin = getattr(sys.stdin, "buffer", None)
-        quiet = True
-        with suppress(OSError, ValueError):  # reading reports it
-            quiet = not (
-                isinstance(stdin, io.BufferedReader) and not stdin.isatty() and stdin.peek()
-            )
-    return progress_bar(sys.stderr, "reading files", quiet=quiet)
+    """Shown while files are read. Not for a pipe: the command that fills it may ask for a password."""
+    piped = any(path == "-" or path.startswith("/dev/") for path in paths)
+    return progress_bar(sys.stderr, "reading files", quiet=display.quiet or piped)
 
 
 def _collect_garbage_beside(snapshot: "Snapshot") -> None:

@@ -3,7 +3,6 @@
 import io
 import threading
 import time
-from typing import Any
 
 import pytest
 
@@ -72,23 +71,3 @@ def test_commands_say_what_they_do(
 
     assert "reading files" in terminal.getvalue()
     assert doing in terminal.getvalue()
-
-
-def test_the_bar_waits_for_the_first_byte_of_a_pipe(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Until then kubectl may ask for a password."""
-    terminal, shown_before = Terminal(), []
-
-    class Pipe(io.BytesIO):
-        def readinto(self, buffer: Any) -> int:
-            shown_before.append(terminal.getvalue())
-            return super().readinto(buffer)
-
-    node = b'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n1"}}'
-    monkeypatch.setenv("TERM", "xterm")
-    monkeypatch.setattr("sys.stderr", terminal)
-    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BufferedReader(Pipe(node))))
-    monkeypatch.setattr(threading.Timer, "start", lambda timer: timer.function())
-
-    assert run(["why", "-f", "-"]) == 0
-    assert shown_before[0] == ""
-    assert "reading files" in terminal.getvalue()

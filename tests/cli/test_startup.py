@@ -47,6 +47,13 @@ def test_the_version_alone_does_not_load_typer() -> None:
     assert "typer" not in ended.stderr
 
 
+def test_closed_standard_input_is_empty() -> None:
+    command = ["sh", "-c", '"$0" -m kschedx why -f - <&-', sys.executable]
+    ended = subprocess.run(command, capture_output=True, text=True, check=False)
+
+    assert ended.stderr.startswith("error[empty-file]")
+
+
 def loaded_by(arguments: list[str]) -> list[str]:
     """The packages that a command line loads."""
     ended = subprocess.run(
