@@ -6,6 +6,7 @@ older revision.
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Final
 
 from kschedx.api.pod import Pod
@@ -46,12 +47,18 @@ class _TooLongError(Exception):
 
 
 class _Limited(SchedulingPolicy):
-    """Ends a long run. If pods were evicted, it goes on: they may find no other node."""
+    """Ends a long run, unless a pod was evicted or other pods took room: then the end matters."""
 
     last_look: int
 
     def on_assumed(self, world: World, live: LivePod) -> None:
-        if world.decisions.looked_at > self.last_look and not world.evictions:
+        if world.decisions.looked_at <= self.last_look or world.evictions or not world.changes:
+            return
+        _, began = world.changes[0]
+        bound = (
+            each.workload for each in islice(world.events, began, None) if each.code == "bound"
+        )
+        if world.workload_of(live) in world.watched and world.watched.issuperset(bound):
             raise _TooLongError
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from benchmarks.clusters import every_node
-from benchmarks.clusters.objects import write_list
+from benchmarks.clusters.objects import apart, node, node_name, pod, pod_spec, running, write_list
 from kschedx.answers import stopped_rollout
 from kschedx.cli.main import run
 
@@ -49,3 +49,21 @@ def test_short_rollouts_and_those_with_evictions_are_played_to_the_end(
         "from 100m to 80m -> fits node-0000 (all 4 waiting pods of DaemonSet agent)\n"
         in capsys.readouterr().out
     )
+
+
+def test_a_fix_that_loses_room_to_other_pods_is_not_shown(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """A smaller pod fits the small node, but waiting pods take the nodes of the others."""
+    monkeypatch.setattr(stopped_rollout, "MOST_LOOKS_FOR_FIX", 500)
+    homes = ["", *map(node_name, range(40))]
+    web = running("Deployment", "web", pod_spec(3000, **apart("web")), homes)
+    nodes = [*(node(number, "4") for number in range(40)), node(40, "2500m")]
+    others = [pod(f"batch-{number}", pod_spec(3000)) for number in range(3)]
+    write_list(tmp_path / "cluster.json", [*nodes, *web, *others])
+
+    run(["why", "web-1-0", "-f", str(tmp_path / "cluster.json"), "--complete"])
+
+    text = capsys.readouterr().out
+    assert "add one node" in text
+    assert "to 2500m" not in text
