@@ -328,8 +328,8 @@ class _PodReplays:
             fix = replace(fix, waiting_count=waiting, placed_count=placed)
         if not fix.complete:
             result += (
-                "; not checked: whether the rollout completes (too many pods; run kschedx "
-                "simulate-upgrade with this change first)"
+                "; not checked: whether the rollout completes. It replaces many pods, so test the "
+                "changed manifest first with kschedx simulate-upgrade --to FILE"
             )
         made = steps(fix.edits, self.pod, self.cluster)
         return replace(fix, result=result, steps=made)
