@@ -24,9 +24,7 @@ def write_fixes(page: Page, fixes: Fixes, waiting: str, *, indent: int = 0) -> N
     if waiting:
         page.write(Text(waiting), indent=indent + 2)
     write_numbered(page, fixes.items, indent=indent + 2, shorten=True)
-    page.paragraphs(
-        (("Don't", f"{fix.message}: {fix.harm}") for fix in fixes.avoid), indent=indent + 2
-    )
+    _write_harmful(page, fixes.avoid, indent + 2)
     if fixes.limit_hit:
         stopped = f"stopped after {fixes.replays} replays; other changes may help too"
         page.write(Text(stopped, style="quiet"), indent=indent + 2)
@@ -39,7 +37,12 @@ def write_simulated(page: Page, fixes: Sequence[Fix], avoid: Sequence[Fix]) -> N
         heading = "(each simulated)" if fixes else "(each simulated): no safe fix found"
         page.write(Text(f"What would help {heading}", style="heading"))
     write_numbered(page, fixes, indent=2)
-    page.paragraphs((("Don't", f"{fix.message}: {fix.harm}") for fix in avoid), indent=2)
+    _write_harmful(page, avoid, 2)
+
+
+def _write_harmful(page: Page, fixes: Sequence[Fix], indent: int) -> None:
+    for fix in fixes:  # each with its own heading: without one it reads as advice
+        page.paragraphs([("Don't", f"{fix.message}: {fix.harm}")], indent=indent)
 
 
 def write_numbered(page: Page, fixes: Sequence[Fix], *, indent: int, shorten: bool = False) -> None:
