@@ -62,6 +62,7 @@ class Line(dict[str, QueuedPod]):
         del taken[-1:]
         for entry, _ in taken:
             del self[entry.pod.key]
+            self._places.popleft()  # this entry, or a removed one before it
         return taken
 
 

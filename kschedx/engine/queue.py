@@ -43,7 +43,7 @@ class NodeEvent(Record):
     """None: the node is gone."""
 
 
-class QueuedPod(Record):
+class QueuedPod(Record, gc=False):
     """A pod in the queue. Upstream: QueuedPodInfo."""
 
     pod: PodView

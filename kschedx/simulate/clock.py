@@ -72,7 +72,7 @@ class Calendar(Record):
 
     def timestamp(self, now: Seconds) -> str:
         try:
-            return f"{self.start + timedelta(seconds=int(now // 1)):%Y-%m-%dT%H:%M:%SZ}"
+            return (self.start + timedelta(seconds=int(now // 1))).isoformat()[:19] + "Z"
         except OverflowError:  # a grace period can be 292 billion years
             return _LATEST
 

@@ -8,10 +8,8 @@ Tests check that the answers equal those of KubeScheduler.session.
 from __future__ import annotations
 
 import math
-import operator
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from itertools import compress, count
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
@@ -35,6 +33,7 @@ Nominated = Mapping[str, Sequence[PodView]]
 _Rejection = tuple[str, frozenset[str], Outcome]
 """The plugin, the subjects of its causes, and its outcome."""
 _FITS: Final[_Rejection] = "", frozenset(), Outcome.FITS
+_SLICE: Final = 32
 _MOST_VIEWS: Final = 2048
 """Views of pods or nodes that are remembered besides those of the cluster as it is now."""
 
@@ -74,13 +73,24 @@ class _Differences:
         known = self._found.get(id(old))
         if known is None:
             if len(old) == len(new):
-                places = list(compress(count(), map(operator.is_not, old, new)))
+                places = _different(old, new)
                 changes = [old[at] for at in places], [new[at] for at in places]
             else:
                 both = set(old).intersection(new)
                 changes = [n for n in old if n not in both], [n for n in new if n not in both]
             known = self._found[id(old)] = old, changes
         return known[1]
+
+
+def _different(old: Sequence[NodeView], new: Sequence[NodeView]) -> list[int]:
+    """The indexes at which they differ. Few do, and slices compare faster than single items."""
+    return [
+        at
+        for start in range(0, len(old), _SLICE)
+        if old[start : start + _SLICE] != new[start : start + _SLICE]
+        for at in range(start, min(start + _SLICE, len(old)))
+        if old[at] is not new[at]
+    ]
 
 
 class _Rejections:

@@ -184,12 +184,13 @@ class _Description:
         changed = set(map(Owner.of, self.rollout.rollout.first_changes))
 
         def displaced(live: LivePod) -> bool:
-            if live.node or live.owner is None or live in self.rollout.pods:
+            if live.owner is None or live in self.rollout.pods:
                 return False
             recreated = live.owner in evicted and (live.created > 0 or live.key in victims)
             return recreated or self.world.workload_of(live) in changed
 
-        return tuple(sorted(live.key for live in self.world.pods.values() if displaced(live)))
+        waiting = [live for live in self.world.pods.values() if not live.node]
+        return tuple(sorted(live.key for live in waiting if displaced(live)))
 
     # Why it is stuck
 
