@@ -141,7 +141,7 @@ def affinity_terms(affinity: Affinity, namespace: str) -> AffinityTerms:
 def required_anti_terms(
     affinities: frozenset[AffinityTerms],
 ) -> LabelIndex[tuple[AffinityTerm, AffinityTerms]]:
-    """Each term with the affinity that has it, by the labels of the pods that it may select."""
+    """An index of the required anti-affinity terms. Each comes with its affinity."""
     return LabelIndex(
         ((term, own), pin_of(term.selector)) for own in affinities for term in own.required_anti
     )

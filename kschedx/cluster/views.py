@@ -325,7 +325,7 @@ class ClusterView:
 
     @cached_property
     def terminating(self) -> tuple[PodView, ...]:
-        """Pods on nodes that are being deleted."""
+        """Pods that are being deleted and still hold room on a node."""
         return tuple([pod for node in self.nodes.values() for pod in node.pods if pod.terminating])
 
     @cached_property
@@ -447,7 +447,7 @@ class ClusterView:
         return self._known_to(new, self._unaffected_by(nodes))
 
     def _unaffected_by(self, nodes: Mapping[str, NodeView | None]) -> Iterable[str]:
-        """Those of _OF_NODES that stay the same if these nodes change."""
+        """The cached properties that stay valid if these nodes change."""
         pairs = [(self.nodes.get(name), view) for name, view in nodes.items()]
         if not any(view and view.pods_with_affinity for pair in pairs for view in pair):
             return _OF_NODES

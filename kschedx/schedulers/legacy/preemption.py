@@ -12,7 +12,7 @@ from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
-from kschedx.api.selectors import Selector, SelectorError, parse
+from kschedx.cluster.budgets import by_namespace
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import COMMON_CRITERIA, Criterion, best, ranked, unchecked
@@ -45,23 +45,17 @@ class Budgets:
     """Disruption budgets that allow no eviction now. An eviction does not use them up."""
 
     def __init__(self, budgets: Iterable[PodDisruptionBudget]) -> None:
-        self._exhausted: list[tuple[str, str, Selector]] = []
-        for budget in budgets:
-            if budget.status.disruptions_allowed <= 0:
-                try:
-                    selector = parse(budget.spec.selector)
-                except SelectorError:
-                    continue
-                if not selector.empty:
-                    key = f"{budget.namespace}/{budget.name}"
-                    self._exhausted.append((key, budget.namespace, selector))
+        self._exhausted = by_namespace(b for b in budgets if b.status.disruptions_allowed <= 0)
 
     def violated(self, pod: PodView) -> tuple[str, ...]:
         """Those that the pod's eviction breaks."""
+        budgets = self._exhausted.get(pod.namespace)
+        if budgets is None or not pod.labels:
+            return ()
         return tuple(
             key
-            for key, namespace, selector in self._exhausted
-            if namespace == pod.namespace and pod.labels and selector.matches(pod.labels)
+            for key, _, selector in budgets.near(pod.labels)
+            if not selector.empty and selector.matches(pod.labels)
         )
 
 

@@ -142,7 +142,7 @@ class _Controller:
         )
 
     def _catch_up(self) -> None:
-        """Every change of a pod that matters here is recorded as an event."""
+        """Read the new events: they record every pod change that matters here."""
         for event in self.world.events[self._events_seen :]:
             if event.pod.owner == self.owner:
                 self._notice(event.pod.key)

@@ -67,7 +67,7 @@ class RoomToSpare:
         self._lowest = min((pod.priority for pod in pods), default=0)
         """A pod with a higher priority may evict others."""
         uncertain = cluster.nominated or snapshot.all(ResourceQuota)
-        self._certain = not uncertain and not any(pod.terminating for pod in pods)
+        self._certain = not uncertain and not cluster.terminating
         self._rivals: list[_Rival] = []
         waiting = {self._scheduler.shape(pod): pod for pod in cluster.waiting.values()}
         for pod in waiting.values():

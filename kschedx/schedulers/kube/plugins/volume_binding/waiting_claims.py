@@ -34,7 +34,7 @@ from kschedx.cluster.claims import (
     storage_bytes,
     storage_nano,
 )
-from kschedx.cluster.label_index import LabelIndex, narrowest
+from kschedx.cluster.label_index import LabelIndex, pin_of
 from kschedx.cluster.views import NodeView
 from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
 from kschedx.engine.causes.claims import (
@@ -106,7 +106,7 @@ class _Provisioners:
             storage_class,
             tuple(_topologies(terms)) if terms else None,
             self._tracks_capacity(storage_class.provisioner),
-            LabelIndex((capacity, narrowest(_exact_labels(capacity))) for capacity in capacities)
+            LabelIndex((capacity, pin_of(capacity.selector)) for capacity in capacities)
             if self._snapshot.read(CSIStorageCapacity)
             else None,
         )
@@ -140,14 +140,6 @@ def _parsed(stored: CSIStorageCapacity) -> Capacity | None:
         return None
     total = 0 if stored.capacity is None else whole(stored.capacity)
     return Capacity(f"{stored.namespace}/{stored.name}", selector, whole(largest), total)
-
-
-def _exact_labels(capacity: Capacity) -> Iterator[tuple[str, frozenset[str]]]:
-    for key, value in capacity.selector.exact:
-        yield key, frozenset((value,))
-    for requirement in capacity.selector.requirements or ():
-        if requirement.operator == IN:
-            yield requirement.key, requirement.values
 
 
 class WaitingClaim(Record):
