@@ -115,13 +115,13 @@ def cluster(*objects: Object, accounting: Accounting | None = None) -> ClusterVi
 
 def pod_view(*args: Any, accounting: Accounting | None = None, **kwargs: Any) -> PodView:
     """The view of one `pod(...)`."""
-    return PodView(pod(*args, **kwargs), accounting or Accounting())
+    return PodView.of(pod(*args, **kwargs), accounting or Accounting())
 
 
 def node_view(host: Node, *pods: Pod, accounting: Accounting | None = None) -> NodeView:
     """A node with these pods on it."""
     accounting = accounting or Accounting()
-    return NodeView(host, tuple(PodView(p, accounting) for p in pods))
+    return NodeView(host, tuple(PodView.of(p, accounting) for p in pods))
 
 
 def rejections(rule: FilterPlugin, waiting: Pod, view: ClusterView) -> dict[str, tuple[Cause, ...]]:

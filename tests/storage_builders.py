@@ -198,7 +198,7 @@ Said = dict[str, tuple[Cause, ...]] | tuple[Cause, ...] | None
 
 def said(plugin: FilterPlugin, cluster: ClusterView, target: Pod) -> Said:
     """What the rule says of the pod; nodes that fit are left out."""
-    prepared = plugin.prepare(PodView(target, cluster.accounting), cluster)
+    prepared = plugin.prepare(PodView.of(target, cluster.accounting), cluster)
     if prepared.rejects:
         return prepared.rejects
     if prepared.skip:

@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from kschedx.api.label_syntax import key_complaint
-from kschedx.api.pod import Container, ContainerStatus, Pod, ResourceList
+from kschedx.api.pod import Container, ContainerStatus, Pod, PodSpec, ResourceList
 from kschedx.api.quantity import (
     CPU,
     EPHEMERAL_STORAGE,
@@ -241,19 +241,27 @@ def _reports_resources(pod: Pod) -> bool:
     status = pod.status
     if status.resources is not None or (status.conditions and resize_infeasible(pod)):
         return True
-    for reports, containers in (
-        (status.container_statuses, pod.spec.containers),
-        (status.init_container_statuses, pod.spec.init_containers),
-    ):
-        for report in reports:
-            if report.resources is None and not report.allocated_resources:
-                continue
-            wanted = next((c.resources.requests for c in containers if c.name == report.name), None)
-            if report.resources is not None and report.resources.requests != wanted:
-                return True
-            if report.allocated_resources and report.allocated_resources != wanted:
-                return True
+    for report in status.container_statuses:
+        if _differs(report, pod.spec.containers):
+            return True
+    for report in status.init_container_statuses:  # noqa: SIM110 - a generator is slower
+        if _differs(report, pod.spec.init_containers):
+            return True
     return False
+
+
+def _differs(report: ContainerStatus, containers: Iterable[Container]) -> bool:
+    """Whether the kubelet reports other requests than the container has."""
+    actuated, allocated = report.resources, report.allocated_resources
+    if actuated is None and not allocated:
+        return False
+    for container in containers:
+        if container.name == report.name:
+            wanted = container.resources.requests
+            if allocated and allocated != wanted:
+                return True
+            return actuated is not None and actuated.requests != wanted
+    return True
 
 
 def _statuses(pod: Pod) -> Iterable[ContainerStatus]:
@@ -343,39 +351,46 @@ def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
 STAND_INS: Final[Amounts] = {CPU: DEFAULT_MILLI_CPU, MEMORY: DEFAULT_MEMORY * 1000}
 """Thousandths that a container without a request counts for in scoring."""
 
-_Shape = tuple[tuple[tuple[str, Quantity], ...], ...]
-"""The requests of each container: all that counts for a plain pod."""
+_MOST_SHAPES: Final = 16384
+_by_shape: Final[dict[tuple[object, ...], tuple[Amounts, PodSpec]]] = {}
+"""Sums for pods whose containers request the same. The spec keeps the ids in the key valid."""
 
 
-def _plain_shape(pod: Pod, *, use_status: bool) -> _Shape | None:
-    """What the pods of one workload share; None where more than their containers counts."""
-    spec = pod.spec
-    if spec.init_containers or spec.overhead or spec.resources is not None:
-        return None
-    if use_status and _reports_resources(pod):
-        return None
-    return tuple([tuple(c.resources.requests.items()) for c in spec.containers])
+def counted_requests(
+    pod: Pod, accounting: Accounting, *, use_status: bool, stand_ins: bool = False
+) -> Amounts:
+    """What the pod takes of each resource that the scheduler keeps track of; not to be changed.
 
-
-@lru_cache(maxsize=16384)
-def _plain(shape: _Shape, *, stand_ins: bool) -> Amounts:
-    total: dict[str, int] = {}
-    for container in shape:
-        need = thousandths(dict(container))
-        _add(total, {**STAND_INS, **need} if stand_ins else need)
-    return in_units(total, lambda name: [q for own in shape for n, q in own if n == name])
-
-
-def counted_requests(pod: Pod, accounting: Accounting, *, use_status: bool) -> Amounts:
-    """What the pod takes of each resource that the scheduler keeps track of; not to be changed."""
+    `stand_ins`: as scoring counts it.
+    """
     if accounting.plain:
         return _plainly_counted(pod, steps=not use_status)
-    shape = _plain_shape(pod, use_status=use_status and accounting.resize_status)
-    if shape is not None:
-        return _plain(shape, stand_ins=False)
-    return in_units(
-        pod_requests(pod, accounting, use_status=use_status), lambda name: _written(pod, name)
-    )
+    spec = pod.spec
+    if spec.overhead or spec.resources is not None or (use_status and _reports_resources(pod)):
+        return _counted(pod, accounting, use_status=use_status, stand_ins=stand_ins)
+    # Equal requests are one object (api.pod), and its id is a much faster key than its items.
+    parts: list[object] = [stand_ins]
+    for container in spec.containers:
+        parts.append(id(container.resources.requests or None))  # noqa: PERF401 - faster in 3.11
+    for container in spec.init_containers:
+        parts += container.restart_policy, id(container.resources.requests or None)
+    shape = tuple(parts)
+    known = _by_shape.get(shape)
+    if known is None:
+        if len(_by_shape) >= _MOST_SHAPES:
+            _by_shape.clear()
+        total = _counted(pod, accounting, use_status=False, stand_ins=stand_ins)
+        known = _by_shape[shape] = total, spec
+    return known[0]
+
+
+def _counted(pod: Pod, accounting: Accounting, *, use_status: bool, stand_ins: bool) -> Amounts:
+    defaults = STAND_INS if stand_ins else {}
+    if defaults and accounting.pod_level and _at_pod_level(pod, accounting, use_status=False):
+        requests = pod_requests(pod, accounting, use_status=use_status)
+        defaults = {name: value for name, value in defaults.items() if name not in requests}
+    total = pod_requests(pod, accounting, use_status=use_status, stand_ins=defaults)
+    return in_units(total, lambda name: _written(pod, name))
 
 
 def _plainly_counted(pod: Pod, *, steps: bool) -> Amounts:
@@ -396,7 +411,7 @@ def _plainly_counted(pod: Pod, *, steps: bool) -> Amounts:
 
 
 @lru_cache(maxsize=16384)
-def _rounded(shape: _Shape) -> Amounts:
+def _rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts:
     """The sum of containers, each of them rounded up to whole units."""
     total: dict[str, int] = {}
     for container in shape:
@@ -423,15 +438,7 @@ def nonzero_requests(pod: Pod, accounting: Accounting) -> tuple[int, int]:
         return _nonzero_of_containers(pod)
     if not accounting.nonzero_counts_sidecars:
         return _nonzero_until_1_31(pod)
-    shape = _plain_shape(pod, use_status=accounting.resize_status)
-    if shape is not None:
-        total = _plain(shape, stand_ins=True)
-    else:
-        stand_ins = STAND_INS
-        if accounting.pod_level and _at_pod_level(pod, accounting, use_status=False):
-            requests = pod_requests(pod, accounting, use_status=True)
-            stand_ins = {name: value for name, value in STAND_INS.items() if name not in requests}
-        total = in_units(pod_requests(pod, accounting, use_status=True, stand_ins=stand_ins))
+    total = counted_requests(pod, accounting, use_status=True, stand_ins=True)
     return total.get(CPU, 0), total.get(MEMORY, 0)
 
 

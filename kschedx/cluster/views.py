@@ -12,6 +12,7 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import PODS, amount
+from kschedx.api.record import Record
 from kschedx.api.selectors import Selector
 from kschedx.api.workloads import Namespace
 from kschedx.cluster.accounting import Accounting, Amounts, counted_requests, nonzero_requests
@@ -61,24 +62,38 @@ class HostPorts:
         return None if first is None else first[1:]
 
 
-class PodView:
+class PodView(Record, dict=True, eq=False):
     """A pod with what rules derive from it, computed once. Upstream: framework PodInfo."""
 
-    def __init__(self, pod: Pod, accounting: Accounting) -> None:
-        meta = pod.metadata
-        self.pod = pod
-        self.accounting = accounting
-        self.namespace = meta.namespace
-        self.name = meta.name
-        self.key = f"{meta.namespace}/{meta.name}"
-        self.labels = meta.labels
-        self.priority: int = pod.spec.priority or 0
-        self.terminating = meta.deletion_timestamp is not None
-        affinity = pod.spec.affinity
-        self.has_affinity = bool(affinity and (affinity.pod_affinity or affinity.pod_anti_affinity))
-        """Any inter-pod term, required or preferred."""
-        self.requests = counted_requests(pod, accounting, use_status=True)
-        """What it takes from the node that it is on: cpu in milli, the rest in whole units."""
+    pod: Pod
+    accounting: Accounting
+    namespace: str
+    name: str
+    key: str
+    labels: Mapping[str, str]
+    priority: int
+    terminating: bool
+    has_affinity: bool
+    """Any inter-pod term, required or preferred."""
+    requests: Amounts
+    """What it takes from the node that it is on: cpu in milli, the rest in whole units."""
+
+    @classmethod
+    def of(cls, pod: Pod, accounting: Accounting, key: str = "") -> PodView:
+        """`key`: the pod's key, if the caller has it."""
+        meta, affinity = pod.metadata, pod.spec.affinity
+        return cls(
+            pod,
+            accounting,
+            meta.namespace,
+            meta.name,
+            key or pod.key,
+            meta.labels,
+            pod.spec.priority or 0,
+            meta.deletion_timestamp is not None,
+            affinity is not None and bool(affinity.pod_affinity or affinity.pod_anti_affinity),
+            counted_requests(pod, accounting, use_status=True),
+        )
 
     def __repr__(self) -> str:
         return f"PodView({self.key})"
@@ -258,7 +273,7 @@ class ClusterView:
         accounting: Accounting,
         nodes: dict[str, NodeView],
         waiting: dict[str, PodView],
-        by_namespace: dict[str, dict[str, tuple[PodView, ...]]],
+        by_namespace: Mapping[str, Mapping[str, Sequence[PodView]]],
     ) -> None:
         """Use `ClusterView.of`; the parts must agree with each other."""
         self.snapshot = snapshot
@@ -287,15 +302,15 @@ class ClusterView:
         placed: dict[str, list[PodView]] = {name: [] for name in snapshot.all(Node)}
         waiting: dict[str, PodView] = {}
         gathered: dict[str, dict[str, list[PodView]]] = defaultdict(dict)
-        for pod in snapshot.all(Pod).values():
+        for key, pod in snapshot.all(Pod).items():
             if pod.terminal:
                 continue
-            old = known.get(pod.key) if known else None
-            view = old if old is not None and old.pod is pod else PodView(pod, accounting)
+            old = known.get(key) if known else None
+            view = old if old is not None and old.pod is pod else PodView.of(pod, accounting, key)
             node_name = pod.spec.node_name
             there = placed.get(node_name)
             if not node_name:
-                waiting[view.key] = view
+                waiting[key] = view
             elif there is not None:
                 there.append(view)
                 gathered[view.namespace].setdefault(node_name, []).append(view)
@@ -303,11 +318,7 @@ class ClusterView:
             name: _node_view(node, tuple(placed[name]), like)
             for name, node in snapshot.all(Node).items()
         }
-        by_namespace = {
-            namespace: {node: tuple(pods) for node, pods in on_nodes.items()}
-            for namespace, on_nodes in gathered.items()
-        }
-        return cls(snapshot, accounting, nodes, waiting, by_namespace)
+        return cls(snapshot, accounting, nodes, waiting, dict(gathered))
 
     def pod_views(self) -> dict[str, PodView]:
         """Every pod that waits or is on a node, by key."""
@@ -355,7 +366,7 @@ class ClusterView:
                 pods = node.pods_with_required_anti_affinity
                 yield node, [other for other in pods if other.affinity in selecting]
 
-    def pods_in_namespace(self, namespace: str) -> Mapping[str, tuple[PodView, ...]]:
+    def pods_in_namespace(self, namespace: str) -> Mapping[str, Sequence[PodView]]:
         """The namespace's pods on nodes, by node name."""
         return self._by_namespace.get(namespace, {})
 
@@ -407,7 +418,7 @@ class ClusterView:
 
     def view(self, pod: Pod) -> PodView:
         """A pod as this cluster's rules count it."""
-        return PodView(pod, self.accounting)
+        return PodView.of(pod, self.accounting)
 
     def _replaced(
         self, nodes: Mapping[str, NodeView | None], waiting: dict[str, PodView] | None = None
@@ -419,7 +430,7 @@ class ClusterView:
             return self._known_to(ClusterView(self.snapshot, self.accounting, *own), _OF_NODES)
         changed = dict(self.nodes)
         by_namespace = dict(self._by_namespace)
-        touched: dict[str, dict[str, tuple[PodView, ...]]] = {}
+        touched: dict[str, dict[str, Sequence[PodView]]] = {}
         for name, view in nodes.items():
             old = changed.get(name)
             if view is None:

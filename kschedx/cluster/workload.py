@@ -159,12 +159,12 @@ def _obstacles(
     admission = Admission(snapshot, server)
     pod, accounting = next_pod_of(workload, admission), Accounting.of(server)
     others = (
-        PodView(other, accounting)
+        PodView.of(other, accounting)
         for other in snapshot.all(Pod).values()
         if other.namespace == workload.namespace and not other.terminal
     )
     quotas = snapshot.all(ResourceQuota).values()
-    exceeded = quota_refusals(PodView(pod, accounting), quotas, others, by_status=True)
+    exceeded = quota_refusals(PodView.of(pod, accounting), quotas, others, by_status=True)
     for refusal in (*refusals(pod, admission), *exceeded):
         yield NotCreated(refusal.code, refusal.message)
     if isinstance(workload, StatefulSet) and workload.spec.pod_management_policy != "Parallel":

@@ -162,7 +162,7 @@ def _init_order(pod: PodView, resource: str, amount: int) -> Iterator[Remark]:
     edit = InitStepsFirst.of(pod.pod)
     if edit is None:
         return
-    less = PodView(edit.changed(pod.pod), pod.accounting).asked.get(resource, 0)
+    less = PodView.of(edit.changed(pod.pod), pod.accounting).asked.get(resource, 0)
     if less < amount:
         first, then = list(edit.steps), list(edit.sidecars)
         yield remark(

@@ -31,5 +31,5 @@ class SharedViews:
         if view is None or view.pod != pod:
             if len(self._pods) == _MOST:
                 self._pods.clear()
-            view = self._pods[key] = PodView(pod, self._accounting)
+            view = self._pods[key] = PodView.of(pod, self._accounting)
         return view

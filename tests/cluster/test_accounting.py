@@ -16,7 +16,7 @@ def container(name: str = "main", *, sidecar: bool = False, **requests: str) -> 
 
 
 def view(spec: dict[str, Any], status: dict[str, Any] | None = None, minor: int = 35) -> PodView:
-    return PodView(pod(spec=spec, status=status), Accounting.of(Release(minor)))
+    return PodView.of(pod(spec=spec, status=status), Accounting.of(Release(minor)))
 
 
 SPECS: dict[str, tuple[dict[str, Any], dict[str, int]]] = {

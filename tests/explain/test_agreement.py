@@ -83,7 +83,7 @@ def rejected(*plugins: str) -> NodeTrace:
 
 
 def attempt(message: str = "", **fields: object) -> Attempt:
-    view = PodView(pod_with(), Accounting())
+    view = PodView.of(pod_with(), Accounting())
     return Attempt(view, "kube-scheduler 1.35", message=message, **fields)  # type: ignore[arg-type]
 
 

@@ -15,7 +15,7 @@ FIT = frozenset({"NodeResourcesFit"})
 
 
 def _view(name: str, priority: int = 0, node: str = "") -> PodView:
-    return PodView(pod(name, priority=priority, node=node), Accounting())
+    return PodView.of(pod(name, priority=priority, node=node), Accounting())
 
 
 def _queue(version: str = "1.35") -> SchedulingQueue:

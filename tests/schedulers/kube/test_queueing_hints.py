@@ -15,7 +15,7 @@ HOST = "kubernetes.io/hostname"
 
 
 def _view(name: str, **fields: Any) -> PodView:
-    return PodView(pod(name, **fields), Accounting())
+    return PodView.of(pod(name, **fields), Accounting())
 
 
 def _port(number: int, protocol: str = "TCP") -> dict[str, Any]:

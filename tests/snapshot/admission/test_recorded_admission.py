@@ -105,7 +105,7 @@ def test_rules_derive_the_same_from_both(
     if raw["kind"] != "Pod":
         return
     views = [
-        PodView(pod, Accounting.of(RELEASE))
+        PodView.of(pod, Accounting.of(RELEASE))
         for pod in (the_one(read([*cluster, raw]), raw), the_one(read([stored]), stored))
         if isinstance(pod, Pod)
     ]

@@ -129,14 +129,16 @@ def reasons_after(
 ) -> list[ClaimInUse]:
     users = [using("c", name=name, node="n1") for name in ("user", "user2")]
     view = cluster(node("n1"), claim("c", modes=ONE_POD), *users)
-    state = RULE.prepare(PodView(using("c"), view.accounting), view).state
+    state = RULE.prepare(PodView.of(using("c"), view.accounting), view).state
     host = view.nodes["n1"]
     state = RULE.after(state, host, added, removed)
     return [reason for reason in RULE.filter(state, host) if isinstance(reason, ClaimInUse)]
 
 
 def user(name: str = "user", *claims: str, namespace: str = "default") -> PodView:
-    return PodView(using(*(claims or ("c",)), name=name, namespace=namespace), cluster().accounting)
+    return PodView.of(
+        using(*(claims or ("c",)), name=name, namespace=namespace), cluster().accounting
+    )
 
 
 def test_a_dry_run_counts_one_use_however_many_pods_there_are() -> None:

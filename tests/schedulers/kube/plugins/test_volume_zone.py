@@ -106,7 +106,7 @@ def test_generic_ephemeral_volumes_are_not_looked_at() -> None:
 
 def test_without_its_prefilter_the_filter_rules_every_node_out() -> None:
     view = cluster(node("n1"))
-    prepared: Prepared = RULE.prepare(PodView(using("c"), view.accounting), view)
+    prepared: Prepared = RULE.prepare(PodView.of(using("c"), view.accounting), view)
 
     assert list(RULE.filter(prepared.state, view.nodes["n1"])) == [ClaimNotFound("default/c")]
 

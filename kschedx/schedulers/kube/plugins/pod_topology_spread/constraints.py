@@ -68,7 +68,7 @@ class SpreadConstraint(Record):
             and untolerated(node.node.spec.taints, pod.pod.spec.tolerations)
         )
 
-    def matching(self, node: NodeView, pods: tuple[PodView, ...]) -> int:
+    def matching(self, node: NodeView, pods: Sequence[PodView]) -> int:
         """How many of the node's pods in the namespace count. Upstream: countPodsMatchSelector."""
         found = node.selected(pods, self.selector) if pods else ()
         if not found or (self.selector.empty and not self.empty_counts_all):

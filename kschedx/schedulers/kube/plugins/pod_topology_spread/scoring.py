@@ -29,7 +29,7 @@ class SpreadScores(Record):
     """By constraint: keys with many domains weigh more."""
     ignored: frozenset[str]
     """Nodes that get no score."""
-    pods: Mapping[str, tuple[PodView, ...]]
+    pods: Mapping[str, Sequence[PodView]]
     """The namespace's pods by node."""
 
     @classmethod

@@ -17,7 +17,7 @@ def score(rule: VolumeBinding, claims: list[str], *objects: Object) -> int | Non
     """The score of the one node; None where the rule adds nothing on any."""
     view = cluster(node("n1"), *objects)
     hosts = list(view.nodes.values())
-    state = rule.prepare_score(PodView(using(*claims), view.accounting), view, hosts)
+    state = rule.prepare_score(PodView.of(using(*claims), view.accounting), view, hosts)
     return None if state is None else rule.score(state, hosts[0])
 
 
