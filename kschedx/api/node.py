@@ -138,15 +138,23 @@ class Node(Object, frozen=True, kw_only=True):
         allocatable = {**self.status.allocatable, resource: quantity}
         return replace(self, status=replace(self.status, allocatable=allocatable))
 
-    def twin(self, name: str) -> Node:
-        """A new, healthy node of the same shape and labels, with those taints that stay."""
+    @property
+    def lasting_taints(self) -> tuple[Taint, ...]:
+        """The taints that a new, healthy node of this kind has."""
+        return tuple([taint for taint in self.spec.taints if not taint.key.startswith(PASSING)])
+
+    def labels_as(self, name: str) -> StringMap:
+        """The labels that the node would have under another name."""
         labels = {**self.metadata.labels}
         if "kubernetes.io/hostname" in labels:
             labels["kubernetes.io/hostname"] = name
-        taints = tuple(taint for taint in self.spec.taints if not taint.key.startswith(PASSING))
+        return labels
+
+    def twin(self, name: str) -> Node:
+        """A new, healthy node of the same shape and labels, with those taints that stay."""
         return replace(
             self,
-            metadata=replace(self.metadata, name=name, uid="", labels=labels),
-            spec=replace(self.spec, unschedulable=False, taints=taints),
+            metadata=replace(self.metadata, name=name, uid="", labels=self.labels_as(name)),
+            spec=replace(self.spec, unschedulable=False, taints=self.lasting_taints),
             status=replace(self.status, conditions=()),
         )

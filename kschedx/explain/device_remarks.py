@@ -18,7 +18,7 @@ from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.devices import DeviceClaimPending, TooFewDevices
 from kschedx.engine.causes.room import InsufficientResource
-from kschedx.explain.remark import CausesByNode, Remark, remark
+from kschedx.explain.remark import Causes, Remark, remark
 
 _DRIVER: Final = re.compile(r"""device\.driver\s*==\s*['"]([^'"]+)['"]""")
 _FOR_CLAIMS: Final = "dra"
@@ -27,36 +27,30 @@ _MOST_PODS: Final = 256
 """That can use a claim. Upstream: ResourceClaimReservedForMaxSize."""
 
 
-def device_remarks(
-    attempt: Attempt, cluster: ClusterView, causes: CausesByNode
-) -> Iterator[Remark]:
+def device_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     """What explains that a node has no devices, or that a claim is missing."""
     for cause in attempt.held.causes if attempt.held is not None else ():
         if isinstance(cause, DeviceClaimPending):
             yield from _template(cause, cluster)
     yield from _full_claims(attempt, cluster)
-    for node in cluster.nodes.values():
-        for cause in causes.get(node.name, ()):
-            if isinstance(cause, InsufficientResource) and is_extended(cause.resource):
-                yield from _unhealthy(node, cause.resource)
+    for name, short in causes.on_nodes(InsufficientResource):
+        if is_extended(short.resource):
+            yield from _unhealthy(cluster.nodes[name], short.resource)
     for (name, for_claims), nodes in _silent(cluster, causes).items():
         yield from _agent(name, nodes, cluster, for_claims=for_claims)
 
 
-def _silent(cluster: ClusterView, causes: CausesByNode) -> dict[tuple[str, bool], list[NodeView]]:
+def _silent(cluster: ClusterView, causes: Causes) -> dict[tuple[str, bool], list[NodeView]]:
     """Nodes where a resource, or the devices of a driver (True), are not reported at all."""
     silent: dict[tuple[str, bool], list[NodeView]] = {}
-    for node in cluster.nodes.values():
-        for cause in causes.get(node.name, ()):
-            missing: Iterable[tuple[str, bool]] = ()
-            if isinstance(cause, TooFewDevices):
-                classes = [each.device_class for each in cause.lacking if not each.groups]
-                missing = [(driver, True) for each in classes for driver in _drivers(each, cluster)]
-            elif isinstance(cause, InsufficientResource) and is_extended(cause.resource):
-                reported = cause.resource in node.node.status.capacity
-                missing = () if reported else [(cause.resource, False)]
-            for each in missing:
-                silent.setdefault(each, []).append(node)
+    for name, short in causes.on_nodes(InsufficientResource):
+        node = cluster.nodes[name]
+        if is_extended(short.resource) and short.resource not in node.node.status.capacity:
+            silent.setdefault((short.resource, False), []).append(node)
+    for name, cause in causes.on_nodes(TooFewDevices):
+        for each in cause.lacking:
+            for driver in () if each.groups else _drivers(each.device_class, cluster):
+                silent.setdefault((driver, True), []).append(cluster.nodes[name])
     return silent
 
 

@@ -21,7 +21,7 @@ from kschedx.engine.causes.neighbours import NoPodToBeNear, RepelledByPod, SkewT
 from kschedx.engine.causes.placement import NodeAffinityMismatch, NodeCordoned, UntoleratedTaint
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.explain.blockers import is_cordon_taint
-from kschedx.explain.remark import CausesByNode, Remark, measured, remark
+from kschedx.explain.remark import Causes, Remark, measured, remark
 
 _CONDITIONS: Final = {
     "node.kubernetes.io/not-ready": ("Ready", "not ready"),
@@ -40,7 +40,7 @@ _SYSTEM_PRIORITY: Final = 2_000_000_000
 _MOST_DOMAINS: Final = 12
 
 
-def placement_remarks(pod: PodView, cluster: ClusterView, causes: CausesByNode) -> Iterator[Remark]:
+def placement_remarks(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     """What explains why nodes reject the pod."""
     yield from _labels(pod, cluster, causes)
     yield from _full_but_idle(cluster, causes)
@@ -50,7 +50,7 @@ def placement_remarks(pod: PodView, cluster: ClusterView, causes: CausesByNode) 
     yield from _affinity(pod, cluster, causes)
 
 
-def _labels(pod: PodView, cluster: ClusterView, causes: CausesByNode) -> Iterator[Remark]:
+def _labels(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     for key, operator, value in invalid_comparisons(pod.pod):
         yield remark(
             "value-not-an-integer",
@@ -62,9 +62,7 @@ def _labels(pod: PodView, cluster: ClusterView, causes: CausesByNode) -> Iterato
         )
     failed = {
         (name, requirement)
-        for name, on_node in causes.items()
-        for cause in on_node
-        if isinstance(cause, NodeAffinityMismatch)
+        for name, cause in causes.on_nodes(NodeAffinityMismatch)
         for requirement in cause.failed
     }
     for name, requirement in sorted(failed):
@@ -113,12 +111,12 @@ def _similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
         )
 
 
-def _full_but_idle(cluster: ClusterView, causes: CausesByNode) -> Iterator[Remark]:
+def _full_but_idle(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     """The first node that lacks nothing but a pod slot, and so looks idle in its usage."""
-    for name, on_node in causes.items():
-        if len(on_node) != 1 or not isinstance(on_node[0], TooManyPods):
+    for name, full in causes.on_nodes(TooManyPods):
+        if len(causes.by_node[name]) != 1:
             continue
-        node, full = cluster.nodes[name], on_node[0]
+        node = cluster.nodes[name]
         total = node.allocatable.get(CPU, 0)
         free = total - node.requested.get(CPU, 0)
         if free > 0:
@@ -135,16 +133,12 @@ def _full_but_idle(cluster: ClusterView, causes: CausesByNode) -> Iterator[Remar
             return
 
 
-def _unreported_resources(cluster: ClusterView, causes: CausesByNode) -> Iterator[Remark]:
+def _unreported_resources(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     silent: dict[str, list[NodeView]] = {}
-    for name, on_node in causes.items():
-        node = cluster.nodes[name]
-        for cause in on_node:
-            if (
-                isinstance(cause, InsufficientResource)
-                and cause.resource in _KUBELET_RESOURCES
-                and cause.resource not in node.node.status.allocatable
-            ):
+    for name, cause in causes.on_nodes(InsufficientResource):
+        if not cause.allocatable and cause.resource in _KUBELET_RESOURCES:
+            node = cluster.nodes[name]
+            if cause.resource not in node.node.status.allocatable:
                 silent.setdefault(cause.resource, []).append(node)
     for resource, nodes in silent.items():
         kubelets = "its kubelet does" if len(nodes) == 1 else "their kubelets do"
@@ -158,13 +152,11 @@ def _unreported_resources(cluster: ClusterView, causes: CausesByNode) -> Iterato
         )
 
 
-def _taints(pod: PodView, cluster: ClusterView, causes: CausesByNode) -> Iterator[Remark]:
+def _taints(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     tainted: dict[Taint, list[NodeView]] = {}
-    for name, on_node in causes.items():
-        for cause in on_node:
-            if isinstance(cause, UntoleratedTaint):
-                taint = Taint(cause.key, cause.value, cause.effect)
-                tainted.setdefault(taint, []).append(cluster.nodes[name])
+    for name, cause in causes.on_nodes(UntoleratedTaint):
+        taint = Taint(cause.key, cause.value, cause.effect)
+        tainted.setdefault(taint, []).append(cluster.nodes[name])
     for taint, nodes in tainted.items():
         yield from _taint(pod, taint, nodes)
 
@@ -243,13 +235,11 @@ def node_trouble(taint_key: str, node: Node) -> str:
     return f"{meaning}: condition {kind}={condition.status}{reason}"
 
 
-def _spreading(pod: PodView, cluster: ClusterView, causes: CausesByNode) -> Iterator[Remark]:
+def _spreading(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     """One remark or more for each topology key that has a node with too many pods."""
     skews: dict[str, SkewTooLarge] = {}
-    for on_node in causes.values():
-        for cause in on_node:
-            if isinstance(cause, SkewTooLarge):
-                skews.setdefault(cause.topology_key, cause)
+    for _, cause in causes.on_nodes(SkewTooLarge):
+        skews.setdefault(cause.topology_key, cause)
     for key, skew in skews.items():
         if skew.domains < skew.min_domains:
             yield remark(
@@ -267,7 +257,7 @@ def _spreading(pod: PodView, cluster: ClusterView, causes: CausesByNode) -> Iter
 
 
 def _emptiest_domain(
-    pod: PodView, cluster: ClusterView, causes: CausesByNode, skew: SkewTooLarge
+    pod: PodView, cluster: ClusterView, causes: Causes, skew: SkewTooLarge
 ) -> Iterator[Remark]:
     """Why the pod cannot go to the domain with the fewest pods, which limits all others."""
     nodes = [
@@ -276,7 +266,11 @@ def _emptiest_domain(
         if node.labels.get(skew.topology_key) == skew.minimum_domain
     ]
     others = [
-        [cause for cause in causes.get(node.name, []) if not isinstance(cause, SkewTooLarge)]
+        [
+            cause
+            for cause in causes.by_node.get(node.name, ())
+            if not isinstance(cause, SkewTooLarge)
+        ]
         for node in nodes
     ]
     if not nodes or not all(others):
@@ -329,11 +323,10 @@ def _pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Re
         ),
         None,
     )
-    domains: dict[str, Counter[str]] = {
-        node.labels[key]: Counter() for node in cluster.nodes.values() if key in node.labels
-    }
-    if selector is None or not 0 < len(domains) <= _MOST_DOMAINS:
+    values = {node.labels[key] for node in cluster.nodes.values() if key in node.labels}
+    if selector is None or not 0 < len(values) <= _MOST_DOMAINS:
         return
+    domains = {value: Counter[str]() for value in sorted(values)}
     matching = parse(selector)
     for name, pods in cluster.pods_in_namespace(pod.namespace).items():
         node = cluster.nodes.get(name)
@@ -341,31 +334,28 @@ def _pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Re
             for other in pods:
                 if matching.matches(other.labels) and not other.terminating:
                     domains[node.labels[key]][other.labels.get(TEMPLATE_HASH_LABEL, "")] += 1
-    by_domain = dict(sorted(domains.items()))
     revisions = {
         domain: {revision: n for revision, n in sorted(pods.items()) if revision}
-        for domain, pods in by_domain.items()
+        for domain, pods in domains.items()
     }
     counts = []
-    for domain, total in by_domain.items():
+    for domain, total in domains.items():
         parts = ", ".join(f"{n} of {revision}" for revision, n in revisions[domain].items())
         counts.append(f"{domain} {total.total()}{f' ({parts})' if parts else ''}")
     yield remark(
         "spread-counts",
         f"matching pods by {key}: {', '.join(counts)}",
         topology_key=key,
-        pods_by_domain={domain: pods.total() for domain, pods in by_domain.items()},
+        pods_by_domain={domain: pods.total() for domain, pods in domains.items()},
         pods_by_revision={domain: pods for domain, pods in revisions.items() if pods},
     )
 
 
-def _affinity(pod: PodView, cluster: ClusterView, causes: CausesByNode) -> Iterator[Remark]:
-    all_causes = [cause for on_node in causes.values() for cause in on_node]
-    if any(isinstance(cause, NoPodToBeNear) for cause in all_causes):
+def _affinity(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
+    if causes.on_nodes(NoPodToBeNear):
         yield from _not_the_first(pod, cluster)
-    for cause in all_causes:
-        if isinstance(cause, RepelledByPod):
-            yield from _other_namespace(pod, cause, cluster)
+    for _, cause in causes.on_nodes(RepelledByPod):
+        yield from _other_namespace(pod, cause, cluster)
 
 
 def _matches(term: AffinityTerm, pod: PodView, cluster: ClusterView) -> bool:

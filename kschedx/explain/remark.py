@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import islice
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from kschedx.api.meta import Object
 from kschedx.api.published import Facts
@@ -17,7 +17,7 @@ from kschedx.engine.causes.cause import Cause
 NAMED_OBJECTS: Final = 20
 """A remark lists at most this many objects. If there may be more, a fact counts them."""
 
-CausesByNode = Mapping[str, Sequence[Cause]]
+C = TypeVar("C", bound=Cause)
 
 
 class Remark(Record):
@@ -56,6 +56,24 @@ def each_once(remarks: Iterable[Remark]) -> tuple[Remark, ...]:
     return tuple(by_message.values())
 
 
-def causes_by_node(attempt: Attempt) -> CausesByNode:
-    """All causes on each node that the scheduler checked."""
-    return {trace.node: trace.causes for trace in attempt.traces.values()}
+class Causes:
+    """All causes of an attempt, by node and by type."""
+
+    def __init__(self, attempt: Attempt) -> None:
+        self.by_node = {trace.node: trace.causes for trace in attempt.traces.values()}
+        """Each node that the scheduler checked."""
+        self._early = attempt.prefilter.causes if attempt.prefilter is not None else ()
+        self._pairs: list[tuple[str, Any]] = [
+            (node, cause) for node, causes in self.by_node.items() for cause in causes
+        ]
+        self._types = {type(cause) for _, cause in self._pairs}
+
+    def on_nodes(self, kind: type[C]) -> list[tuple[str, C]]:
+        """The causes of this type, each with its node."""
+        types = {each for each in self._types if issubclass(each, kind)}  # mostly none
+        return [pair for pair in self._pairs if type(pair[1]) in types] if types else []
+
+    def all(self, kind: type[C]) -> list[C]:
+        """The causes of this type on single nodes, then those that exclude all nodes at once."""
+        early = [cause for cause in self._early if isinstance(cause, kind)]
+        return [cause for _, cause in self.on_nodes(kind)] + early

@@ -30,9 +30,8 @@ from kschedx.explain.agreement import parse_fit_error
 from kschedx.explain.device_remarks import device_remarks
 from kschedx.explain.placement_remarks import placement_remarks
 from kschedx.explain.remark import (
-    CausesByNode,
+    Causes,
     Remark,
-    causes_by_node,
     each_once,
     ignores,
     measured,
@@ -55,14 +54,14 @@ _QUEUES: Final = frozenset(kind.__name__ for kind in (PodGroup, Queue))
 
 def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
     """Everything that explains an attempt, without repetitions."""
-    causes = causes_by_node(attempt)
+    causes = Causes(attempt)
     return each_once(
         [
-            *_unread(attempt, causes),
+            *_unread(causes),
             *_unknown_fields(attempt),
             *_requests(attempt.pod, causes),
             *_partners(attempt.pod, cluster, causes),
-            *(_paused(attempt.pod, cluster) if causes else ()),
+            *(_paused(attempt.pod, cluster) if causes.by_node else ()),
             *placement_remarks(attempt.pod, cluster, causes),
             *_never_tried(attempt, cluster),
             *_preemption(attempt, cluster),
@@ -74,11 +73,9 @@ def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
     )
 
 
-def _unread(attempt: Attempt, causes: CausesByNode) -> Iterator[Remark]:
+def _unread(causes: Causes) -> Iterator[Remark]:
     """How to add kinds that the snapshot lacks."""
-    early = attempt.prefilter.causes if attempt.prefilter is not None else ()
-    every = (cause for on_node in (early, *causes.values()) for cause in on_node)
-    missing = {cause.kind for cause in every if isinstance(cause, SnapshotLacks)}
+    missing = {cause.kind for cause in causes.all(SnapshotLacks)}
     for together in (_DEVICES, _QUEUES):
         if missing & together:
             missing |= together
@@ -101,10 +98,9 @@ def _unknown_fields(attempt: Attempt) -> Iterator[Remark]:
         )
 
 
-def _partners(pod: PodView, cluster: ClusterView, causes: CausesByNode) -> Iterator[Remark]:
+def _partners(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     """Pods that this one must be near, and that wait themselves."""
-    near = any(isinstance(cause, NoPodToBeNear) for on_node in causes.values() for cause in on_node)
-    waiting = cluster.waiting_partners(pod) if near else ()
+    waiting = cluster.waiting_partners(pod) if causes.on_nodes(NoPodToBeNear) else ()
     if waiting:
         yield remark(
             "partner-waits",
@@ -127,13 +123,8 @@ def _paused(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
         )
 
 
-def _requests(pod: PodView, causes: CausesByNode) -> Iterator[Remark]:
-    short = {
-        cause.resource
-        for on_node in causes.values()
-        for cause in on_node
-        if isinstance(cause, InsufficientResource)
-    }
+def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
+    short = {cause.resource for _, cause in causes.on_nodes(InsufficientResource)}
     autoscaler = autoscaler_of(pod.pod)
     for resource in sorted(short):
         if autoscaler:

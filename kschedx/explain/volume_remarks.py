@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from itertools import islice
 from typing import Any, Final
 
@@ -40,23 +40,18 @@ from kschedx.engine.causes.claims import (
 )
 from kschedx.engine.causes.placement import NodeAffinityMismatch
 from kschedx.explain.blockers import is_cordon_taint
-from kschedx.explain.remark import NAMED_OBJECTS, CausesByNode, Remark, remark
+from kschedx.explain.remark import NAMED_OBJECTS, Causes, Remark, remark
 from kschedx.snapshot.snapshot import Snapshot
 
 _MOST_VOLUMES: Final = 3
 
 
-def volume_remarks(
-    attempt: Attempt, cluster: ClusterView, by_node: CausesByNode
-) -> Iterator[Remark]:
+def volume_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     """What explains causes that are about volumes, and problems that only the kubelet notices."""
-    causes = [cause for on_node in by_node.values() for cause in on_node]
-    if attempt.prefilter is not None:
-        causes += attempt.prefilter.causes
     yield from _unbound_claims(attempt, causes, cluster)
     yield from _deleted_claims(causes, cluster)
     yield from _lost_disks(causes, cluster)
-    yield from _inaccessible_volumes(by_node, cluster)
+    yield from _inaccessible_volumes(causes, cluster)
     yield from _similar_volumes(causes, cluster)
     yield from _capacity(causes, cluster)
     yield from _used_on_another_node(attempt, cluster)
@@ -102,15 +97,11 @@ def _claims(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVolum
             yield key, claim
 
 
-def _unbound_claims(
-    attempt: Attempt, causes: Iterable[Cause], cluster: ClusterView
-) -> Iterator[Remark]:
+def _unbound_claims(attempt: Attempt, causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
     """Which StorageClasses exist, if the claim has none or one that does not exist."""
     classes = cluster.snapshot.all(StorageClass)
     existing = f"StorageClasses in the snapshot: {listed(sorted(classes)) or 'none'}"
-    for cause in causes:
-        if not isinstance(cause, ClaimNotBound):
-            continue
+    for cause in causes.all(ClaimNotBound):
         objects = (cluster.snapshot.get(PersistentVolumeClaim, cause.claim), *classes.values())
         if not cause.storage_class and not cause.volume:
             defaults = sorted(item.name for item in classes.values() if item.is_default)
@@ -140,16 +131,13 @@ def _unbound_claims(
             )
 
 
-def _inaccessible_volumes(by_node: CausesByNode, cluster: ClusterView) -> Iterator[Remark]:
+def _inaccessible_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
     """From which nodes a volume is accessible, and why the pod does not fit those."""
     volumes: dict[str, tuple[VolumeOutOfReach, set[str]]] = {}
-    excluded: set[str] = set()
-    for name, on_node in by_node.items():
-        for cause in on_node:
-            if isinstance(cause, VolumeOutOfReach):
-                volumes.setdefault(cause.volume, (cause, set()))[1].add(name)
-            elif isinstance(cause, NodeAffinityMismatch):
-                excluded.add(name)
+    for name, cause in causes.on_nodes(VolumeOutOfReach):
+        volumes.setdefault(cause.volume, (cause, set()))[1].add(name)
+    by_node = causes.by_node
+    excluded = {name for name, _ in causes.on_nodes(NodeAffinityMismatch)}
     allowed = [name for name in by_node if name not in excluded]
     for volume, (cause, without) in volumes.items():
         accessible = [name for name in by_node if name not in without]
@@ -250,11 +238,11 @@ def _differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Iter
         yield "does not have the labels that the claim selects", {"selector": str(selector)}
 
 
-def _deleted_claims(causes: Iterable[Cause], cluster: ClusterView) -> Iterator[Remark]:
+def _deleted_claims(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
     """A claim that is being deleted stays while a pod uses it."""
-    for cause in causes:
+    for cause in causes.all(ClaimBeingDeleted):
         users = users_of_deleted(cause, cluster)
-        if isinstance(cause, ClaimBeingDeleted) and users:
+        if users:
             names = listed([f"{pod.key} on {pod.spec.node_name}" for pod in users])
             yield remark(
                 "deleted-claim-in-use",
@@ -285,8 +273,8 @@ def loses_data(claim: str, cluster: ClusterView) -> bool:
     return volume is not None and volume.spec.persistent_volume_reclaim_policy == "Delete"
 
 
-def _lost_disks(causes: Iterable[Cause], cluster: ClusterView) -> Iterator[Remark]:
-    by_claim = {c.claim: c for c in causes if isinstance(c, VolumeOutOfReach)}
+def _lost_disks(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
+    by_claim = {c.claim: c for c in causes.all(VolumeOutOfReach)}
     for cause in by_claim.values():
         missing = missing_hosts(cause.volume, cluster)
         if missing:
@@ -311,8 +299,8 @@ def missing_hosts(volume: str, cluster: ClusterView) -> tuple[str, ...]:
     return () if existing & hosts.keys() else tuple(hosts)
 
 
-def _similar_volumes(causes: Iterable[Cause], cluster: ClusterView) -> Iterator[Remark]:
-    for cause in dict.fromkeys(c for c in causes if isinstance(c, NoVolumeToBind)):
+def _similar_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
+    for cause in dict.fromkeys(causes.all(NoVolumeToBind)):
         claim = cluster.snapshot.get(PersistentVolumeClaim, cause.claim)
         for volume, differences in islice(nearest_volumes(cause, cluster), _MOST_VOLUMES):
             facts = {name: value for _, each in differences for name, value in each.items()}
@@ -327,10 +315,8 @@ def _similar_volumes(causes: Iterable[Cause], cluster: ClusterView) -> Iterator[
             )
 
 
-def _capacity(causes: Iterable[Cause], cluster: ClusterView) -> Iterator[Remark]:
-    for cause in causes:
-        if not isinstance(cause, StorageExhausted):
-            continue
+def _capacity(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
+    for cause in causes.all(StorageExhausted):
         code = "capacity-as-published"
         message = (
             f"the driver of StorageClass {cause.storage_class} reports this capacity; a snapshot "

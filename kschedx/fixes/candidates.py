@@ -168,10 +168,10 @@ def _new_nodes(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
     devices = _devices_by_node(cluster) if pod.pod.spec.resource_claims else {}
     by_shape: dict[object, NodeView] = {}
     for node in cluster.nodes.values():
-        twin = node.node.twin("")
-        amounts, labels = frozenset(node.allocatable.items()), frozenset(twin.labels.items())
+        amounts = frozenset(node.allocatable.items())
+        labels = frozenset(node.node.labels_as("").items())
         own = tuple(sorted(devices.get(node.name, ())))
-        by_shape.setdefault((amounts, labels, twin.spec.taints, own), node)
+        by_shape.setdefault((amounts, labels, node.node.lasting_taints, own), node)
     new = [_one_more(node, pod, needed, cluster) for node in by_shape.values()]
     smallest = sorted(new, key=lambda edit: (edit.cpu_milli, edit.memory_bytes, edit.like))
     # Of many sizes only the largest can be the one that is needed.
@@ -216,7 +216,7 @@ def _one_more(
     node: NodeView, pod: PodView, needed: Mapping[str, str], cluster: ClusterView
 ) -> AddNode:
     """A node like this one, open to the pod and large enough for it."""
-    reserved = untolerated(node.node.twin("").spec.taints, pod.pod.spec.tolerations)
+    reserved = untolerated(node.node.lasting_taints, pod.pod.spec.tolerations)
     labels = tuple((k, v) for k, v in sorted(needed.items()) if node.labels.get(k) != v)
     return AddNode.of(node, labels, untainted=bool(reserved)).with_room_for(pod.asked, cluster)
 
@@ -224,8 +224,8 @@ def _one_more(
 def _new_domains(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
     """A node in a new topology domain, if the pod's spread needs more domains than there are."""
     for trace in attempt.traces.values():
-        for cause in _causes(trace):
-            if isinstance(cause, SkewTooLarge) and cause.domains < cause.min_domains:
+        for cause in trace.causes:
+            if type(cause) is SkewTooLarge and cause.domains < cause.min_domains:
                 domain = (cause.topology_key, f"another-than-{cause.domain}")
                 edit = AddNode.of(cluster.nodes[trace.node], (domain,))
                 yield (edit.with_room_for(attempt.pod.asked, cluster),)
