@@ -148,7 +148,7 @@ def _only(
     code: str, noun: str, items: Sequence[Item], name: str, namespace: str | None
 ) -> Item | None:
     """The item with this name. Raises KschedxError if several namespaces have one."""
-    matches = [i for i in items if i.name == name and namespace in (None, i.namespace)]
+    matches = [i for i in items if i.metadata.name == name and namespace in (None, i.namespace)]
     if len(matches) > 1:
         keys = listed([f"{item.namespace}/{item.name}" for item in matches])
         raise KschedxError(

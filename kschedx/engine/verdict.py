@@ -14,10 +14,11 @@ class Verdict(Record):
 
     @property
     def outcome(self) -> Outcome:
-        causes = self.causes
-        if len(causes) == 1:  # almost always, and asked for millions of times
-            return causes[0].outcome
-        return max([cause.outcome for cause in causes]) if causes else FITS
+        worst = FITS
+        for cause in self.causes:  # asked for millions of times, and max() is slower
+            outcome = cause.outcome
+            worst = outcome if outcome > worst else worst
+        return worst
 
 
 class NodeTrace(Record):
@@ -31,9 +32,10 @@ class NodeTrace(Record):
     @property
     def causes(self) -> tuple[Cause, ...]:
         """The causes of all verdicts."""
-        if len(self.verdicts) == 1:  # almost always
-            return self.verdicts[0].causes
-        return tuple([cause for verdict in self.verdicts for cause in verdict.causes])
+        causes: tuple[Cause, ...] = ()
+        for verdict in self.verdicts:
+            causes += verdict.causes
+        return causes
 
     @property
     def first(self) -> Verdict | None:
@@ -45,5 +47,10 @@ class NodeTrace(Record):
 
     @property
     def outcome(self) -> Outcome:
-        first = self.first
-        return FITS if first is None else first.outcome
+        """That of `first`."""
+        outcome = FITS
+        for verdict in self.verdicts:
+            outcome = verdict.outcome
+            if outcome > NOT_CHECKED:
+                break
+        return outcome

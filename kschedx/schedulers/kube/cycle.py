@@ -173,15 +173,15 @@ class KubeScheduler(PodByPodScheduler):
             return self._scored(attempt, profile, cluster)
         if attempt.outcome is Outcome.NOT_CHECKED:
             return attempt
-        narrowed_by = attempt.narrowed_by
+        narrowed_by, outcomes = attempt.narrowed_by, attempt.outcomes
         if own_trace is not None:
             traces = {own_trace.node: own_trace, **traces}
+            outcomes = {own_trace.node: own_trace.outcome, **outcomes}
             # The message lists its first rejection among the plugins that narrow the nodes down.
             if own_trace.first is not None:
                 narrowed_by = tuple(sorted({*narrowed_by, own_trace.first.plugin}))
         result: Preemption | None = None
         if dry_runs:
-            outcomes = {name: trace.outcome for name, trace in traces.items()}
             result = preempt(filters, cluster, outcomes)
             if filters.devices is not None:
                 given_back = filters.devices.given_back(pod, traces.values())

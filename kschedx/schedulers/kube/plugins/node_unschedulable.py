@@ -6,7 +6,7 @@ Differences: none.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable
 from typing import ClassVar
 
 from kschedx.api.node import UNSCHEDULABLE
@@ -28,6 +28,5 @@ class NodeUnschedulable(KubePlugin, NodeFilter):
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         return Prepared(skip=tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations))
 
-    def filter(self, state: None, node: NodeView) -> Iterator[Cause]:
-        if node.node.spec.unschedulable:
-            yield NodeCordoned()
+    def filter(self, state: None, node: NodeView) -> Iterable[Cause]:
+        return (NodeCordoned(),) if node.node.spec.unschedulable else ()

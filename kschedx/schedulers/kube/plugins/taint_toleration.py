@@ -6,10 +6,11 @@ Differences: all untolerated taints are reported; upstream stops at the first.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
 from typing import Any, ClassVar
 
-from kschedx.api.node import PREFER_NO_SCHEDULE
+from kschedx.api.node import PREFER_NO_SCHEDULE, Taint
 from kschedx.api.pod import Toleration
 from kschedx.cluster.placement import COMPARISON_GATE, tolerated, untolerated
 from kschedx.cluster.views import ClusterView, NodeView, PodView
@@ -35,14 +36,9 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         return Prepared(pod.pod.spec.tolerations)
 
-    def filter(self, state: Sequence[Toleration], node: NodeView) -> Iterator[Cause]:
+    def filter(self, state: tuple[Toleration, ...], node: NodeView) -> Iterable[Cause]:
         taints = node.node.spec.taints
-        if not taints:
-            return
-        left = untolerated(taints, state, comparing=self._comparing)
-        for taint in left:
-            reported = (left[0].key, left[0].value)
-            yield UntoleratedTaint(taint.key, taint.value, taint.effect, reported)
+        return _causes(taints, state, comparing=self._comparing) if taints else ()
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
@@ -61,3 +57,15 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
 
     def normalize(self, state: Any, scores: Mapping[str, int]) -> Mapping[str, int]:
         return default_normalize(scores, reverse=True)
+
+
+@lru_cache(maxsize=4096)
+def _causes(
+    taints: tuple[Taint, ...], tolerations: tuple[Toleration, ...], *, comparing: bool
+) -> tuple[Cause, ...]:
+    """Remembered: the nodes of a pool have the same taints."""
+    left = untolerated(taints, tolerations, comparing=comparing)
+    return tuple(
+        UntoleratedTaint(taint.key, taint.value, taint.effect, (left[0].key, left[0].value))
+        for taint in left
+    )
