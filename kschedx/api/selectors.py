@@ -8,7 +8,7 @@ Differences: none.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from kschedx.api.errors import UsageError
@@ -23,6 +23,7 @@ EXISTS: Final = "Exists"
 DOES_NOT_EXIST: Final = "DoesNotExist"
 GREATER_THAN: Final = "Gt"
 LESS_THAN: Final = "Lt"
+_OPERATORS: Final = (IN, NOT_IN, EXISTS, DOES_NOT_EXIST, GREATER_THAN, LESS_THAN)
 
 
 class NodeSelectorRequirement(Struct, frozen=True):
@@ -76,6 +77,8 @@ _NEEDS_INTEGER: Final = "for 'Gt', 'Lt' operators, the value must be an integer"
 
 def _complaints(key: str, operator: str, values: tuple[str, ...]) -> list[str]:
     """The errors that labels.NewRequirement returns, in the same order."""
+    if operator not in _OPERATORS:
+        return [_unsupported(operator, _OPERATORS)]
     complaints = []
     if complaint := key_complaint(key):
         complaints.append(invalid("key", key, complaint))
@@ -91,14 +94,17 @@ def _operator_complaints(operator: str, values: tuple[str, ...]) -> list[str]:
         return [] if values else [invalid("values", None, _NEEDS_VALUES)]
     if operator in (EXISTS, DOES_NOT_EXIST):
         return [invalid("values", values, _TAKES_NO_VALUES)] if values else []
-    if operator in (GREATER_THAN, LESS_THAN):
-        complaints = [invalid("values", values, _NEEDS_ONE_VALUE)] if len(values) != 1 else []
-        return complaints + [
-            invalid(f"values[{index}]", value, _NEEDS_INTEGER)
-            for index, value in enumerate(values)
-            if parse_integer(value) is None
-        ]
-    return [f"operator: Unsupported value: {quoted(operator)}"]
+    complaints = [invalid("values", values or None, _NEEDS_ONE_VALUE)] if len(values) != 1 else []
+    return complaints + [
+        invalid(f"values[{index}]", value, _NEEDS_INTEGER)
+        for index, value in enumerate(values)
+        if parse_integer(value) is None
+    ]
+
+
+def _unsupported(operator: str, supported: tuple[str, ...]) -> str:
+    names = ", ".join(map(quoted, supported))
+    return f"operator: Unsupported value: {quoted(operator)}: supported values: {names}"
 
 
 class Requirement:
@@ -251,9 +257,23 @@ class NodeTerm:
 
 
 def _field(requirement: NodeSelectorRequirement) -> tuple[str, bool, str]:
-    if requirement.operator not in (IN, NOT_IN) or len(requirement.values) != 1:
-        raise SelectorError("a field requirement takes In or NotIn with exactly one value")
+    if requirement.operator not in (IN, NOT_IN):
+        raise SelectorError(_unsupported(requirement.operator, (IN, NOT_IN)))
+    if len(requirement.values) != 1:
+        raise SelectorError(invalid("values", requirement.values or None, "must have one element"))
     return requirement.key, requirement.operator == IN, requirement.values[0]
+
+
+def term_complaints(term: NodeSelectorTerm) -> Iterator[str]:
+    """All errors in a term, each with its path."""
+    for index, each in enumerate(term.match_expressions):
+        for complaint in _complaints(each.key, each.operator, each.values):
+            yield f"matchExpressions[{index}].{complaint}"
+    for index, each in enumerate(term.match_fields):
+        try:
+            _field(each)
+        except SelectorError as error:
+            yield f"matchFields[{index}].{error}"
 
 
 def node_terms(selector: NodeSelector) -> tuple[NodeTerm, ...]:

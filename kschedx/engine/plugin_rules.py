@@ -112,12 +112,9 @@ class PluginRules(Rules):
         if held is not None:
             crowded = self._verdicts(held[1], held[0], every=every)
             if _rejects(crowded):
-                alone = self._verdicts(states, node, every=False) if every else crowded
-                return NodeTrace(
-                    node.name,
-                    (*self.not_checked, *crowded),
-                    fits_without_nominated=not _rejects(alone),
-                )
+                alone = every and self._first_outcome(states, node) <= NOT_CHECKED
+                verdicts = (*self.not_checked, *crowded)
+                return NodeTrace(node.name, verdicts, fits_without_nominated=alone)
         return NodeTrace(node.name, (*self.not_checked, *self._verdicts(states, node, every=every)))
 
     def rejected_by_node_alone(self, node: NodeView) -> bool:

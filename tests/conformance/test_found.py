@@ -21,5 +21,4 @@ RECORDS = [
 def test_the_verdict_is_the_real_schedulers(record: dict[str, Any]) -> None:
     got = replay_line(json.dumps(record["case"]).encode(), record["version"])
 
-    assert not record["want"].get("error")
     assert list(differences(record["case"], record["want"], got)) == []

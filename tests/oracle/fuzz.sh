@@ -90,9 +90,7 @@ choice=()
 ((${minor#1.} < 36)) || choice=(--allocations) # older schedulers take any devices that fit
 "$python" -m tests.oracle.compare "$work"/{cases,want,got}.jsonl --show "$count" "${choice[@]}" \
   >"$work/report.txt" || status=$?
-refused=$(grep -c '"error":' "$work/want.jsonl" || true)
 summary="$(tail -1 "$work/report.txt") (seed $seed, scheduler $version"
-[[ $refused == 0 ]] || summary+=", $refused it refused to judge"
 [[ $settled == 0 ]] || summary+=", $settled settled by asking it again"
 if [[ $status == 0 ]]; then
   rm -r "$work"

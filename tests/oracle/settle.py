@@ -50,7 +50,7 @@ def settled(oracle: str, cases: list[Object], want: list[Object], got: list[Obje
     count = 0
     for i, found in disputed:
         for again in asked_again(oracle, cases[i]):
-            if not again.get("error") and not differ(cases[i], again, found):
+            if not differ(cases[i], again, found):
                 want[i] = again
                 count += 1
                 break

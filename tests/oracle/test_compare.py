@@ -100,8 +100,22 @@ def test_different(change: Object, field: str) -> None:
     assert [found for found, _, _ in differences(CASE, VERDICT, _changed(change))] == [field]
 
 
-def test_what_the_scheduler_could_not_judge_is_not_compared() -> None:
-    assert list(differences(CASE, {"id": "c", "error": "panic"}, VERDICT)) == []
+ABORTED = {"schedulerError": True, "message": "running a"}
+
+
+@pytest.mark.parametrize(
+    ("want", "got", "expected"),
+    [
+        ({"error": "config: invalid"}, {"error": "invalid"}, []),
+        ({"error": "config: invalid"}, VERDICT, ["error"]),
+        ({"error": "running a"}, ABORTED, []),
+        ({"error": "running b"}, ABORTED, ["message"]),
+        ({**ABORTED, "error": "prescore: b", "message": "b"}, ABORTED, ["message"]),
+        ({**VERDICT, "error": "dry run: a"}, ABORTED, ["schedulerError"]),
+    ],
+)
+def test_cases_with_errors_are_compared(want: Object, got: Object, expected: list[str]) -> None:
+    assert [field for field, _, _ in differences(CASE, want, got)] == expected
 
 
 @pytest.mark.parametrize(("message", "expected"), [("b", []), ("c", ["message"])])

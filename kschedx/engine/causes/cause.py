@@ -133,3 +133,17 @@ class NotModelled(Cause):
 
     def detail(self) -> str:
         return ""
+
+
+class FilterFailed(Cause):
+    """A filter returns an error once pods are evicted, so preemption skips the node."""
+
+    code: ClassVar[str] = "filter-failed"
+    error: str
+    """The scheduler's own text."""
+
+    def sentence(self) -> str:
+        return f"the scheduler fails with an error: {self.error}"
+
+    def subject(self) -> str:
+        return "a scheduler error"

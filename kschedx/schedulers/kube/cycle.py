@@ -7,6 +7,7 @@ Differences: all nodes are checked; if several nodes have the best score, all ar
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Final
 
 from kschedx.api.devices import DeviceClass, ResourceClaim
@@ -168,7 +169,10 @@ class KubeScheduler(PodByPodScheduler):
         own = cluster.nodes.get(pod.pod.status.nominated_node_name)
         own_trace = filters.trace(own, every=False) if own is not None else None
         if own_trace is not None and own_trace.outcome is Outcome.FITS:
-            return self._scored(replace(attempt, winners=(own_trace.node,)), profile, cluster)
+            attempt = replace(attempt, winners=(own_trace.node,))
+            with suppress(CycleError):  # the scheduler does not score, so it meets no such error
+                return self._scored(attempt, profile, cluster)
+            return attempt
         if attempt.feasible:
             return self._scored(attempt, profile, cluster)
         if attempt.outcome is Outcome.NOT_CHECKED:

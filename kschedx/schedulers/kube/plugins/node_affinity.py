@@ -9,10 +9,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, ClassVar, NamedTuple
 
+from kschedx.api.label_syntax import joined, wording
 from kschedx.api.plugin_args import NodeAffinityArgs, read_args, unusable_args
 from kschedx.api.pod import NodeAffinity as NodeAffinityRules
 from kschedx.api.release import Release
-from kschedx.api.selectors import IN, NodeTerm, PreferredSchedulingTerm, any_term, node_terms
+from kschedx.api.selectors import (
+    IN,
+    NodeTerm,
+    PreferredSchedulingTerm,
+    SelectorError,
+    any_term,
+    node_terms,
+    term_complaints,
+)
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
@@ -46,16 +55,17 @@ class WeightedTerm(NamedTuple):
 
 
 def _weighted(terms: Sequence[PreferredSchedulingTerm]) -> tuple[WeightedTerm, ...]:
-    """Raises ValueError for a term that cannot be parsed; those without weight are not looked at."""
-    weighted = []
-    for preferred in terms:
-        preference = preferred.preference
-        if preferred.weight and (preference.match_expressions or preference.match_fields):
-            term = NodeTerm(preference)
-            if not term.valid:
-                raise ValueError("a preferred node affinity term cannot be parsed")
-            weighted.append(WeightedTerm(preferred.weight, term))
-    return tuple(weighted)
+    """Raises SelectorError for invalid terms. Empty terms and those without weight are ignored."""
+    complaints = [
+        f"[{index}].{complaint}"
+        for index, each in enumerate(terms)
+        if each.weight
+        for complaint in term_complaints(each.preference)
+    ]
+    if complaints:
+        raise SelectorError(joined(complaints))
+    weighted = (WeightedTerm(each.weight, NodeTerm(each.preference)) for each in terms)
+    return tuple(each for each in weighted if each.weight and each.term.valid)
 
 
 class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
@@ -77,7 +87,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
                 raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed")
         try:
             return cls(release, required, _weighted(added.preferred))
-        except ValueError:
+        except SelectorError:
             raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed") from None
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
@@ -106,7 +116,8 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         rules = affinity.node_affinity if affinity is not None else None
         try:
             own = _weighted(rules.preferred) if rules is not None else ()
-        except ValueError as problem:
+        except SelectorError as error:
+            problem = wording(str(error), self.release.minor)
             raise CycleError(f'running PreScore plugin "{self.name}": {problem}') from None
         return (*self.added_preferred, *own) or None
 
