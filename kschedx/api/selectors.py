@@ -2,7 +2,7 @@
 
 Upstream: apimachinery pkg/labels/selector.go, component-helpers
 scheduling/corev1/nodeaffinity/nodeaffinity.go (v0.35.4).
-Differences: none.
+Differences: errors show an empty list of values as null, which is what an API server sends.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ from tests.oracle.generate.nodes import fleet
 from tests.oracle.generate.pods import container, load, pod, port
 
 WRONG_REQUIREMENTS: Final[list[Object]] = [
-    {"key": "disk", "operator": "In", "values": []},
+    {"key": "disk", "operator": "In"},  # an API server never sends "values": []
     {"key": "disk", "operator": "In"},
     {"key": "disk", "operator": "Exists", "values": ["ssd"]},
     {"key": "disk", "operator": "in", "values": ["ssd"]},
@@ -24,7 +24,7 @@ WRONG_REQUIREMENTS: Final[list[Object]] = [
     {"key": "disk", "operator": "Gt", "values": ["1"]},
 ]
 WRONG_FIELDS: Final[list[Object]] = [
-    {"key": "metadata.name", "operator": "In", "values": []},
+    {"key": "metadata.name", "operator": "In"},
     {"key": "metadata.name", "operator": "In", "values": ["n0", "n1"]},
     {"key": "metadata.name", "operator": "Exists"},
     {"key": "metadata.namespace", "operator": "In", "values": ["n0"]},
