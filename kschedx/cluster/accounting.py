@@ -244,7 +244,7 @@ def _reports_resources(pod: Pod) -> bool:
     for report in status.container_statuses:
         if _differs(report, pod.spec.containers):
             return True
-    for report in status.init_container_statuses:  # noqa: SIM110 - a generator is slower
+    for report in status.init_container_statuses:
         if _differs(report, pod.spec.init_containers):
             return True
     return False
@@ -371,7 +371,7 @@ def counted_requests(
     # Equal requests are one object (api.pod), and its id is a much faster key than its items.
     parts: list[object] = [stand_ins]
     for container in spec.containers:
-        parts.append(id(container.resources.requests or None))  # noqa: PERF401 - faster in 3.11
+        parts.append(id(container.resources.requests or None))
     for container in spec.init_containers:
         parts += container.restart_policy, id(container.resources.requests or None)
     shape = tuple(parts)

@@ -249,3 +249,18 @@ def test_names_that_the_scheduler_counts(
         scalar,
         counted,
     )
+
+
+def test_equal_requests_count_by_the_role_of_their_container() -> None:
+    """Sums are remembered, so each of these needs a key of its own."""
+    main = {"name": "main", "resources": {"requests": {"cpu": "1"}}}
+    step = {**main, "name": "other"}
+    specs = [
+        {"containers": [main, step]},
+        {"containers": [main], "initContainers": [step]},
+        {"containers": [main], "initContainers": [{**step, "restartPolicy": "Always"}]},
+    ]
+
+    views = [PodView.of(pod(spec=spec), Accounting()) for spec in specs]
+
+    assert [each.requests["cpu"] for each in views] == [2000, 1000, 2000]
