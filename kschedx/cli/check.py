@@ -189,11 +189,11 @@ def check(
         node_loss=node_loss,
     )
     limit = max_bytes(sources)
-    with reading_bar([*paths, *(base or ())], display):
-        new = read_manifests(paths, namespace, limit, allow_empty=allow_empty)
+    with reading_bar([*paths, *(base or ())], display) as on_read:
+        new = read_manifests(paths, namespace, limit, allow_empty=allow_empty, on_read=on_read)
         _refuse_unchecked(new, paths, sources, allow_empty=allow_empty)
         known = Known(
-            base=read_manifests(base, namespace, limit) if base else None,
+            base=read_manifests(base, namespace, limit, on_read=on_read) if base else None,
             accepted=_accepted(settings.baseline) if write_baseline is None else (),
         )
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)

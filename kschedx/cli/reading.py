@@ -3,19 +3,22 @@
 import gc
 import math
 import re
+import stat
 import sys
-from collections.abc import Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from fractions import Fraction
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from kschedx.api.errors import EXIT_USAGE, KschedxError, UsageError
-from kschedx.api.words import OnProgress, printable
+from kschedx.api.words import printable
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
     from kschedx.schedulers.factory import AutoscalerSettings, Request, Setup
+    from kschedx.snapshot.files.sources import OnRead
     from kschedx.snapshot.snapshot import Snapshot
 
 _COLLECT_AFTER: Final = 100_000
@@ -52,13 +55,16 @@ def read(
     limit = max_bytes(sources)
     if sources.filenames:
         _refuse_cluster_options(sources)
-        with reading_bar(sources.filenames, display):
-            base = read_files(sources.filenames, complete=sources.complete, max_bytes=limit)
+        with reading_bar(sources.filenames, display) as on_read:
+            base = read_files(
+                sources.filenames, complete=sources.complete, max_bytes=limit, on_read=on_read
+            )
     else:
         base = _read_cluster(sources, display, partial=partial)
     if not partial:
         _refuse_without_essentials(base, without_nodes=without_nodes)
-    supposed = changed(base, added, without, limit)
+    with reading_bar(added, display) as on_read:
+        supposed = changed(base, added, without, limit, on_read)
     removed = [base.get(Pod, key) for kind, key in without if kind is Pod]
     supposed = given_back(filter(None, removed), supposed)
     if not (partial or without_nodes):
@@ -80,10 +86,35 @@ def read(
     return snapshot, setup
 
 
-def reading_bar(paths: Sequence[str], display: Display) -> AbstractContextManager[OnProgress]:
-    """Shown while files are read. Not for a pipe: the command that fills it may ask for a password."""
-    piped = any(path == "-" or path.startswith("/dev/") for path in paths)
-    return progress_bar(sys.stderr, "reading files", quiet=display.quiet or piped)
+@contextmanager
+def reading_bar(paths: Sequence[str], display: Display) -> "Iterator[OnRead]":
+    """Shown while files are read.
+
+    It waits until all pipes have ended, because the command that fills one may ask for a password.
+    """
+    pipes = set(filter(_is_pipe, paths))
+    bar = progress_bar(sys.stderr, "reading files", quiet=display.quiet or not paths)
+    with ExitStack() as stack:
+
+        def on_read(path: str) -> None:
+            if pipes == {path}:
+                stack.enter_context(bar)
+            pipes.discard(path)
+
+        if not pipes:
+            stack.enter_context(bar)
+        yield on_read
+
+
+def _is_pipe(path: str) -> bool:
+    """Standard input, or anything that is neither a file nor a folder."""
+    try:
+        return path == "-" or stat.S_IFMT(Path(path).stat().st_mode) not in (
+            stat.S_IFREG,
+            stat.S_IFDIR,
+        )
+    except (OSError, ValueError):  # reading reports it
+        return False
 
 
 def _collect_garbage_beside(snapshot: "Snapshot") -> None:

@@ -234,8 +234,8 @@ def simulate_upgrade(
     else:
         applied = None
         if to is not None:
-            with reading_bar((to,), display):
-                manifests = read_manifests((to,), namespace, max_bytes=max_bytes(sources))
+            with reading_bar((to,), display) as on_read:
+                manifests = read_manifests((to,), namespace, max_bytes(sources), on_read=on_read)
             applied = targets(manifests, snapshot, setup.server)
         change = RequestedChange(
             images=[_image(text) for text in image or ()],

@@ -8,6 +8,7 @@ import pytest
 
 from kschedx.cli import progress
 from kschedx.cli.main import run
+from kschedx.snapshot.files.sources import documents
 
 
 class Terminal(io.StringIO):
@@ -47,6 +48,14 @@ def test_a_long_wait_shows_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> Non
     assert "500 of 1,200" in shown(Terminal(), 0.5)
 
 
+def terminal_without_delay(monkeypatch: pytest.MonkeyPatch) -> Terminal:
+    terminal = Terminal()
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.setattr("sys.stderr", terminal)
+    monkeypatch.setattr(threading.Timer, "start", lambda timer: timer.function())
+    return terminal
+
+
 @pytest.mark.parametrize(
     ("command", "doing"),
     [
@@ -62,12 +71,31 @@ def test_a_long_wait_shows_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> Non
 def test_commands_say_what_they_do(
     command: str, doing: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    terminal = Terminal()
-    monkeypatch.setenv("TERM", "xterm")
-    monkeypatch.setattr("sys.stderr", terminal)
-    monkeypatch.setattr(threading.Timer, "start", lambda timer: timer.function())
+    terminal = terminal_without_delay(monkeypatch)
 
     run(command.split())
 
     assert "reading files" in terminal.getvalue()
     assert doing in terminal.getvalue()
+
+
+@pytest.mark.parametrize(
+    "command", ["why -f -", "why -f example:pending -f -", "check - --kubeconfig missing"]
+)
+def test_the_bar_starts_when_a_pipe_ends(command: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Until then it could draw over a password prompt."""
+    terminal = terminal_without_delay(monkeypatch)
+    while_open: set[str] = set()
+
+    class Pipe(io.BytesIO):
+        def read(self, size: int | None = -1) -> bytes:
+            while_open.add(terminal.getvalue())
+            return super().read(size)
+
+    (example,) = documents("example:upgrade")
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(Pipe(example.content)))
+
+    run(command.split())
+
+    assert while_open == {""}
+    assert "reading files" in terminal.getvalue()

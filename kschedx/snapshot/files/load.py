@@ -23,7 +23,7 @@ from kschedx.snapshot.files.coverage import (
 from kschedx.snapshot.files.decode import read_document, read_long_file
 from kschedx.snapshot.files.events import EVENT, Event, with_messages
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
-from kschedx.snapshot.files.sources import documents
+from kschedx.snapshot.files.sources import OnRead, documents
 from kschedx.snapshot.snapshot import Snapshot
 
 ServerFor = Callable[[str | None], Release]
@@ -40,6 +40,7 @@ def read_files(
     complete: bool = False,
     max_bytes: int = DEFAULT_MAX_BYTES,
     added: bool = False,
+    on_read: OnRead = lambda _: None,
 ) -> Snapshot:
     """The objects in files as they are written, without defaults or admission.
 
@@ -52,7 +53,7 @@ def read_files(
         builder.table_limit = Limit(max_bytes)
         if read_long_file(source, max_bytes, builder):
             continue
-        for document in documents(source, max_bytes):
+        for document in documents(source, max_bytes, on_read=on_read):
             read_document(document, builder)
     read = without_devices(_without_events(builder.snapshot(complete=complete)))
     if not any(read.objects.values()):
@@ -90,6 +91,7 @@ def changed(
     with_sources: Sequence[str] = (),
     without: Sequence[ObjectName] = (),
     max_bytes: int = DEFAULT_MAX_BYTES,
+    on_read: OnRead = lambda _: None,
 ) -> Snapshot:
     """A what-if: the snapshot with the objects of some files added and other objects removed.
 
@@ -97,7 +99,7 @@ def changed(
     object to remove does not exist.
     """
     if with_sources:
-        added = read_files(with_sources, max_bytes=max_bytes, added=True)
+        added = read_files(with_sources, max_bytes=max_bytes, added=True, on_read=on_read)
         snapshot = replace(
             snapshot.with_objects(o for items in added.objects.values() for o in items.values()),
             notes=(*snapshot.notes, *added.notes),

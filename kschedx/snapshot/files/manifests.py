@@ -33,7 +33,7 @@ from kschedx.snapshot.files.builder import DEFAULT_NAMESPACE, SnapshotBuilder
 from kschedx.snapshot.files.decode import read_document
 from kschedx.snapshot.files.hooks import Hook, events_of, hooks_of, runs, stays
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES
-from kschedx.snapshot.files.sources import Document, documents
+from kschedx.snapshot.files.sources import Document, OnRead, documents
 from kschedx.snapshot.files.unrendered import Unrendered, split
 from kschedx.snapshot.kinds import Kind
 from kschedx.snapshot.snapshot import Original, Snapshot, Source, key_of
@@ -209,10 +209,12 @@ def _skipped_hooks(items: Iterable[Object]) -> Iterator[str]:
         )
 
 
-def _documents(paths: Iterable[str], max_bytes: int, *, allow_empty: bool) -> Iterator[Document]:
+def _documents(
+    paths: Iterable[str], max_bytes: int, on_read: OnRead, *, allow_empty: bool
+) -> Iterator[Document]:
     for path in paths:
         try:
-            yield from documents(path, max_bytes, manifests=True)
+            yield from documents(path, max_bytes, manifests=True, on_read=on_read)
         except KschedxError as error:
             if not allow_empty or error.code != "empty-folder":
                 raise
@@ -224,6 +226,7 @@ def read_manifests(
     max_bytes: int = DEFAULT_MAX_BYTES,
     *,
     allow_empty: bool = False,
+    on_read: OnRead = lambda _: None,
 ) -> Manifests:
     """All objects in files, folders or standard input ("-"); later ones replace earlier ones.
 
@@ -231,7 +234,7 @@ def read_manifests(
     and folders may be empty. Raises KschedxError with the place of anything that cannot be read, and for
     templates and patches.
     """
-    found = _documents(paths, max_bytes, allow_empty=allow_empty)
+    found = _documents(paths, max_bytes, on_read, allow_empty=allow_empty)
     return _read(found, namespace, allow_empty=allow_empty)
 
 

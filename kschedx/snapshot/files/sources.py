@@ -10,7 +10,7 @@ import stat
 import string
 import sys
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final
 
@@ -44,8 +44,16 @@ class Document(Record):
     """What it holds according to its path; None if that does not tell."""
 
 
+OnRead = Callable[[str], None]
+"""Called with a source once its text has arrived, before that is decoded."""
+
+
 def documents(
-    source: str, max_bytes: int = DEFAULT_MAX_BYTES, *, manifests: bool = False
+    source: str,
+    max_bytes: int = DEFAULT_MAX_BYTES,
+    *,
+    manifests: bool = False,
+    on_read: OnRead = lambda _: None,
 ) -> Iterator[Document]:
     """The documents of a source in a fixed order, each read when it is needed.
 
@@ -58,15 +66,15 @@ def documents(
         raise UsageError(
             "empty-file-name", "a file name is empty", hint="use . for the current folder"
         )
-    if source == STDIN:
-        content = _read_stdin(limit)
-        yield from _documents_in(content, "standard input", limit, manifests=manifests)
-    elif source.startswith(EXAMPLE):
+    if source.startswith(EXAMPLE):
         yield _example(source.removeprefix(EXAMPLE))
-    elif Path(source).is_dir():
+    elif source != STDIN and Path(source).is_dir():
         yield from _documents_below(Path(source), limit, manifests=manifests)
     else:
-        yield from _documents_in(_read(Path(source), limit), source, limit, manifests=manifests)
+        content = _read_stdin(limit) if source == STDIN else _read(Path(source), limit)
+        on_read(source)
+        name = "standard input" if source == STDIN else source
+        yield from _documents_in(content, name, limit, manifests=manifests)
 
 
 def _documents_in(
