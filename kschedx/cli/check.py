@@ -174,9 +174,8 @@ def check(
             "no manifests: name files, folders or - for standard input",
             hint="helm template . | kschedx check - -f SNAPSHOT",
         )
-    refuse_stdin_twice(
-        [*paths, *(base or ()), *(sources.filenames or ()), *(sources.with_files or ())]
-    )
+    later = (*(sources.filenames or ()), *(sources.with_files or ()))
+    refuse_stdin_twice([*paths, *(base or ()), *later])
     from kschedx.answers.check import check as answer
     from kschedx.gate.check import Known
     from kschedx.snapshot.files.manifests import read_manifests
@@ -189,7 +188,7 @@ def check(
         node_loss=node_loss,
     )
     limit = max_bytes(sources)
-    with reading_bar([*paths, *(base or ())], display) as on_read:
+    with reading_bar([*paths, *(base or ())], display, later) as on_read:
         new = read_manifests(paths, namespace, limit, allow_empty=allow_empty, on_read=on_read)
         _refuse_unchecked(new, paths, sources, allow_empty=allow_empty)
         known = Known(

@@ -55,7 +55,7 @@ def read(
     limit = max_bytes(sources)
     if sources.filenames:
         _refuse_cluster_options(sources)
-        with reading_bar(sources.filenames, display) as on_read:
+        with reading_bar(sources.filenames, display, later=added) as on_read:
             base = read_files(
                 sources.filenames, complete=sources.complete, max_bytes=limit, on_read=on_read
             )
@@ -87,12 +87,15 @@ def read(
 
 
 @contextmanager
-def reading_bar(paths: Sequence[str], display: Display) -> "Iterator[OnRead]":
+def reading_bar(
+    paths: Sequence[str], display: Display, later: Sequence[str] = ()
+) -> "Iterator[OnRead]":
     """Shown while files are read.
 
     It waits until all pipes have ended, because the command that fills one may ask for a password.
+    `later`: paths that are read afterwards; a pipe among them hides the bar.
     """
-    pipes = set(filter(_is_pipe, paths))
+    pipes = set(filter(_is_pipe, (*paths, *later)))
     bar = progress_bar(sys.stderr, "reading files", quiet=display.quiet or not paths)
     with ExitStack() as stack:
 

@@ -80,7 +80,14 @@ def test_commands_say_what_they_do(
 
 
 @pytest.mark.parametrize(
-    "command", ["why -f -", "why -f example:pending -f -", "check - --kubeconfig missing"]
+    "command",
+    [
+        "why -f -",
+        "why -f example:pending --with -",
+        "check example:upgrade -f -",
+        "why -f example:pending -f -",
+        "check - --kubeconfig missing",
+    ],
 )
 def test_the_bar_starts_when_a_pipe_ends(command: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Until then it could draw over a password prompt."""
