@@ -361,7 +361,7 @@ def counted_requests(
 ) -> Amounts:
     """What the pod takes of each resource that the scheduler keeps track of; not to be changed.
 
-    `stand_ins`: as scoring counts it.
+    `stand_ins`: use the defaults of scoring for missing requests.
     """
     if accounting.plain:
         return _plainly_counted(pod, steps=not use_status)

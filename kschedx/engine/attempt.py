@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from functools import cached_property
 
+from kschedx.api.label_syntax import joined
 from kschedx.api.published import published
 from kschedx.api.record import Record, field
 from kschedx.api.words import listed
 from kschedx.cluster.views import PodView
 from kschedx.engine.batch import Batch
-from kschedx.engine.causes.cause import FITS, Cause, Outcome
+from kschedx.engine.causes.cause import FITS, Cause, FilterFailed, Outcome
 from kschedx.engine.verdict import NodeTrace, Verdict
 
 
@@ -81,6 +82,13 @@ class Preemption(Record):
 
     stays_nominated: bool = False
     """The pod keeps the node that is held for it although no eviction helps now."""
+    failures: tuple[FilterFailed, ...] = ()
+    """Errors in dry runs. Empty if there is a candidate: the scheduler ignores them then."""
+
+    @property
+    def error(self) -> str:
+        """The scheduler's own text if preemption fails with an error."""
+        return joined([each.error for each in self.failures]) if self.failures else ""
 
     @property
     def nominated(self) -> tuple[str, ...]:
@@ -132,12 +140,14 @@ class Attempt(Record, dict=True):
     """Fields that the pod sets and that the scheduler does not know, such as "spec.overhead"."""
     writes: Callable[[str], bool] | None = None
     """Whether a reason in a recorded message can be this scheduler's; None: any may be."""
+    by_nomination: bool = False
+    """The pod fits its nominated node, which wins whatever the scores are."""
     takes_turns: bool = False
     """Equal winners are taken in turn, the last by name first; otherwise at random."""
     may_refuse: tuple[str, ...] = ()
     """Those of them that may refuse the pod although it has winners."""
     error: str = ""
-    """The scheduler's own error, where it gives no verdict."""
+    """The scheduler's own error, where it gives no verdict or its preemption fails."""
     batch: Batch | None = None
     """The whole session, where the scheduler decides about queues and groups of pods."""
     error_cause: Cause | None = None

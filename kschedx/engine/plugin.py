@@ -21,6 +21,8 @@ class CycleError(Exception):
     def __init__(self, text: str, cause: Cause | None = None) -> None:
         super().__init__(text)
         self.cause = cause
+        self.plugin = ""
+        """The filter that failed, if it was one."""
 
 
 class Prepared(Record):

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from kschedx.cluster.views import NodeView, PodView
-from kschedx.engine.causes.cause import FITS, NOT_CHECKED, UNRESOLVABLE, Outcome
+from kschedx.engine.causes.cause import FITS, NOT_CHECKED, UNRESOLVABLE, FilterFailed, Outcome
 from kschedx.engine.plugin import CycleError, FilterPlugin, NodeFilter
 from kschedx.engine.rules import Rules
 from kschedx.engine.verdict import NodeTrace, Verdict
@@ -65,10 +65,11 @@ class PluginRules(Rules):
             state = states[index]
             try:
                 causes = tuple(plugin.filter(state, node))
-            except CycleError:
+            except CycleError as error:
                 # The scheduler stops at a node's first rejection, so this error never occurs there.
                 if _rejects(found):
                     continue
+                error.plugin = plugin.name
                 raise
             if causes:
                 if every:
@@ -116,6 +117,14 @@ class PluginRules(Rules):
                 verdicts = (*self.not_checked, *crowded)
                 return NodeTrace(node.name, verdicts, fits_without_nominated=alone)
         return NodeTrace(node.name, (*self.not_checked, *self._verdicts(states, node, every=every)))
+
+    def trace_or_failure(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
+        """As `trace_with`, but an error only rejects this node."""
+        try:
+            return self.trace_with(states, node, every=every)
+        except CycleError as error:
+            failed = FilterFailed(str(error), error.cause)
+            return NodeTrace(node.name, (Verdict(error.plugin, (failed,)),))
 
     def rejected_by_node_alone(self, node: NodeView) -> bool:
         return any(

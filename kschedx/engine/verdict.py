@@ -47,7 +47,7 @@ class NodeTrace(Record):
 
     @property
     def outcome(self) -> Outcome:
-        """That of `first`."""
+        """The outcome of `first`."""
         outcome = FITS
         for verdict in self.verdicts:
             outcome = verdict.outcome

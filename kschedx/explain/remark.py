@@ -70,7 +70,7 @@ class Causes:
 
     def on_nodes(self, kind: type[C]) -> list[tuple[str, C]]:
         """The causes of this type, each with its node."""
-        types = {each for each in self._types if issubclass(each, kind)}  # mostly none
+        types = {each for each in self._types if issubclass(each, kind)}  # usually empty
         return [pair for pair in self._pairs if type(pair[1]) in types] if types else []
 
     def all(self, kind: type[C]) -> list[C]:

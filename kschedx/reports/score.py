@@ -28,6 +28,8 @@ class ScoreReport(PodReport, kw_only=True):
     """The best node that does not win; empty if all nodes tie."""
     margins: Mapping[str, int] = field(default_factory=dict)
     """Plugin -> points by which the first winner leads the runner-up; may be negative."""
+    by_nomination: Hidden[bool] = False
+    """The winner is the pod's nominated node."""
     takes_turns: Hidden[bool] = False
     """The scheduler takes equal winners in turn, not at random."""
     sought: int | None = None
@@ -52,6 +54,8 @@ class ScoreReport(PodReport, kw_only=True):
             return self._without_winner()
         if self.not_modelled:
             return f"{key}: undecided: {winners} would win, but {not_replayed(self.not_modelled)}"
+        if self.by_nomination:
+            return f"{key} would get {winners}, its nominated node, so scores do not matter"
         if not self.nodes:
             return f"{key} would get {winners}, the only one of {self.node_count} nodes that fits"
         fitting = f"the {len(self.feasible)} of {counted(self.node_count, 'node')} that fit"
@@ -84,7 +88,7 @@ class ScoreReport(PodReport, kw_only=True):
             yield "Weights", _pairs(self.weights)
         if len(self.winners) > 1 and self.nodes:
             yield "Tie", self._about_tie()
-        if self.sought is not None:
+        if self.sought is not None and not self.by_nomination:
             yield (
                 "Sample",
                 f"the scheduler stops after finding {counted(self.sought, 'node')} that fit and "
@@ -119,6 +123,8 @@ def score_report(attempt: Attempt, *, version_assumed: bool) -> ScoreReport:
     nodes = sorted(attempt.scores.values(), key=lambda score: (-score.total, score.node))
     weights = {name: weight for name, weight in attempt.weights if nodes and name in nodes[0].raw}
     runner_up = next((score for score in nodes if score.total < nodes[0].total), None)
+    if attempt.by_nomination:
+        runner_up = None
     leads: dict[str, int] = {}
     if runner_up is not None:
         leads = {name: nodes[0].weighted[name] - runner_up.weighted[name] for name in weights}
@@ -142,6 +148,7 @@ def score_report(attempt: Attempt, *, version_assumed: bool) -> ScoreReport:
             for name, points in sorted(leads.items(), key=lambda item: (-item[1], item[0]))
             if points
         },
+        by_nomination=attempt.by_nomination,
         takes_turns=attempt.takes_turns,
         sought=attempt.sought,
         sought_by=attempt.sought_by,

@@ -16,6 +16,7 @@ from kschedx.api.release import Release, parse_release
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
+from kschedx.engine.causes.cause import FilterFailed
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.verdict import Verdict
 from kschedx.schedulers.kube.configuration import Configuration, parse_configuration
@@ -69,7 +70,7 @@ def _allocations(
 ) -> dict[str, list[list[str]]]:
     """The devices that each claim would get on each node that is looked at."""
     found: dict[str, list[list[str]]] = {}
-    if attempt.held is not None or attempt.prefilter is not None or attempt.error:
+    if not attempt.traces:
         return found
     rules = scheduler.rules(attempt.pod, cluster)
     devices = rules.devices
@@ -85,14 +86,16 @@ def _allocations(
 
 def _rejection(verdict: Verdict, release: Release) -> dict[str, Any]:
     return {
-        "code": verdict.outcome.upstream,
+        "code": "Error"
+        if isinstance(verdict.causes[0], FilterFailed)
+        else verdict.outcome.upstream,
         "plugin": verdict.plugin,
         "reasons": texts_of(verdict, release),
     }
 
 
 def _verdict(attempt: Attempt, release: Release) -> dict[str, Any]:
-    if attempt.error:
+    if attempt.error and attempt.preemption is None:
         return {"schedulerError": True, "message": attempt.error}
     verdict: dict[str, Any] = {"message": attempt.message}
     if attempt.held is not None:

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kschedx.cli.main import run
 from tests.conformance.replay import replay_line
 from tests.oracle.compare import differences
 
@@ -22,3 +23,24 @@ def test_the_verdict_is_the_real_schedulers(record: dict[str, Any]) -> None:
     got = replay_line(json.dumps(record["case"]).encode(), record["version"])
 
     assert list(differences(record["case"], record["want"], got)) == []
+
+
+@pytest.mark.parametrize(
+    ("case_id", "command", "text"),
+    [
+        ("device-selector-fails", "why", "is Pending: selector 1 of ResourceClaim default/c fails"),
+        ("another-node-has-victims", "why", "the scheduler can make room"),
+        ("filter-fails-on-another-node", "score", "would get b, its nominated node"),
+    ],
+)
+def test_answers_where_a_filter_fails(
+    case_id: str, command: str, text: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    records: list[Any] = [each.values[0] for each in RECORDS]
+    (case,) = (each["case"] for each in records if each["case"]["id"] == case_id)
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps({"kind": "List", "items": case["objects"]}))
+
+    run([command, case["pod"], "-f", str(file), "--complete"])
+
+    assert text in capsys.readouterr().out

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.engine.causes.cause import Cause, NotModelled, Outcome, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterFailed, NotModelled, Outcome, SnapshotLacks
 from kschedx.engine.causes.claims import (
     BindingModeNotSet,
     BoundVolumeMissing,
@@ -80,6 +80,7 @@ CASES = [
         "not modelled: allocation of device claims (gpu)",
         "",
     ),
+    says(FilterFailed("not found"), "a filter fails (not found)", "filter failed"),
     # never tried
     says(
         SchedulingGated(("quota", "image")),

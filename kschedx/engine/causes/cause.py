@@ -136,14 +136,15 @@ class NotModelled(Cause):
 
 
 class FilterFailed(Cause):
-    """A filter returns an error once pods are evicted, so preemption skips the node."""
+    """A filter returns an error for a node, but that does not end the scheduling cycle."""
 
     code: ClassVar[str] = "filter-failed"
     error: str
     """The scheduler's own text."""
+    cause: Cause | None = None
 
     def sentence(self) -> str:
-        return f"the scheduler fails with an error: {self.error}"
+        return f"a filter fails ({self.error if self.cause is None else self.cause.sentence()})"
 
-    def subject(self) -> str:
-        return "a scheduler error"
+    def facts(self) -> dict[str, Any]:
+        return {"error": self.error}

@@ -163,16 +163,14 @@ class KubeScheduler(PodByPodScheduler):
         )
         if attempt.prefilter is not None:
             return self._refused(attempt, filters, preempt(filters, cluster, {}))
-        traces = filters.traces(cluster, every=every_rule)
-        attempt = replace(attempt, traces=traces)
         # The nominated node is tried first, even if PreFilters exclude it.
         own = cluster.nodes.get(pod.pod.status.nominated_node_name)
+        if own is not None and filters.outcome(filters.states, own) is Outcome.FITS:
+            attempt = replace(attempt, winners=(own.name,), by_nomination=True)
+            return self._with_other_nodes(attempt, filters, cluster, every_rule=every_rule)
+        traces = filters.traces(cluster, every=every_rule)
+        attempt = replace(attempt, traces=traces)
         own_trace = filters.trace(own, every=False) if own is not None else None
-        if own_trace is not None and own_trace.outcome is Outcome.FITS:
-            attempt = replace(attempt, winners=(own_trace.node,))
-            with suppress(CycleError):  # the scheduler does not score, so it meets no such error
-                return self._scored(attempt, profile, cluster)
-            return attempt
         if attempt.feasible:
             return self._scored(attempt, profile, cluster)
         if attempt.outcome is Outcome.NOT_CHECKED:
@@ -192,6 +190,20 @@ class KubeScheduler(PodByPodScheduler):
                 result = replace(result, given_back=given_back)
         per_node = _texts(traces, self.release)
         return self._refused(attempt, filters, result, per_node, narrowed_by)
+
+    def _with_other_nodes(
+        self, attempt: Attempt, filters: Filters, cluster: ClusterView, *, every_rule: bool
+    ) -> Attempt:
+        """Adds traces and scores for reports. The real scheduler skips them, so errors do not count."""
+        traces = {
+            name: filters.trace_or_failure(filters.states, node, every=every_rule)
+            for name, node in cluster.nodes.items()
+            if filters.looks_at(name)
+        }
+        attempt = replace(attempt, traces=traces)
+        with suppress(CycleError):
+            return self._scored(attempt, filters.profile, cluster)
+        return attempt
 
     def _scored(self, attempt: Attempt, profile: Profile, cluster: ClusterView) -> Attempt:
         """Score the feasible nodes. A nominated node that fits wins without a score."""
@@ -219,6 +231,8 @@ class KubeScheduler(PodByPodScheduler):
         """The scheduler's message for a pod that fits no node, with what preemption adds."""
         if result is not None:
             result = replace(result, message=tail(filters, result, attempt.node_count))
+            if result.failures:
+                attempt = replace(attempt, error=result.error, error_cause=result.failures[0].cause)
         rejection = attempt.prefilter
         # Until 1.31 nodes outside the narrowed set are not mentioned.
         mentioned = attempt.narrowed_to is not None and self.release.since(32)

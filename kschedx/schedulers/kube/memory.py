@@ -318,7 +318,7 @@ class Memory(Decisions):
         filters = known.filters.again(pod, cluster)
         result = preempt(filters, cluster, known.outcomes(), dry_runs.make)
         self.looked_at += dry_runs.count - before
-        return replace(known.refusal(), preemption=result, doubt=result.doubt)
+        return replace(known.refusal(), preemption=result, doubt=result.error or result.doubt)
 
     def _placed(self, pod: PodView, cluster: ClusterView, known: _Rejections) -> Decision | None:
         """Where some nodes fit. None: this needs a full cycle."""

@@ -13,7 +13,6 @@ from datetime import datetime
 from functools import lru_cache
 from typing import Final
 
-from kschedx.api.label_syntax import joined
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.api.release import Release
@@ -23,8 +22,7 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import COMMON_CRITERIA, best, ranked, unchecked
 from kschedx.engine.causes.cause import FilterFailed, Outcome
-from kschedx.engine.plugin import CycleError
-from kschedx.engine.verdict import NodeTrace, Verdict
+from kschedx.engine.verdict import NodeTrace
 from kschedx.schedulers.kube.devices.pod_devices import after_failure
 from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION, Profile
@@ -147,10 +145,7 @@ def dry_run(filters: Filters, node: NodeView, budgets: Budgets) -> Candidate | N
     states = filters.after(filters.states, node, removed=lower)
     outcome = filters.outcome(states, view)
     if outcome > Outcome.NOT_CHECKED:
-        try:
-            return filters.trace_with(states, view, every=True)
-        except CycleError as error:
-            return NodeTrace(node.name, (Verdict("", (FilterFailed(str(error)),)),))
+        return filters.trace_or_failure(states, view, every=True)
     ordered = by_importance(lower, filters.profile.release)
     violated = budgets.violated(ordered)
     victims: list[PodView] = []
@@ -231,6 +226,9 @@ def preempt(
     unchecked = {rule for candidate in candidates.values() for rule in candidate.not_checked}
     plugins = profile.may_evict_otherwise if candidates else profile.may_evict_at_all
     sample = candidates_sought(profile, len(potential))
+    enabled = PREEMPTION in profile.post_filter
+    rejected = still_rejected.values() if enabled and not candidates else ()
+    failures = tuple(c for trace in rejected for c in trace.causes if type(c) is FilterFailed)
     return Preemption(
         eligible=True,
         potential=tuple(potential),
@@ -240,17 +238,12 @@ def preempt(
         not_helpful=tuple(name for name in cluster.nodes if name not in tried),
         best=best_nodes,
         decided_by=decided_by,
-        enabled=PREEMPTION in profile.post_filter,
+        enabled=enabled,
         sample=sample if sample < len(candidates) else None,
         undecided_by=(*plugins, *sorted(unchecked.difference(plugins))),
-        stays_nominated=not candidates and bool(_errors(still_rejected)),
+        stays_nominated=bool(failures),
+        failures=failures,
     )
-
-
-def _errors(still_rejected: Mapping[str, NodeTrace]) -> list[str]:
-    """The errors of dry runs. They count only if there is no candidate."""
-    causes = (cause for trace in still_rejected.values() for cause in trace.causes)
-    return [cause.error for cause in causes if isinstance(cause, FilterFailed)]
 
 
 def candidates_sought(profile: Profile, potential: int) -> int:
@@ -293,8 +286,8 @@ def tail(filters: Filters, preemption: Preemption, node_count: int) -> str:
             text = after_failure(filters.devices, preemption.given_back, release)
             reasons += [text] if text else []
         elif plugin == PREEMPTION:
-            if not preemption.best and (errors := _errors(preemption.still_rejected)):
-                return f"preemption: {joined(errors)}"
+            if preemption.error:
+                return f"preemption: {preemption.error}"
             text = _preemption_text(preemption, node_count, release)
             if preemption.eligible and preemption.best:
                 return text

@@ -16,7 +16,7 @@ from kschedx.api.label_syntax import wording as syntax_wording
 from kschedx.api.release import Release
 from kschedx.cel.errors import with_hint
 from kschedx.engine.causes import claims, devices, neighbours, never_tried, placement, room
-from kschedx.engine.causes.cause import Cause, NotModelled, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterFailed, NotModelled, SnapshotLacks
 from kschedx.engine.verdict import Verdict
 
 NO_NODES: Final = "no nodes available to schedule pods"
@@ -195,6 +195,7 @@ _FIXED: Final[Mapping[type[Cause], str]] = {
 _VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
     SnapshotLacks: lambda cause, _: f"not checked: {cause.kind} not read",
     NotModelled: lambda cause, _: f"not checked: {cause.what}",
+    FilterFailed: lambda cause, _: cause.error,
     room.InsufficientResource: lambda cause, _: f"Insufficient {cause.resource}",
     room.ClaimInUse: lambda _, release: _claim_in_use(release),
     room.DriverNotInstalled: lambda cause, _: (

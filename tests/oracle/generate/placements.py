@@ -9,7 +9,6 @@ from tests.oracle.generate.nodes import fleet
 from tests.oracle.generate.pods import container, load, pod, port
 
 WRONG_REQUIREMENTS: Final[list[Object]] = [
-    {"key": "disk", "operator": "In"},  # an API server never sends "values": []
     {"key": "disk", "operator": "In"},
     {"key": "disk", "operator": "Exists", "values": ["ssd"]},
     {"key": "disk", "operator": "in", "values": ["ssd"]},

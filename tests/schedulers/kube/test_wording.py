@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.api.release import Release, parse_release
 from kschedx.engine.causes import claims, devices, neighbours, never_tried, placement, room
-from kschedx.engine.causes.cause import Cause, NotModelled, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterFailed, NotModelled, SnapshotLacks
 from kschedx.engine.verdict import Verdict
 from kschedx.schedulers.kube.wording import fit_error, text_of, texts_of
 from tests.engine.every_cause import EVERY_CAUSE
@@ -18,6 +18,7 @@ NOTHING_TO_BIND = "node(s) didn't find available persistent volumes to bind"
 TEXTS: list[tuple[Cause, str, str]] = [
     (SnapshotLacks("Namespace"), "1.35", "not checked: Namespace not read"),
     (NotModelled("Coscheduling"), "1.35", "not checked: Coscheduling"),
+    (FilterFailed("not found"), "1.35", "not found"),
     (never_tried.SchedulingGated(("b", "a")), "1.35", "waiting for scheduling gates: [b a]"),
     (never_tried.SchedulerNotServed("mine", ()), "1.35", "no profile for schedulerName mine"),
     (

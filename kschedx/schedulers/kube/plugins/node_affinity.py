@@ -56,16 +56,18 @@ class WeightedTerm(NamedTuple):
 
 def _weighted(terms: Sequence[PreferredSchedulingTerm]) -> tuple[WeightedTerm, ...]:
     """Raises SelectorError for invalid terms. Empty terms and those without weight are ignored."""
-    complaints = [
-        f"[{index}].{complaint}"
-        for index, each in enumerate(terms)
-        if each.weight
-        for complaint in term_complaints(each.preference)
-    ]
+    weighted, complaints = [], []
+    for index, each in enumerate(terms):
+        if not each.weight:
+            continue
+        term = NodeTerm(each.preference)
+        if term.valid:
+            weighted.append(WeightedTerm(each.weight, term))
+        else:
+            complaints += [f"[{index}].{text}" for text in term_complaints(each.preference)]
     if complaints:
         raise SelectorError(joined(complaints))
-    weighted = (WeightedTerm(each.weight, NodeTerm(each.preference)) for each in terms)
-    return tuple(each for each in weighted if each.weight and each.term.valid)
+    return tuple(weighted)
 
 
 class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
