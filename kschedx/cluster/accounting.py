@@ -1,8 +1,9 @@
 """How much of each resource a pod takes: which step, sidecar or field decides.
 
-Upstream: component-helpers resource/helpers.go (v0.34.4 to v0.37.2), PodRequests;
+Upstream: component-helpers resource/helpers.go (v0.34.4 to v0.38.0-rc.0), PodRequests;
 pkg/scheduler/framework/types.go CalculateResource, pkg/scheduler/util/pod_resources.go.
-Differences: the gated DRANodeAllocatableResources is not modelled.
+Differences: the gated DRANodeAllocatableResources is not modelled. Running containers that were
+removed from the spec do not count; they do in 1.38.
 """
 
 from __future__ import annotations
@@ -47,6 +48,12 @@ class Accounting(Record):
     """InPlacePodLevelResourcesVerticalScaling: the same for spec.resources."""
     resize_by_pod_sums: bool = False
     """1.37: the largest of the three pod-wide sums, instead of the sum of each largest."""
+    status_includes_overhead: bool = False
+    """1.38: overhead is subtracted from the pod's own status, so that it does not count twice."""
+    allocated_counts_alone: bool = False
+    """1.38: the pod's status.allocatedResources counts even without status.resources."""
+    stand_ins_always: bool = False
+    """1.38: containers get stand-ins for all that spec.resources does not request."""
     nonzero_counts_sidecars: bool = True
     """1.32 on: the non-zero stand-ins of existing pods sum sidecars and honour pod-level."""
     ports_of_sidecars: bool = True
@@ -63,6 +70,9 @@ class Accounting(Record):
             resize_status=release.enabled("InPlacePodVerticalScaling"),
             pod_level_resize_status=release.enabled("InPlacePodLevelResourcesVerticalScaling"),
             resize_by_pod_sums=release.minor >= 37,
+            status_includes_overhead=release.minor >= 38,
+            allocated_counts_alone=release.minor >= 38,
+            stand_ins_always=release.minor >= 38,
             nonzero_counts_sidecars=release.minor >= 32,
             ports_of_sidecars=release.minor >= 33,
         )
@@ -239,7 +249,9 @@ class _Sum(Record):
 def _reports_resources(pod: Pod) -> bool:
     """Whether the kubelet says anything of the pod's resources that differs from the spec."""
     status = pod.status
-    if status.resources is not None or (status.conditions and resize_infeasible(pod)):
+    if status.resources is not None or (status.allocated_resources and pod.spec.resources):
+        return True
+    if status.conditions and resize_infeasible(pod):
         return True
     for report in status.container_statuses:
         if _differs(report, pod.spec.containers):
@@ -268,6 +280,17 @@ def _statuses(pod: Pod) -> Iterable[ContainerStatus]:
     return (*pod.status.container_statuses, *pod.status.init_container_statuses)
 
 
+def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
+    """The larger of what is actuated and what is allocated for the whole pod, in thousandths."""
+    status = pod.status
+    total = thousandths(status.resources.requests) if status.resources is not None else {}
+    _raise(total, thousandths(status.allocated_resources))
+    if accounting.status_includes_overhead:
+        for name in total.keys() & pod.spec.overhead.keys():
+            total[name] = max(0, total[name] - milli(pod.spec.overhead[name]))
+    return total
+
+
 def _with_statuses(pod: Pod, accounting: Accounting, stand_ins: Amounts) -> dict[str, int]:
     """The containers of a pod on a node: also what its kubelet has allocated and actuated."""
     status = pod.status
@@ -283,8 +306,7 @@ def _with_statuses(pod: Pod, accounting: Accounting, stand_ins: Amounts) -> dict
         and status.resources is not None
         and status.resources.requests
     ):
-        _raise(total, thousandths(status.resources.requests))
-        _raise(total, thousandths(status.allocated_resources))
+        _raise(total, _reported_for_pod(pod, accounting))
     else:
         _raise(total, sums.of(pod, _actuated))
         _raise(total, sums.of(pod, _allocated))
@@ -297,13 +319,13 @@ def _at_pod_level(pod: Pod, accounting: Accounting, *, use_status: bool) -> dict
     if not any(supported_at_pod_level(name) for name in wanted):
         return {}
     effective = thousandths(wanted)
-    status = pod.status.resources
+    allocated = accounting.allocated_counts_alone and pod.status.allocated_resources
+    reported = pod.status.resources is not None or allocated
     names: Iterable[str] = wanted
-    if use_status and accounting.pod_level_resize_status and status is not None:
+    if use_status and accounting.pod_level_resize_status and reported:
         if resize_infeasible(pod):
             effective = {}
-        _raise(effective, thousandths(status.requests))
-        _raise(effective, thousandths(pod.status.allocated_resources))
+        _raise(effective, _reported_for_pod(pod, accounting))
         if accounting.resize_by_pod_sums:
             names = effective
     return {name: effective.get(name, 0) for name in names if supported_at_pod_level(name)}
@@ -386,7 +408,8 @@ def counted_requests(
 
 def _counted(pod: Pod, accounting: Accounting, *, use_status: bool, stand_ins: bool) -> Amounts:
     defaults = STAND_INS if stand_ins else {}
-    if defaults and accounting.pod_level and _at_pod_level(pod, accounting, use_status=False):
+    only_if_unrequested = stand_ins and accounting.pod_level and not accounting.stand_ins_always
+    if only_if_unrequested and _at_pod_level(pod, accounting, use_status=False):
         requests = pod_requests(pod, accounting, use_status=use_status)
         defaults = {name: value for name, value in defaults.items() if name not in requests}
     total = pod_requests(pod, accounting, use_status=use_status, stand_ins=defaults)
