@@ -112,12 +112,10 @@ def reading_bar(
 def _is_pipe(path: str) -> bool:
     """Standard input, or anything that is neither a file nor a folder."""
     try:
-        return path == "-" or stat.S_IFMT(Path(path).stat().st_mode) not in (
-            stat.S_IFREG,
-            stat.S_IFDIR,
-        )
+        mode = stat.S_IFIFO if path == "-" else Path(path).stat().st_mode
     except (OSError, ValueError):  # reading reports it
         return False
+    return not (stat.S_ISREG(mode) or stat.S_ISDIR(mode))
 
 
 def _collect_garbage_beside(snapshot: "Snapshot") -> None:
