@@ -263,7 +263,7 @@ def _reports_resources(pod: Pod) -> bool:
 
 
 def _differs(report: ContainerStatus, containers: Iterable[Container]) -> bool:
-    """Whether the kubelet reports other requests than the container has."""
+    """Whether the kubelet reports requests that differ from the container's spec."""
     actuated, allocated = report.resources, report.allocated_resources
     if actuated is None and not allocated:
         return False

@@ -47,10 +47,5 @@ class NodeTrace(Record):
 
     @property
     def outcome(self) -> Outcome:
-        """The outcome of `first`."""
-        outcome = FITS
-        for verdict in self.verdicts:
-            outcome = verdict.outcome
-            if outcome > NOT_CHECKED:
-                break
-        return outcome
+        first = self.first
+        return FITS if first is None else first.outcome

@@ -136,10 +136,9 @@ def _full_but_idle(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
 def _unreported_resources(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     silent: dict[str, list[NodeView]] = {}
     for name, cause in causes.on_nodes(InsufficientResource):
-        if not cause.allocatable and cause.resource in _KUBELET_RESOURCES:
-            node = cluster.nodes[name]
-            if cause.resource not in node.node.status.allocatable:
-                silent.setdefault(cause.resource, []).append(node)
+        node, resource = cluster.nodes[name], cause.resource
+        if resource in _KUBELET_RESOURCES and resource not in node.node.status.allocatable:
+            silent.setdefault(resource, []).append(node)
     for resource, nodes in silent.items():
         kubelets = "its kubelet does" if len(nodes) == 1 else "their kubelets do"
         yield remark(

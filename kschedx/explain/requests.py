@@ -159,7 +159,7 @@ def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentatio
     nodes = [
         cluster.nodes[trace.node]
         for trace in attempt.traces.values()
-        if {InsufficientResource, TooManyPods}.issuperset(map(type, trace.causes))
+        if all(isinstance(cause, InsufficientResource | TooManyPods) for cause in trace.causes)
     ]
     fragmented = []
     for resource, need in sorted(attempt.pod.asked.items()):

@@ -225,7 +225,7 @@ def _new_domains(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
     """A node in a new topology domain, if the pod's spread needs more domains than there are."""
     for trace in attempt.traces.values():
         for cause in trace.causes:
-            if type(cause) is SkewTooLarge and cause.domains < cause.min_domains:
+            if isinstance(cause, SkewTooLarge) and cause.domains < cause.min_domains:
                 domain = (cause.topology_key, f"another-than-{cause.domain}")
                 edit = AddNode.of(cluster.nodes[trace.node], (domain,))
                 yield (edit.with_room_for(attempt.pod.asked, cluster),)

@@ -22,6 +22,7 @@ RECORDS = [
 def test_the_verdict_is_the_real_schedulers(record: dict[str, Any]) -> None:
     got = replay_line(json.dumps(record["case"]).encode(), record["version"])
 
+    assert not got.get("error")  # two refusals would count as equal
     assert list(differences(record["case"], record["want"], got)) == []
 
 

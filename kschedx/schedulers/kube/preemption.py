@@ -228,7 +228,7 @@ def preempt(
     sample = candidates_sought(profile, len(potential))
     enabled = PREEMPTION in profile.post_filter
     rejected = still_rejected.values() if enabled and not candidates else ()
-    failures = tuple(c for trace in rejected for c in trace.causes if type(c) is FilterFailed)
+    failures = tuple(c for trace in rejected for c in trace.causes if isinstance(c, FilterFailed))
     return Preemption(
         eligible=True,
         potential=tuple(potential),
