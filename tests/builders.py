@@ -6,6 +6,7 @@ from typing import Any
 import msgspec
 
 from kschedx.answers.replay import Replay
+from kschedx.answers.setup import Setup
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
@@ -16,7 +17,6 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import FilterPlugin, ScorePlugin
-from kschedx.schedulers.factory import Setup
 from kschedx.schedulers.kube.configuration import Configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.control_plane import ControlPlane

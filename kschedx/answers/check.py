@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from kschedx.answers.scale_up import control_plane_of
+from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
@@ -22,7 +22,6 @@ from kschedx.gate.unchecked import custom_resources, not_rendered, unread
 from kschedx.gate.volcano_jobs import new_jobs
 from kschedx.reports.check import CheckReport
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.schedulers.factory import Setup
 from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.snapshot.snapshot import Snapshot, Source
 

@@ -5,16 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.answers.scale_up import control_plane_of
+from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import timing_words
 from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import EVERYTHING, Selector
 from kschedx.api.words import OnProgress, counted, listed
+from kschedx.cluster.clock import Timing, duration
 from kschedx.reports.drain import DrainReport
-from kschedx.schedulers.factory import Setup
-from kschedx.simulate.clock import Timing, duration
 from kschedx.simulate.orders import MOST_RUNS, explore
 from kschedx.simulate.scenarios.drain.description import describe
 from kschedx.simulate.scenarios.drain.fixes import drain_fixes

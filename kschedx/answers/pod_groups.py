@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_named, find_target, kind_meant
 from kschedx.answers.why import WhyQuestion
 from kschedx.api.errors import KschedxError
@@ -23,7 +24,6 @@ from kschedx.explain.pod_group import explain_group
 from kschedx.fixes.pod_groups import fixes_for_group
 from kschedx.reports.pod_groups import PodGroupReport, QueueReport
 from kschedx.reports.queues import QueueRow
-from kschedx.schedulers.factory import Setup
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _KINDS: Final = (PodGroup, Queue, VolcanoJob)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kschedx.answers.replay import Replay
+from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
@@ -13,7 +14,6 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.scheduler import Ability
 from kschedx.reports.preempt import EvictedPod, PreemptReport, preempt_report
-from kschedx.schedulers.factory import Setup
 from kschedx.snapshot.snapshot import Snapshot
 
 

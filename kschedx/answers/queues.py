@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from kschedx.answers.pod_groups import notes_of, refuse_without_queues
+from kschedx.answers.setup import Setup
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.views import ClusterView
 from kschedx.reports.queues import QueueRow, QueuesReport
-from kschedx.schedulers.factory import Setup
 from kschedx.snapshot.snapshot import Snapshot
 
 

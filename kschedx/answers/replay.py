@@ -6,13 +6,16 @@ from collections.abc import Mapping
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from kschedx.answers.scale_up import autoscaler_of, control_plane, with_scale_up
+from kschedx.answers.scale_up import with_scale_up
+from kschedx.answers.setup import Setup, control_plane
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.workloads import ReplicaSet
+from kschedx.autoscalers.autoscaler import AutoscalerSettings
+from kschedx.autoscalers.factory import autoscaler_of
 from kschedx.cluster.attachments import (
     Attached,
     AttachedElsewhere,
@@ -38,11 +41,11 @@ from kschedx.fixes.candidates import Edits, fixable
 from kschedx.fixes.edits.edit import PodEdit
 from kschedx.fixes.fix import Fixes
 from kschedx.fixes.search import fixes_for_pod
-from kschedx.schedulers.factory import AutoscalerSettings, Setup
 from kschedx.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:
-    from kschedx.simulate.control_plane import Autoscaler, ControlPlane
+    from kschedx.autoscalers.autoscaler import Autoscaler
+    from kschedx.simulate.control_plane import ControlPlane
 
 
 class Explained(Record):
@@ -148,7 +151,7 @@ class Replay:
             return True
         if Ability.PLAY not in self.scheduler.abilities:
             return True
-        from kschedx.answers.stopped_rollout import rolls_out
+        from kschedx.simulate.scenarios.stopped_rollout import rolls_out
 
         return rolls_out(edits, pod, workload, self.cluster, self._control_plane)
 
@@ -162,7 +165,7 @@ class Replay:
             return None
         if Ability.PLAY not in self.scheduler.abilities:
             return None
-        from kschedx.answers.stopped_rollout import outdated
+        from kschedx.simulate.scenarios.stopped_rollout import outdated
 
         return outdated(pod, owner.name, self.snapshot, self._control_plane)
 
@@ -170,7 +173,7 @@ class Replay:
         """Adds a fix for the pod's whole rollout in front, if that is stuck."""
         items, first = fixes.items, None
         if alternatives.outdated is not None:
-            from kschedx.answers.stopped_rollout import recreation
+            from kschedx.simulate.scenarios.stopped_rollout import recreation
 
             first = recreation(alternatives.outdated, pod, self.cluster)
             # The pod has an older revision, so that changes of the template do not reach it.
@@ -180,7 +183,7 @@ class Replay:
             and alternatives.deadlock is not None
             and Ability.PLAY in self.scheduler.abilities
         ):
-            from kschedx.answers.stopped_rollout import another_strategy
+            from kschedx.simulate.scenarios.stopped_rollout import another_strategy
 
             first = another_strategy(alternatives.deadlock, pod, self.cluster, self._control_plane)
         return replace(fixes, items=(first, *items) if first is not None else items)
@@ -205,7 +208,7 @@ class Replay:
             placement = self._with_drift(placement, view)
         fixes = None
         if placement.volumes and with_fixes and Ability.PLAY in self.scheduler.abilities:
-            from kschedx.answers.stopped_rollout import of_whole_rollout
+            from kschedx.simulate.scenarios.stopped_rollout import of_whole_rollout
 
             fixes = of_whole_rollout(pod, self.snapshot, self._control_plane)
         further = FurtherReplays(placement=placement, fixes=fixes)

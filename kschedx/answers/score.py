@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from kschedx.answers.replay import Replay
+from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named
 from kschedx.api.record import replace
 from kschedx.engine.scheduler import Ability
 from kschedx.reports.score import ScoreReport, score_report
-from kschedx.schedulers.factory import Setup
 from kschedx.snapshot.snapshot import Snapshot
 
 

@@ -6,6 +6,7 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from kschedx.answers.setup import Setup
 from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
@@ -16,7 +17,6 @@ from kschedx.engine.scheduler import Ability
 from kschedx.engine.verdict import Verdict
 from kschedx.explain.agreement import AgreementStatus, Replayed, compare
 from kschedx.reports.snapshot import SnapshotReport
-from kschedx.schedulers.factory import Setup
 from kschedx.snapshot import kinds
 from kschedx.snapshot.admission.field_owners import with_field_owners
 from kschedx.snapshot.files.save import LARGE_PODS, encoded, trimmed, with_short_digests

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterator, Sequence
 
-from kschedx.answers.scale_up import control_plane_of
+from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
@@ -13,6 +13,7 @@ from kschedx.api.record import Record, field, replace
 from kschedx.api.spread import Spread, in_parts, one_by_one
 from kschedx.api.words import OnProgress, counted, listed, no_progress
 from kschedx.api.workloads import DaemonSet
+from kschedx.cluster.clock import Timing, duration
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
@@ -20,8 +21,6 @@ from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.remark import ignores
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.schedulers.factory import Setup
-from kschedx.simulate.clock import Timing, duration
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import MOST_RUNS, explore
 from kschedx.simulate.scenarios.rollout.change import (

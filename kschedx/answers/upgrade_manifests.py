@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from kschedx.answers.scale_up import control_plane_of
+from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_together, simulate_upgrade
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.record import Record, replace
@@ -17,7 +17,6 @@ from kschedx.gate.immutable import conflict, immutable
 from kschedx.gate.targets import NEW, Target
 from kschedx.gate.unchecked import custom_resources
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.schedulers.factory import Setup
 from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot

@@ -6,6 +6,7 @@ import difflib
 from collections.abc import Mapping, Sequence
 from functools import partial
 
+from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_of_kind, preferred
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_manifests import Selection, simulate_manifests
@@ -13,7 +14,6 @@ from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.record import Record
 from kschedx.gate.delivery import ManifestChange
 from kschedx.reports.upgrade import RolloutList, RolloutReport
-from kschedx.schedulers.factory import Setup
 from kschedx.simulate.scenarios.rollout.change import (
     Rollable,
     rollables,

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
+from kschedx.answers.setup import Setup
 from kschedx.api.node import Node
 from kschedx.api.pod import MIRROR, Pod
 from kschedx.api.words import OnProgress
@@ -19,7 +20,6 @@ from kschedx.engine.verdict import Verdict
 from kschedx.explain.agreement import AgreementStatus, Replayed, compare
 from kschedx.explain.blockers import causes_of
 from kschedx.reports.verify import Disagreement, Drift, SkippedPod, VerifyReport
-from kschedx.schedulers.factory import Setup
 from kschedx.snapshot.snapshot import Snapshot
 
 NO_NODES: Final = "the snapshot contains no nodes"

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Final
 
 from kschedx.answers.replay import AllReplays
+from kschedx.answers.setup import Setup
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
@@ -24,7 +25,6 @@ from kschedx.explain.preemption_summary import PreemptionVerdict
 from kschedx.explain.situation import FITS_NO_NODE, ROOM_CODES, Situation
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.reports.watch import PendingWorkload, WatchReport
-from kschedx.schedulers.factory import Setup
 from kschedx.snapshot.snapshot import Snapshot
 
 _ZONE: Final = "topology.kubernetes.io/zone"

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.answers.replay import AllReplays, Explained
+from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_node, find_target
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
@@ -21,7 +22,6 @@ from kschedx.cluster.workload import lacking_pods, state_of
 from kschedx.explain.agreement import AgreementStatus, compare
 from kschedx.explain.explanation import Explanation
 from kschedx.reports.why import WhyReport
-from kschedx.schedulers.factory import Setup
 from kschedx.snapshot.snapshot import Snapshot
 
 _WORTH_PARTS: Final = 20

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from kschedx.api.meta import LabelSelector, Object, StringMap, Struct
+from kschedx.api.meta import LabelSelector, Object, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate, ResourceList
 
@@ -21,7 +21,7 @@ TASK_ANNOTATION: Final = "volcano.sh/task-spec"
 """An annotation or a label: the pod's role in its job."""
 DEFAULT_QUEUE: Final = "default"
 CONFIG_MAP: Final = "volcano-scheduler-configmap"
-"""The only ConfigMap that is ever read."""
+"""The ConfigMap with the scheduler's settings."""
 ACTIONS: Final = (
     "enqueue",
     "allocate",
@@ -156,7 +156,3 @@ class VolcanoJob(Object, frozen=True, kw_only=True):
 
     spec: VolcanoJobSpec = VolcanoJobSpec()
     status: VolcanoJobStatus = VolcanoJobStatus()
-
-
-class ConfigMap(Object, frozen=True, kw_only=True):
-    data: StringMap = {}

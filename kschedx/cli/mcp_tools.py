@@ -15,6 +15,7 @@ from kschedx.answers.check import check
 from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.pod_groups import why_group_or_queue
 from kschedx.answers.preempt import preempt
+from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import UpgradeOptions, simulate_all
 from kschedx.answers.upgrade_target import RequestedChange, simulate_change
 from kschedx.answers.why import WhyQuestion, why
@@ -27,7 +28,6 @@ from kschedx.cli.rereading import Rereader
 from kschedx.cli.simulate_upgrade import parse_requests
 from kschedx.gate.delivery import ManifestChange
 from kschedx.render.brief import BriefReport, render_brief, render_proof
-from kschedx.schedulers.factory import Setup
 from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
 from kschedx.snapshot.files.manifests import parse_manifests
 from kschedx.snapshot.snapshot import Snapshot

@@ -19,8 +19,10 @@ from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
+    from kschedx.answers.setup import Setup
     from kschedx.api.meta import Object
-    from kschedx.schedulers.factory import AutoscalerSettings, Request, Setup
+    from kschedx.autoscalers.autoscaler import AutoscalerSettings
+    from kschedx.schedulers.factory import Request
     from kschedx.snapshot.files.sources import OnRead
     from kschedx.snapshot.snapshot import Snapshot
 
@@ -54,11 +56,13 @@ def read(
     Raises KschedxError if an option or the input cannot be used.
     """
     from kschedx.answers.scheduler_names import other_names
+    from kschedx.answers.setup import set_up
+    from kschedx.api.config_map import ConfigMap
     from kschedx.api.pod import Pod
     from kschedx.api.record import replace
-    from kschedx.api.volcano import CONFIG_MAP, ConfigMap
+    from kschedx.api.volcano import CONFIG_MAP
     from kschedx.cluster.device_claims import created, given_back
-    from kschedx.schedulers.factory import release_of, set_up
+    from kschedx.schedulers.factory import release_of
     from kschedx.snapshot.files.load import changed, read_files, settled
     from kschedx.snapshot.kinds import parse_object_name
 
@@ -166,7 +170,7 @@ def _collect_garbage_beside(snapshot: "Snapshot") -> None:
 
 
 def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":
-    from kschedx.schedulers.factory import AutoscalerSettings
+    from kschedx.autoscalers.autoscaler import AutoscalerSettings
     from kschedx.snapshot.instance_types import read_instance_types
 
     path = options.instance_types

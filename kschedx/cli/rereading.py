@@ -13,7 +13,7 @@ from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.reading import Need, read
 
 if TYPE_CHECKING:
-    from kschedx.schedulers.factory import Setup
+    from kschedx.answers.setup import Setup
     from kschedx.snapshot.snapshot import Snapshot
 
 _FileState = tuple[str, int, int]

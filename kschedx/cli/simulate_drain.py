@@ -27,7 +27,7 @@ from kschedx.cli.writing import EXIT_FINDING, write_report
 
 if TYPE_CHECKING:
     from kschedx.answers.drain import DrainPlan
-    from kschedx.schedulers.factory import Setup
+    from kschedx.answers.setup import Setup
     from kschedx.snapshot.snapshot import Snapshot
 
 _drain_option = functools.partial(typer.Option, rich_help_panel="Options of kubectl drain")

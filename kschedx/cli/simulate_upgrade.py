@@ -30,8 +30,8 @@ from kschedx.cli.upgrade_nodes import Cloud, NodeUpgrade, upgrade_nodes
 from kschedx.cli.writing import EXIT_FINDING, write_report
 
 if TYPE_CHECKING:
+    from kschedx.cluster.clock import Timing
     from kschedx.reports.upgrade import RolloutList, RolloutReport
-    from kschedx.simulate.clock import Timing
 
 _change_option = functools.partial(typer.Option, rich_help_panel="Change options")
 _node_option = functools.partial(typer.Option, rich_help_panel="Node options")
@@ -291,7 +291,7 @@ def _contradiction(problem: str) -> UsageError:
 
 
 def _timing(stop_seconds: float | None, start_seconds: float) -> "Timing":
-    from kschedx.simulate.clock import Timing
+    from kschedx.cluster.clock import Timing
 
     return Timing(
         stop_seconds=None if stop_seconds is None else seconds("--stop-seconds", stop_seconds),

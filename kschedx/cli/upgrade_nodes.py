@@ -11,7 +11,7 @@ from kschedx.cli.reading import read
 from kschedx.cli.simulate_drain import answer
 
 if TYPE_CHECKING:
-    from kschedx.simulate.clock import Timing
+    from kschedx.cluster.clock import Timing
 
 
 class Cloud(enum.StrEnum):

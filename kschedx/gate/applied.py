@@ -18,6 +18,7 @@ from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
 from kschedx.api.workloads import Job
+from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import WORKLOADS
 from kschedx.cluster.pod_creation import Refusal, admitted, next_pod_of, refusals
 from kschedx.cluster.references import ObjectName
@@ -33,7 +34,6 @@ from kschedx.gate.targets import (
     needs_the_same,
     only_grows,
 )
-from kschedx.simulate.clock import Timing
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.rollout.on_delete import change_and_delete

@@ -9,8 +9,8 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.workloads import ControllerRevision, ReplicaSet
+from kschedx.cluster.clock import Calendar
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.simulate.clock import Calendar
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from kschedx.api.published import published
 from kschedx.api.words import MOST_NAMED, counted, listed
+from kschedx.cluster.clock import duration
 from kschedx.fixes.fix import Fix
 from kschedx.reports.report import Report
-from kschedx.simulate.clock import duration
 from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun, WorkloadReadiness
 from kschedx.simulate.scenarios.rollout.report import Search
 

@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 from kschedx.api.published import published
 from kschedx.api.record import Record, field
 from kschedx.api.words import counted, listed
+from kschedx.cluster.clock import clock
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix
 from kschedx.reports.report import Report
-from kschedx.simulate.clock import clock
 from kschedx.simulate.scenarios.rollout.report import (
     ArrivalSearch,
     FailedEdits,

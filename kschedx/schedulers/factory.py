@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from fractions import Fraction
 from typing import Any, Final
 
+from kschedx.api.config_map import ConfigMap
 from kschedx.api.errors import UsageError
-from kschedx.api.karpenter import InstanceType
-from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field, replace
 from kschedx.api.release import DEFAULT, Release, parse_release
-from kschedx.api.volcano import VOLCANO, ConfigMap
-from kschedx.engine.scheduler import Ability, Scheduler
+from kschedx.api.volcano import VOLCANO
+from kschedx.engine.scheduler import Scheduler
 from kschedx.schedulers.kube.configuration import Configuration, OtherName, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 
@@ -123,59 +121,6 @@ class _OtherSchedulers(Mapping[str, Scheduler]):
         return len(self._engines)
 
 
-class AutoscalerSettings(Record):
-    """What is assumed of the autoscaler that the snapshot shows."""
-
-    ignored: bool = False
-    """No node is ever added."""
-    instance_types: tuple[InstanceType, ...] = ()
-    """Those that Karpenter can choose from; empty for what is known of them."""
-    node_start_seconds: Fraction | int = 60
-    """From its decision until the new node is ready."""
-
-
-class Setup(Record):
-    """What is replayed: schedulers beside an API server."""
-
-    server: Release
-    """The API server's release, which is also that of its controllers."""
-    scheduler: Scheduler
-    """For every pod that no other one serves."""
-    others: Mapping[str, Scheduler] = field(default_factory=dict)
-    """schedulerName -> the scheduler that it calls for."""
-    version_assumed: bool = False
-    """The scheduler's version is a guess: neither the user nor the snapshot named one."""
-    autoscaler: AutoscalerSettings = AutoscalerSettings()
-    request: Request = Request()
-
-    def renamed(self, name_of: Callable[[str], str]) -> Setup:
-        """The same for a redacted snapshot, in which private scheduler names have pseudonyms."""
-        names = tuple(replace(own, name=name_of(own.name)) for own in self.request.other_names)
-        if names == self.request.other_names:
-            return self
-        return set_up(replace(self.request, other_names=names), self.server.version)
-
-    @property
-    def configured_texts(self) -> frozenset[str]:
-        """Names and labels that a redacted snapshot has to keep for the same answers."""
-        texts = (scheduler.configured_texts for scheduler in self.others.values())
-        return self.scheduler.configured_texts.union(self.others, *texts)
-
-    def scheduler_for(self, pod: Pod) -> Scheduler:
-        """The scheduler that decides about this pod."""
-        return self.others.get(pod.spec.scheduler_name, self.scheduler)
-
-    @property
-    def batch_scheduler(self) -> Scheduler:
-        """The one that decides about queues and groups of pods. Raises KschedxError without one."""
-        schedulers = (self.scheduler, *self.others.values())
-        found = next((one for one in schedulers if Ability.BATCH in one.abilities), None)
-        if found is None:
-            self.scheduler.require(Ability.BATCH)
-            raise AssertionError("require raises")
-        return found
-
-
 def release_of(request: Request, stated: str | None) -> Release:
     """The release that the user names, else the one that the snapshot states, else the default.
 
@@ -184,31 +129,26 @@ def release_of(request: Request, stated: str | None) -> Release:
     return parse_release(request.version or stated or f"1.{DEFAULT}", request.gates)
 
 
-def set_up(
-    request: Request = Request(),  # noqa: B008 - immutable
-    stated: str | None = None,
-) -> Setup:
-    """Make the schedulers that are asked for; `stated` is the version in the snapshot.
+def make_schedulers(
+    request: Request, release: Release
+) -> tuple[Scheduler, Mapping[str, Scheduler]]:
+    """Make the default scheduler, and by schedulerName the others that pods can call for.
 
-    Raises KschedxError for an engine, version, feature gate or configuration that cannot be used.
+    Raises KschedxError for a configuration that cannot be used.
     """
+    if request.engine is not None:
+        return engine_of(request).make(release, request), {}
+    own = _request_for(DEFAULT_ENGINE, request)
+    others = _OtherSchedulers(release, request)
+    return engine_of(request).make(release, own), others
+
+
+def engine_of(request: Request) -> Engine:
+    """The engine that the user names, else the default. Raises KschedxError for an unknown one."""
     if request.engine is not None and request.engine not in ENGINES:
         raise UsageError(
             "unknown-scheduler",
             f"no scheduler {request.engine!r}",
             hint=f"kschedx replays {', '.join(ENGINES)}",
         )
-    release = release_of(request, stated)
-    others: Mapping[str, Scheduler] = {}
-    own = request
-    if request.engine is None:
-        own = _request_for(DEFAULT_ENGINE, request)
-        others = _OtherSchedulers(release, request)
-    engine = ENGINES[request.engine or DEFAULT_ENGINE]
-    return Setup(
-        server=release,
-        scheduler=engine.make(release, own),
-        others=others,
-        version_assumed=engine.follows_cluster and request.version is None and stated is None,
-        request=request,
-    )
+    return ENGINES[request.engine or DEFAULT_ENGINE]

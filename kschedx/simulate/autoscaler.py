@@ -13,11 +13,12 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
+from kschedx.autoscalers.autoscaler import OrderedNode
+from kschedx.cluster.clock import Seconds
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.explain.scale_up import ScaleUp
 from kschedx.simulate import nodes
-from kschedx.simulate.clock import Seconds
-from kschedx.simulate.control_plane import Autoscaling, OrderedNode
+from kschedx.simulate.control_plane import Autoscaling
 from kschedx.simulate.events import AUTOSCALER
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World

@@ -13,9 +13,9 @@ from fractions import Fraction
 from typing import Final
 
 from kschedx.api.record import Record
+from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import QuotaRefusal
-from kschedx.simulate.clock import Seconds
 
 _FIRST_SECONDS: Final = Fraction(5, 1000)
 _LONGEST_SECONDS: Final = 1000

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import copy
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from functools import cached_property
-from itertools import count
 from types import MappingProxyType
-from typing import Final, Protocol
+from typing import Final
 
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
@@ -17,14 +16,14 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record
 from kschedx.api.release import Release
+from kschedx.autoscalers.autoscaler import Autoscaler
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.attachments import Attached, attached
 from kschedx.cluster.budgets import BudgetIndex
+from kschedx.cluster.clock import Calendar, Seconds
 from kschedx.cluster.ownership import WORKLOADS, Owner, owner_of
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.explain.scale_up import ScaleUp
-from kschedx.simulate.clock import Calendar, Seconds
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.shared_views import SharedViews
 from kschedx.snapshot.snapshot import Snapshot
@@ -32,32 +31,6 @@ from kschedx.snapshot.snapshot import Snapshot
 SIMULATED: Final = "simulated-"
 """How the uid of an object begins that a run has created."""
 _LONG_AGO: Final = -(10**9)
-
-
-class OrderedNode(Record):
-    """A new node of the autoscaler."""
-
-    node: Node
-    like: Node
-    """An existing node with the same static pods, or else the node itself."""
-    pods: tuple[str, ...]
-    """The keys of the pods that it is for."""
-
-
-def new_names(cluster: ClusterView) -> Iterator[str]:
-    """Names that no node has: "new-1", "new-2" and so on."""
-    names = (f"new-{number}" for number in count(1))
-    return (name for name in names if name not in cluster.nodes)
-
-
-class Autoscaler(Protocol):
-    """Adds nodes to one cluster for pods that fit none."""
-
-    def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
-        """What it does for one pod. `with_fixes`: and what would help."""
-
-    def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
-        """The nodes that it adds for these pods."""
 
 
 class Autoscaling(Record):

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from kschedx.api.record import Record, field
+from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
-from kschedx.simulate.clock import Seconds
 from kschedx.simulate.live_pod import LivePod
 
 STOPPED: Final = "stopped"

@@ -14,7 +14,7 @@ from typing import Final
 from kschedx.api.change import replaced
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record
-from kschedx.simulate.clock import Seconds
+from kschedx.cluster.clock import Seconds
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 

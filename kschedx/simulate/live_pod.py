@@ -6,9 +6,9 @@ from functools import cached_property
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
+from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import REVISION_LABEL, Owner, ordinal
 from kschedx.cluster.views import PodView
-from kschedx.simulate.clock import Seconds
 
 
 class LivePod(Record, dict=True):

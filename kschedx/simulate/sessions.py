@@ -11,12 +11,12 @@ from typing import Final
 from kschedx.api.change import replaced
 from kschedx.api.volcano import PodGroup
 from kschedx.api.words import listed
+from kschedx.cluster.clock import Seconds
 from kschedx.cluster.pod_groups import group_name, new_group, unread_kinds, with_group
 from kschedx.engine.batch import Batch, Group
 from kschedx.engine.decision import decision_of
 from kschedx.engine.scheduler import Scheduler
 from kschedx.simulate import kubelet
-from kschedx.simulate.clock import Seconds
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 

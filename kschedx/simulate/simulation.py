@@ -12,11 +12,11 @@ from typing import Final
 
 from kschedx.api.meta import Object
 from kschedx.api.record import replace
+from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.views import PodView
 from kschedx.simulate import kubelet, scheduling
 from kschedx.simulate.autoscaler import AutoscalerLoop
-from kschedx.simulate.clock import Seconds
 from kschedx.simulate.controllers import reconcile as controllers
 from kschedx.simulate.controllers.disruption import DisruptionController
 from kschedx.simulate.events import ARRIVES, AUTOSCALER, CLIENT, GONE, RESYNC, STOPPED

@@ -21,6 +21,7 @@ from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.claims import claim_name, made_for
+from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.device_claims import given_back, with_claims
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.pod_creation import QuotaRefusal, admitted, quota_refusals
@@ -31,7 +32,6 @@ from kschedx.engine.queue import Change, PodEvent
 from kschedx.engine.verdict import Verdict
 from kschedx.simulate.attachments import Attachments
 from kschedx.simulate.backoff import BlockedControllers
-from kschedx.simulate.clock import Seconds, Timing
 from kschedx.simulate.control_plane import SIMULATED, ControlPlane
 from kschedx.simulate.controllers.persistent_volumes import (
     bound_claims,

@@ -10,6 +10,7 @@ from typing import Final
 from urllib.parse import quote
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
+from kschedx.api.config_map import ConfigMap
 from kschedx.api.devices import (
     DeviceClass,
     DeviceTaintRule,
@@ -34,7 +35,7 @@ from kschedx.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
-from kschedx.api.volcano import CONFIG_MAP, ConfigMap, PodGroup, Queue, VolcanoJob
+from kschedx.api.volcano import CONFIG_MAP, PodGroup, Queue, VolcanoJob
 from kschedx.api.workloads import (
     ControllerRevision,
     DaemonSet,

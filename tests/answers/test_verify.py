@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from kschedx.answers.setup import set_up
 from kschedx.answers.verify import verify
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
@@ -17,7 +18,6 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.agreement import AgreementStatus
 from kschedx.reports.verify import VerifyReport
-from kschedx.schedulers.factory import set_up
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.builders import node, pod, snapshot
 from tests.builders import setup as setup_of

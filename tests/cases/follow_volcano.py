@@ -6,12 +6,13 @@ from collections.abc import Sequence
 
 import msgspec
 
+from kschedx.answers.setup import set_up
+from kschedx.api.config_map import ConfigMap
 from kschedx.api.release import Release
-from kschedx.api.volcano import ConfigMap
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.batch import Batch
 from kschedx.fixes.fix import Fix
-from kschedx.schedulers.factory import Request, set_up
+from kschedx.schedulers.factory import Request
 from tests.incidents.follow import CannotFollowError, Object, World
 from tests.loading import snapshot_from_objects
 

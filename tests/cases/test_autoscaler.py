@@ -6,12 +6,13 @@ from typing import Final
 
 import pytest
 
+from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
-from kschedx.schedulers.factory import Request, set_up
+from kschedx.schedulers.factory import Request
 from kschedx.snapshot.redact.redact import Redaction
 from tests.loading import load
 

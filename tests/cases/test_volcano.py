@@ -9,14 +9,15 @@ import pytest
 import yaml
 
 from kschedx.answers.pod_groups import why_group_or_queue
+from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion
+from kschedx.api.config_map import ConfigMap
 from kschedx.api.release import Release
-from kschedx.api.volcano import ConfigMap
 from kschedx.render.json import render_json
 from kschedx.render.text.page import Style
 from kschedx.render.text.pod_groups import render_group
 from kschedx.reports.pod_groups import PodGroupReport
-from kschedx.schedulers.factory import Request, set_up
+from kschedx.schedulers.factory import Request
 from tests.cases.follow_volcano import follow
 from tests.loading import load
 from tests.render.schemas import checked

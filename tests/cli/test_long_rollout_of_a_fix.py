@@ -6,8 +6,8 @@ import pytest
 
 from benchmarks.clusters import every_node
 from benchmarks.clusters.objects import apart, node, node_name, pod, pod_spec, running, write_list
-from kschedx.answers import stopped_rollout
 from kschedx.cli.main import run
+from kschedx.simulate.scenarios import stopped_rollout
 
 WARNING = "not checked: whether the rollout completes"
 

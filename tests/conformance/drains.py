@@ -17,8 +17,8 @@ from kschedx.api.quantity import amount
 from kschedx.api.record import replace
 from kschedx.api.release import parse_release
 from kschedx.api.selectors import EVERYTHING, parse_selector_text
+from kschedx.cluster.clock import Timing
 from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.clock import Timing
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.drain.kubectl import Blocked, DrainOptions, Why
 from kschedx.simulate.scenarios.drain.maintenance import (

@@ -12,11 +12,11 @@ import msgspec
 
 from kschedx.api.karpenter import InstanceType
 from kschedx.api.pod import Pod
+from kschedx.autoscalers.karpenter.machines import UNPRICED, by_price, machine
+from kschedx.autoscalers.karpenter.planned import PlannedNode
+from kschedx.autoscalers.karpenter.provisioner import Settings, plan
+from kschedx.autoscalers.karpenter.refusals import NoInstanceType, Refused, Tests
 from kschedx.ecosystem.karpenter_labels import INITIALIZED, REGISTERED
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import UNPRICED, by_price, machine
-from kschedx.simulate.scenarios.autoscaler.karpenter.planned import PlannedNode
-from kschedx.simulate.scenarios.autoscaler.karpenter.provisioner import Settings, plan
-from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import NoInstanceType, Refused, Tests
 from tests.loading import read_text
 
 

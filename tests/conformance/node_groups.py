@@ -13,12 +13,12 @@ from typing import Any
 import msgspec
 
 from kschedx.api.release import parse_release
+from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.scale_up import ScaleUp
 from kschedx.schedulers.kube.configuration import Configuration, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.scenarios.autoscaler.node_groups import NodeGroupAnswers
 from tests.loading import snapshot_from_objects
 from tests.oracle.blank_node import BLANK
 

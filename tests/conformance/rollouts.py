@@ -20,8 +20,8 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import amount, exact
 from kschedx.api.record import replace
 from kschedx.api.release import parse_release
+from kschedx.cluster.clock import Timing
 from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.clock import Timing
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.scenarios.rollout.change import Rollable, rollables
 from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout

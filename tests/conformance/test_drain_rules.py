@@ -10,7 +10,7 @@ from functools import cache
 import pytest
 
 from kschedx.api.record import replace
-from kschedx.simulate.clock import Timing
+from kschedx.cluster.clock import Timing
 from kschedx.simulate.scenarios.drain.description import describe
 from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.simulate.scenarios.drain.report import WorkloadReadiness

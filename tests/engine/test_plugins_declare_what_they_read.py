@@ -5,6 +5,7 @@ from typing import Any, ClassVar
 
 import pytest
 
+from kschedx.answers.setup import Setup, set_up
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.release import Release
@@ -12,7 +13,7 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.plugin import FilterPlugin, Prepared
-from kschedx.schedulers.factory import Request, Setup, set_up
+from kschedx.schedulers.factory import Request
 from kschedx.schedulers.kube import profile
 from kschedx.simulate.scenarios.rollout.change import touched
 from tests.simulate.clusters import cluster, node, options, pod, stateful_set, workload

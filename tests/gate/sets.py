@@ -7,12 +7,12 @@ from pathlib import Path
 from typing import Any
 
 from kschedx.answers.check import check
+from kschedx.answers.setup import set_up
 from kschedx.api.release import Release
 from kschedx.gate.delivery import ManifestChange
 from kschedx.gate.findings import Finding
 from kschedx.gate.settings import Settings
 from kschedx.reports.check import CheckReport
-from kschedx.schedulers.factory import set_up
 from kschedx.snapshot.files.manifests import Manifests, read_manifests
 from kschedx.snapshot.snapshot import Snapshot
 from tests.loading import load

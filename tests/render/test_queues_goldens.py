@@ -8,13 +8,14 @@ import pytest
 
 from kschedx.answers.pod_groups import why_group_or_queue
 from kschedx.answers.queues import queues
+from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion
-from kschedx.api.volcano import ConfigMap
+from kschedx.api.config_map import ConfigMap
 from kschedx.render.json import render_json
 from kschedx.render.text.page import Style
 from kschedx.render.text.pod_groups import render_group, render_queue
 from kschedx.render.text.queues import render_queues
-from kschedx.schedulers.factory import Request, release_of, set_up
+from kschedx.schedulers.factory import Request, release_of
 from tests.loading import load
 from tests.render.schemas import checked
 

@@ -6,13 +6,14 @@ To write it anew: `python -m tests.render.test_schedulers_page`.
 from pathlib import Path
 from typing import Final
 
+from kschedx.answers.setup import set_up
 from kschedx.api.release import NEWEST
 from kschedx.api.workloads import StatefulSet
+from kschedx.cluster.clock import clock
 from kschedx.engine.queue import Seconds
-from kschedx.schedulers.factory import ENGINES, Request, release_of, set_up
+from kschedx.schedulers.factory import ENGINES, Request, release_of
 from kschedx.schedulers.legacy.predicates.registry import PREDICATES
 from kschedx.schedulers.legacy.priorities.registry import DEFAULT_PRIORITIES, OFF
-from kschedx.simulate.clock import clock
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import explore
 from kschedx.simulate.scenarios.rollout.change import touched

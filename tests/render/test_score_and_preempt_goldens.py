@@ -8,12 +8,13 @@ import pytest
 
 from kschedx.answers.preempt import preempt
 from kschedx.answers.score import score
+from kschedx.answers.setup import Setup, set_up
 from kschedx.api.meta import Object
 from kschedx.render.json import render_json
 from kschedx.render.text.page import Style
 from kschedx.render.text.preempt import render_preempt
 from kschedx.render.text.score import render_score
-from kschedx.schedulers.factory import Request, Setup, set_up
+from kschedx.schedulers.factory import Request
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import budget, node, pod, snapshot
 

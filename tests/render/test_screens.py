@@ -13,10 +13,11 @@ from rich.console import Console
 from rich.terminal_theme import SVG_EXPORT_THEME, TerminalTheme
 from rich.text import Text
 
+from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
-from kschedx.schedulers.factory import Request, release_of, set_up
+from kschedx.schedulers.factory import Request, release_of
 from tests.loading import load
 
 SCREENS = Path(__file__).parents[2] / "docs" / "screens"

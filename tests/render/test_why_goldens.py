@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.errors import KschedxError
 from kschedx.render.json import render_json
@@ -19,7 +20,7 @@ from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
 from kschedx.render.yaml import render_yaml
 from kschedx.reports.why import WhyReport
-from kschedx.schedulers.factory import Request, release_of, set_up
+from kschedx.schedulers.factory import Request, release_of
 from kschedx.snapshot.files.sources import example_names
 from kschedx.snapshot.snapshot import Snapshot
 from tests.loading import load

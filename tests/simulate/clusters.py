@@ -7,12 +7,12 @@ from typing import Any
 
 import msgspec
 
+from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import UpgradeOptions
 from kschedx.answers.upgrade_target import find_workload
 from kschedx.api.release import parse_release
-from kschedx.schedulers.factory import Setup
+from kschedx.cluster.clock import Timing
 from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.clock import Timing
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
 from kschedx.simulate.scenarios.drain.maintenance import (

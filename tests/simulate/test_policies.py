@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.api.change import replaced
 from kschedx.api.pod import Pod
-from kschedx.simulate.clock import Timing
+from kschedx.cluster.clock import Timing
 from kschedx.simulate.scenarios.rollout.change import touched, with_replicas, with_requests
 from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve

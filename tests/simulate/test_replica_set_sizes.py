@@ -13,8 +13,8 @@ import pytest
 
 from kschedx.api.change import replaced
 from kschedx.api.workloads import Deployment, ReplicaSet
+from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner
-from kschedx.simulate.clock import Timing
 from kschedx.simulate.controllers import deployment
 from kschedx.simulate.world import World
 from tests.builders import control_plane

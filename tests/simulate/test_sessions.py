@@ -2,9 +2,9 @@
 
 from typing import Any
 
+from kschedx.answers.setup import Setup, set_up
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.schedulers.factory import Setup, set_up
 from kschedx.schedulers.volcano.configuration import parse_text
 from kschedx.schedulers.volcano.scheduler import VolcanoScheduler
 from kschedx.simulate.scenarios.rollout.change import touched

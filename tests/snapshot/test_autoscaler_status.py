@@ -6,10 +6,10 @@ import msgspec
 import pytest
 
 from kschedx.api.cluster_autoscaler import NodeGroupStatus
+from kschedx.api.config_map import ConfigMap
 from kschedx.api.karpenter import EC2NodeClass, NodePool
 from kschedx.api.meta import StringMap
 from kschedx.api.node import Node
-from kschedx.api.volcano import ConfigMap
 from kschedx.snapshot.allow_list import allowed
 from kschedx.snapshot.autoscaler_status import read_status, status_alone
 from kschedx.snapshot.group_members import group_members

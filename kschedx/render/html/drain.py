@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.api.words import counted
+from kschedx.cluster.clock import duration
 from kschedx.render.html.fixes import simulated_section
 from kschedx.render.html.lanes import Pods, Spell, lanes
 from kschedx.render.html.markup import Markup, tag
 from kschedx.render.html.page import page, paragraphs, section, table
 from kschedx.reports.drain import DrainReport
-from kschedx.simulate.clock import duration
 from kschedx.simulate.scenarios.drain.report import DrainEvent, DrainRun
 
 _MOST_ROWS: Final = 400

@@ -8,8 +8,8 @@ from typing import Final
 
 from kschedx.api.record import Record, replace
 from kschedx.api.words import counted, listed
+from kschedx.cluster.clock import Seconds
 from kschedx.render.html.markup import Markup, joined, tag
-from kschedx.simulate.clock import Seconds
 
 _MOST_LANES: Final = 24
 _MOST_BARS: Final = 12

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.api.words import counted
+from kschedx.cluster.clock import clock
 from kschedx.render import tones
 from kschedx.render.html.fixes import simulated_section
 from kschedx.render.html.lanes import Pods, Spell, lanes
 from kschedx.render.html.markup import Markup, joined, tag
 from kschedx.render.html.page import page, paragraphs, section, table
 from kschedx.reports.upgrade import RolloutList, RolloutReport
-from kschedx.simulate.clock import clock
 from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutRun, TimelineEntry
 
 _MOST_EVENTS: Final = 400

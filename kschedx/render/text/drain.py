@@ -7,11 +7,11 @@ from typing import Final
 
 from rich.text import Text
 
+from kschedx.cluster.clock import duration
 from kschedx.render import tones
 from kschedx.render.text.fixes import write_simulated
 from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.drain import DrainReport
-from kschedx.simulate.clock import duration
 from kschedx.simulate.scenarios.drain.report import (
     BudgetUse,
     WorkloadReadiness,

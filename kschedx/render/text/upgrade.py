@@ -8,11 +8,11 @@ from typing import Final
 from rich.text import Text
 
 from kschedx.api.words import counted
+from kschedx.cluster.clock import clock
 from kschedx.render import tones
 from kschedx.render.text.fixes import write_simulated
 from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.upgrade import RolloutList, RolloutReport
-from kschedx.simulate.clock import clock
 from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, TimelineEntry
 
 _MOST_EVENTS: Final = 40

@@ -15,7 +15,7 @@ from typing import Any, Final, TypeAlias
 from kschedx.api.errors import KschedxError
 from kschedx.api.record import Record, field
 from kschedx.ecosystem.schedulers import KubeBased
-from kschedx.engine.extender import Extender
+from kschedx.schedulers.shared.extender import Extender
 
 API_VERSION: Final = "kubescheduler.config.k8s.io/v1"
 KIND: Final = "KubeSchedulerConfiguration"

@@ -15,11 +15,11 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError, FilterPlugin, Prepared
-from kschedx.engine.plugin_rules import PluginRules
 from kschedx.engine.verdict import Verdict
 from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, Profile
 from kschedx.schedulers.kube.wording import WITHOUT_PREFILTER
+from kschedx.schedulers.shared.plugin_rules import PluginRules
 
 
 class Preparation(Record):

@@ -15,7 +15,6 @@ from kschedx.api.plugin_args import DefaultPreemptionArgs, read_args, unusable_a
 from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
 from kschedx.cluster.views import PodView
-from kschedx.engine.extender import Extender
 from kschedx.engine.plugin import FilterPlugin, PreEnqueuePlugin, Reads, ScorePlugin
 from kschedx.schedulers.kube.configuration import OtherName, PluginSet, ProfileSpec
 from kschedx.schedulers.kube.plugins.dynamic_resources import DynamicResources
@@ -37,6 +36,7 @@ from kschedx.schedulers.kube.plugins.taint_toleration import TaintToleration
 from kschedx.schedulers.kube.plugins.volume_binding.plugin import VolumeBinding
 from kschedx.schedulers.kube.plugins.volume_restrictions import VolumeRestrictions
 from kschedx.schedulers.kube.plugins.volume_zone import VolumeZone
+from kschedx.schedulers.shared.extender import Extender
 
 Plugin = FilterPlugin | ScorePlugin | PreEnqueuePlugin
 

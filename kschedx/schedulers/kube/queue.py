@@ -13,10 +13,10 @@ from typing import ClassVar, Final
 
 from kschedx.api.release import Release
 from kschedx.cluster.views import PodView
-from kschedx.engine.priority_queue import Line, Place, PriorityQueue
 from kschedx.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
 from kschedx.schedulers.kube.node_hints import wakes_after_node_change
 from kschedx.schedulers.kube.queueing_hints import REGISTERED, WITHOUT_CONDITION, wakes
+from kschedx.schedulers.shared.priority_queue import Line, Place, PriorityQueue
 
 INITIAL_BACKOFF_SECONDS: Final = 1
 MAX_BACKOFF_SECONDS: Final = 10

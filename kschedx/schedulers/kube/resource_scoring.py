@@ -23,7 +23,7 @@ from kschedx.api.release import Release
 from kschedx.cluster.accounting import STAND_INS, counts, is_scalar, pod_requests
 from kschedx.cluster.views import NodeView, PodView
 from kschedx.engine.plugin import MAX_NODE_SCORE
-from kschedx.engine.utilization import UtilizationShape
+from kschedx.schedulers.shared.utilization import UtilizationShape
 
 MAX_WEIGHT: Final = 100
 MAX_SHAPE_SCORE: Final = 10

@@ -23,9 +23,7 @@ from kschedx.api.scheduler_policy import (
     unusable_policy,
 )
 from kschedx.cluster.accounting import is_extended
-from kschedx.engine.extender import Extender
 from kschedx.engine.plugin import FilterPlugin
-from kschedx.engine.utilization import MAX_UTILIZATION, UtilizationShape
 from kschedx.schedulers.legacy.predicates.node_label_presence import NodeLabelPresence
 from kschedx.schedulers.legacy.predicates.registry import DEFAULT, PREDICATES
 from kschedx.schedulers.legacy.predicates.service_affinity import ServiceAffinity
@@ -42,6 +40,8 @@ from kschedx.schedulers.legacy.priorities.requested_to_capacity_ratio import (
     RequestedToCapacityRatio,
 )
 from kschedx.schedulers.legacy.priorities.service_anti_affinity import ServiceAntiAffinity
+from kschedx.schedulers.shared.extender import Extender
+from kschedx.schedulers.shared.utilization import MAX_UTILIZATION, UtilizationShape
 
 API_VERSION: Final = "v1"
 KIND: Final = "Policy"

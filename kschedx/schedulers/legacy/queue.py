@@ -11,9 +11,9 @@ from collections.abc import Collection, Iterable
 from typing import ClassVar
 
 from kschedx.cluster.views import PodView
-from kschedx.engine.priority_queue import PriorityQueue
 from kschedx.engine.queue import Change, NodeEvent, PodEvent, QueuedPod, Seconds
 from kschedx.schedulers.legacy.affinity import selects
+from kschedx.schedulers.shared.priority_queue import PriorityQueue
 
 
 class LegacyQueue(PriorityQueue):

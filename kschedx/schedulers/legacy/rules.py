@@ -11,12 +11,12 @@ from collections.abc import Collection, Iterable
 
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
-from kschedx.engine.plugin_rules import PluginRules
 from kschedx.engine.verdict import NodeTrace, Verdict
 from kschedx.schedulers.legacy.claims import unusable_claim
 from kschedx.schedulers.legacy.policy import Policy
 from kschedx.schedulers.legacy.predicates.check_volume_binding import Claims
 from kschedx.schedulers.legacy.wording import error_in
+from kschedx.schedulers.shared.plugin_rules import PluginRules
 
 
 class Predicates(PluginRules):

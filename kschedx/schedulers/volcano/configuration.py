@@ -12,9 +12,10 @@ import enum
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from kschedx.api.config_map import ConfigMap
 from kschedx.api.errors import KschedxError
 from kschedx.api.record import Record, field
-from kschedx.api.volcano import ACTIONS, CONFIG_MAP, PLUGINS, ConfigMap
+from kschedx.api.volcano import ACTIONS, CONFIG_MAP, PLUGINS
 from kschedx.snapshot.files.convert import BOOLEAN_WORDS
 from kschedx.snapshot.files.yaml_values import documents
 from kschedx.snapshot.volcano_configuration import configured_text

@@ -16,10 +16,10 @@ from kschedx.api.meta import Object
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.workloads import Deployment, Job, ReplicaSet, ReplicationController
+from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.replicas import replicas_of
 from kschedx.cluster.views import PodView
-from kschedx.simulate.clock import Seconds
 from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix, without_hash
 from kschedx.simulate.controllers.turns import Turns
 from kschedx.simulate.live_pod import LivePod

@@ -8,12 +8,13 @@ from multiprocessing.pool import ThreadPool
 from typing import Final
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
+from kschedx.api.config_map import ConfigMap
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.volcano import CONFIG_MAP, ConfigMap, Queue
+from kschedx.api.volcano import CONFIG_MAP, Queue
 from kschedx.api.words import OnProgress
 from kschedx.snapshot import kinds
 from kschedx.snapshot.live.client import CONNECTIONS

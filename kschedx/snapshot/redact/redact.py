@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import msgspec
 
+from kschedx.api.config_map import ConfigMap
 from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.label_syntax import key_complaint
 from kschedx.api.meta import Object
@@ -18,7 +19,7 @@ from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.quantity import is_quantity
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.volcano import TASK_ANNOTATION, ConfigMap
+from kschedx.api.volcano import TASK_ANNOTATION
 from kschedx.api.workloads import StatefulSet
 from kschedx.ecosystem.node_groups import CREATOR_LABEL
 from kschedx.snapshot import kinds

@@ -3,7 +3,6 @@ from typing import Any
 import pytest
 
 from kschedx.api.errors import KschedxError
-from kschedx.engine.extender import Extender
 from kschedx.schedulers.kube.configuration import (
     API_VERSION,
     KIND,
@@ -13,6 +12,7 @@ from kschedx.schedulers.kube.configuration import (
     parse_configuration,
     unknown_fields,
 )
+from kschedx.schedulers.shared.extender import Extender
 
 
 def configuration(**fields: Any) -> dict[str, Any]:

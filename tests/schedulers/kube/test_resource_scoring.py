@@ -6,8 +6,8 @@ from hypothesis import strategies as st
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.plugin_args import UtilizationShapePoint
-from kschedx.engine.utilization import UtilizationShape
 from kschedx.schedulers.kube.resource_scoring import utilization_shape
+from kschedx.schedulers.shared.utilization import UtilizationShape
 
 LINE = UtilizationShape(((20, 100), (50, 99), (80, 0)))
 

@@ -5,8 +5,6 @@ from typing import Any
 import pytest
 
 from kschedx.api.errors import KschedxError
-from kschedx.engine.extender import Extender
-from kschedx.engine.utilization import UtilizationShape
 from kschedx.schedulers.legacy.policy import Policy, parse_policy
 from kschedx.schedulers.legacy.predicates.node_label_presence import NodeLabelPresence
 from kschedx.schedulers.legacy.predicates.service_affinity import ServiceAffinity
@@ -17,6 +15,8 @@ from kschedx.schedulers.legacy.priorities.requested_to_capacity_ratio import (
     RequestedToCapacityRatio,
 )
 from kschedx.schedulers.legacy.priorities.service_anti_affinity import ServiceAntiAffinity
+from kschedx.schedulers.shared.extender import Extender
+from kschedx.schedulers.shared.utilization import UtilizationShape
 
 
 def policy(**fields: Any) -> dict[str, Any]:

@@ -10,7 +10,6 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.workloads import ReplicaSet, Service
-from kschedx.engine.utilization import UtilizationShape
 from kschedx.schedulers.legacy.cycle import LegacyScheduler
 from kschedx.schedulers.legacy.priorities.balanced_resource_allocation import (
     BalancedResourceAllocation,
@@ -33,6 +32,7 @@ from kschedx.schedulers.legacy.priorities.requested_to_capacity_ratio import (
 from kschedx.schedulers.legacy.priorities.selector_spread import SelectorSpread
 from kschedx.schedulers.legacy.priorities.service_anti_affinity import ServiceAntiAffinity
 from kschedx.schedulers.legacy.priorities.taint_toleration import TaintToleration
+from kschedx.schedulers.shared.utilization import UtilizationShape
 from tests.builders import cluster, node, pod, scores
 
 ZONE = "failure-domain.beta.kubernetes.io/zone"

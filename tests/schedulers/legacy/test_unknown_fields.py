@@ -7,13 +7,13 @@ import pytest
 from kschedx.answers.check import check
 from kschedx.answers.preempt import preempt
 from kschedx.answers.score import score
+from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.release import Release
 from kschedx.gate.delivery import ManifestChange
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
-from kschedx.schedulers.factory import Setup
 from kschedx.schedulers.legacy.cycle import LegacyScheduler
 from kschedx.schedulers.legacy.unknown_fields import unknown_fields
 from kschedx.simulate.scenarios.rollout.change import touched

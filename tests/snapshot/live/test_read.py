@@ -9,11 +9,12 @@ from typing import Any
 
 import pytest
 
+from kschedx.api.config_map import ConfigMap
 from kschedx.api.devices import DeviceTaintRule, ResourceClaim
 from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.volcano import ConfigMap, Queue
+from kschedx.api.volcano import Queue
 from kschedx.api.words import OnProgress
 from kschedx.snapshot.files import parts
 from kschedx.snapshot.kinds import BY_TYPE

@@ -12,9 +12,9 @@ from typing import ClassVar
 
 from kschedx.cluster.views import ClusterView, HostPort, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
-from kschedx.engine.host_ports import ports_in_use
 from kschedx.engine.plugin import NodeFilter, Prepared
 from kschedx.schedulers.kube.plugin import KubePlugin
+from kschedx.schedulers.shared.host_ports import ports_in_use
 
 
 class NodePorts(KubePlugin, NodeFilter):

@@ -17,9 +17,9 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import ClaimNotFound
 from kschedx.engine.causes.room import ClaimInUse
-from kschedx.engine.disks import disks_in_use, exclusive_disks
 from kschedx.engine.plugin import SKIP, ClaimFilter, Prepared
 from kschedx.schedulers.kube.plugin import KubePlugin
+from kschedx.schedulers.shared.disks import disks_in_use, exclusive_disks
 
 
 class ExclusiveVolumes(Record):

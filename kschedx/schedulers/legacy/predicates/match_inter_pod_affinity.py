@@ -22,9 +22,9 @@ from kschedx.engine.causes.neighbours import (
     PodToBeApartFrom,
     RepelledByPod,
 )
-from kschedx.engine.pair_counts import Match, PairCounts, conflicts
 from kschedx.engine.plugin import SKIP, FilterPlugin, Prepared, Reads
 from kschedx.schedulers.legacy.affinity import namespaces_of, selects
+from kschedx.schedulers.shared.pair_counts import Match, PairCounts, conflicts
 
 Keys = tuple[str, ...]
 Labels = Mapping[str, str]

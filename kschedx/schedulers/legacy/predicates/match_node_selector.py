@@ -12,8 +12,8 @@ from typing import ClassVar
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
-from kschedx.engine.node_affinity import mismatch
 from kschedx.engine.plugin import NodeFilter, Prepared
+from kschedx.schedulers.shared.node_affinity import mismatch
 
 
 class MatchNodeSelector(NodeFilter):

@@ -12,8 +12,8 @@ from typing import ClassVar
 from kschedx.api.pod import Volume
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
-from kschedx.engine.disks import disks_in_use, exclusive_disks
 from kschedx.engine.plugin import NodeFilter, Prepared
+from kschedx.schedulers.shared.disks import disks_in_use, exclusive_disks
 
 
 class NoDiskConflict(NodeFilter):

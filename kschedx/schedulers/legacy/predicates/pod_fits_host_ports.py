@@ -11,8 +11,8 @@ from typing import ClassVar
 
 from kschedx.cluster.views import ClusterView, HostPort, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
-from kschedx.engine.host_ports import ports_in_use
 from kschedx.engine.plugin import NodeFilter, Prepared
+from kschedx.schedulers.shared.host_ports import ports_in_use
 
 
 class PodFitsHostPorts(NodeFilter):

@@ -9,12 +9,12 @@ from __future__ import annotations
 from typing import ClassVar, Final
 
 from kschedx.api.record import Record
-from kschedx.engine.utilization import MAX_UTILIZATION, UtilizationShape
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY
 from kschedx.schedulers.legacy.priorities.resource_allocation import (
     ResourceAllocationPriority,
     Usage,
 )
+from kschedx.schedulers.shared.utilization import MAX_UTILIZATION, UtilizationShape
 
 _FREE_IS_BEST: Final = UtilizationShape(((0, MAX_PRIORITY), (MAX_UTILIZATION, 0)))
 

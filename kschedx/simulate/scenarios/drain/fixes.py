@@ -13,6 +13,7 @@ from kschedx.api.record import Record, replace
 from kschedx.api.words import listed
 from kschedx.api.workloads import Deployment, StatefulSet
 from kschedx.cluster.budgets import never_allows
+from kschedx.cluster.clock import duration
 from kschedx.cluster.ownership import Owner, template_owner
 from kschedx.cluster.replicas import replicas_of
 from kschedx.fixes.edits.drains import (
@@ -29,7 +30,6 @@ from kschedx.fixes.edits.edit import Edit, PodEdit, Step
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.edits.placement import HonorTaints, is_hard
 from kschedx.fixes.fix import Fix
-from kschedx.simulate.clock import duration
 from kschedx.simulate.scenarios.drain.description import NEEDED_OPTION, describe
 from kschedx.simulate.scenarios.drain.kubectl import Blocked, DrainOptions, Why
 from kschedx.simulate.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance

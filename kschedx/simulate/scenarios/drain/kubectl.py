@@ -16,8 +16,8 @@ from typing import Final
 from kschedx.api.pod import MIRROR
 from kschedx.api.record import Record
 from kschedx.api.selectors import EVERYTHING, Selector
+from kschedx.cluster.clock import Seconds
 from kschedx.simulate import nodes
-from kschedx.simulate.clock import Seconds
 from kschedx.simulate.events import CLIENT
 from kschedx.simulate.eviction import (
     CONFLICT_SECONDS,

@@ -12,12 +12,12 @@ from kschedx.api.node import Node
 from kschedx.api.quantity import amount, exact
 from kschedx.api.record import Record, field
 from kschedx.api.words import OnProgress
+from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.new_nodes import twin
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.placement import ZONE
 from kschedx.simulate import nodes
 from kschedx.simulate.autoscaler import doubt_missing_nodes
-from kschedx.simulate.clock import Seconds, Timing
 from kschedx.simulate.control_plane import SIMULATED, ControlPlane
 from kschedx.simulate.events import CLIENT
 from kschedx.simulate.eviction import EvictionApi

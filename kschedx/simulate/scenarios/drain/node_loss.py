@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from kschedx.cluster.clock import Timing
 from kschedx.simulate import nodes
-from kschedx.simulate.clock import Timing
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World

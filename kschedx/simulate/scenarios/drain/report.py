@@ -7,7 +7,7 @@ from enum import StrEnum
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
 from kschedx.api.words import listed
-from kschedx.simulate.clock import Seconds
+from kschedx.cluster.clock import Seconds
 
 
 class DrainOutcome(StrEnum):

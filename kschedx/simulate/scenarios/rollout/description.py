@@ -9,9 +9,9 @@ from kschedx.api.quantity import CPU, MEMORY, show
 from kschedx.api.words import counted, listed
 from kschedx.api.workloads import Deployment, StatefulSet
 from kschedx.cluster.accounting import Amounts
+from kschedx.cluster.clock import Seconds, clock
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.autoscaler import why_no_node
-from kschedx.simulate.clock import Seconds, clock
 from kschedx.simulate.controllers import statefulset
 from kschedx.simulate.events import Event
 from kschedx.simulate.live_pod import LivePod

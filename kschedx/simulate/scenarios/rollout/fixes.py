@@ -12,6 +12,7 @@ from kschedx.api.record import Record
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.words import listed
 from kschedx.api.workloads import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import REVISION_LABEL, TEMPLATE_HASH_LABEL, ordinal, template_owner
 from kschedx.cluster.pod_creation import REPLICA_SETS
 from kschedx.cluster.replicas import deployment_limits, replicas_of
@@ -32,7 +33,6 @@ from kschedx.fixes.edits.workloads import (
 from kschedx.fixes.fix import Fix, steps
 from kschedx.fixes.harm import harm as harm_of
 from kschedx.fixes.search import search
-from kschedx.simulate.clock import Timing
 from kschedx.simulate.controllers.replicaset import to_delete
 from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.description import victims_of

@@ -8,7 +8,7 @@ from enum import StrEnum
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, field
 from kschedx.api.words import counted, listed
-from kschedx.simulate.clock import Seconds
+from kschedx.cluster.clock import Seconds
 
 
 class RolloutOutcome(StrEnum):

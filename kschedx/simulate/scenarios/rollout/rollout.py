@@ -12,11 +12,11 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field
 from kschedx.api.workloads import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kschedx.cluster.attachments import AttachedElsewhere
+from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.ownership import Owner, ordinal
 from kschedx.cluster.pod_creation import QuotaRefusal
 from kschedx.cluster.replicas import replicas_of
 from kschedx.simulate.autoscaler import doubt_missing_nodes
-from kschedx.simulate.clock import Seconds, Timing
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers import daemonset, statefulset
 from kschedx.simulate.controllers.deployment import ReplicaSets

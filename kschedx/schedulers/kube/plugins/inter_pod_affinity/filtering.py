@@ -24,11 +24,11 @@ from kschedx.engine.causes.neighbours import (
     PodToBeApartFrom,
     RepelledByPod,
 )
-from kschedx.engine.pair_counts import Match, PairCounts, conflicts
 from kschedx.schedulers.kube.plugins.inter_pod_affinity.incoming_terms import (
     IncomingTerm,
     incoming_terms,
 )
+from kschedx.schedulers.shared.pair_counts import Match, PairCounts, conflicts
 
 Pair = tuple[str, str]
 """(topology key, value)."""

@@ -35,7 +35,6 @@ from kschedx.engine.causes.claims import (
     EphemeralClaimPending,
 )
 from kschedx.engine.plugin import SKIP, ClaimFilter, CycleError, Prepared, ScorePlugin
-from kschedx.engine.utilization import UtilizationShape
 from kschedx.schedulers.kube.csi_migration import TranslationError
 from kschedx.schedulers.kube.plugin import KubePlugin
 from kschedx.schedulers.kube.plugins.volume_binding.bound_claims import (
@@ -50,6 +49,7 @@ from kschedx.schedulers.kube.plugins.volume_binding.waiting_claims import (
     waiting_claims,
 )
 from kschedx.schedulers.kube.resource_scoring import utilization_shape
+from kschedx.schedulers.shared.utilization import UtilizationShape
 
 _LOST: Final = "Lost"
 DEFAULT_SHAPE: Final = UtilizationShape(((0, 100), (100, 0)))

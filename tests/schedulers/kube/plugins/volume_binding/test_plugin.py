@@ -25,8 +25,8 @@ from kschedx.engine.causes.claims import (
     VolumeOutOfReach,
 )
 from kschedx.engine.plugin import CycleError
-from kschedx.engine.utilization import UtilizationShape
 from kschedx.schedulers.kube.plugins.volume_binding.plugin import VolumeBinding
+from kschedx.schedulers.shared.utilization import UtilizationShape
 from tests.builders import cluster, node, pod, snapshot
 from tests.storage_builders import (
     ZONE,

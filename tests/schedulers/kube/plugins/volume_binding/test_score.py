@@ -3,8 +3,8 @@ import pytest
 from kschedx.api.meta import Object
 from kschedx.api.release import Release
 from kschedx.cluster.views import PodView
-from kschedx.engine.utilization import UtilizationShape
 from kschedx.schedulers.kube.plugins.volume_binding.plugin import VolumeBinding
+from kschedx.schedulers.shared.utilization import UtilizationShape
 from tests.builders import cluster, node
 from tests.storage_builders import capacity, claim, csi_driver, storage_class, using, volume
 

@@ -14,7 +14,7 @@ from typing import ClassVar, Final
 from kschedx.api.node import Taint
 from kschedx.api.quantity import CPU
 from kschedx.api.record import Record, field
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import (
+from kschedx.autoscalers.karpenter.room import (
     Room,
     Units,
     largest,

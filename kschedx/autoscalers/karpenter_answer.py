@@ -19,29 +19,22 @@ from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, milli, whole
 from kschedx.api.record import replace
 from kschedx.api.selectors import IN
 from kschedx.api.words import OnProgress, no_progress
-from kschedx.cluster.daemon_pods import first_pods
-from kschedx.cluster.views import ClusterView, NodeView
-from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, NODE_POOL, ZONE
-from kschedx.ecosystem.karpenter_providers import PROVIDERS
-from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.explain.scale_up import KARPENTER, LEAVES_DAEMONS, GroupAnswer, NewNode, ScaleUp
-from kschedx.fixes.edits.autoscaler import AllowCapacityType, NodePoolEdit, RaiseNodePoolLimit
-from kschedx.fixes.fix import Fix, steps
-from kschedx.simulate.control_plane import OrderedNode, new_names
-from kschedx.simulate.scenarios.autoscaler.catalogue import Catalogue, node_class_of
-from kschedx.simulate.scenarios.autoscaler.karpenter import candidates, room
-from kschedx.simulate.scenarios.autoscaler.karpenter.existing import Machinery, machinery
-from kschedx.simulate.scenarios.autoscaler.karpenter.launched import node_of, started
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import UNPRICED, by_price
-from kschedx.simulate.scenarios.autoscaler.karpenter.planned import PlannedNode, Template
-from kschedx.simulate.scenarios.autoscaler.karpenter.provisioner import (
+from kschedx.autoscalers.autoscaler import OrderedNode, new_names
+from kschedx.autoscalers.catalogue import Catalogue, node_class_of
+from kschedx.autoscalers.cluster_autoscaler import rejection
+from kschedx.autoscalers.karpenter import candidates, room
+from kschedx.autoscalers.karpenter.existing import Machinery, machinery
+from kschedx.autoscalers.karpenter.launched import node_of, started
+from kschedx.autoscalers.karpenter.machines import UNPRICED, by_price
+from kschedx.autoscalers.karpenter.planned import PlannedNode, Template
+from kschedx.autoscalers.karpenter.provisioner import (
     Plan,
     Settings,
     plan,
     request_of,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.reasons import why_not
-from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import (
+from kschedx.autoscalers.karpenter.reasons import why_not
+from kschedx.autoscalers.karpenter.refusals import (
     Clashes,
     Deferred,
     Incompatible,
@@ -53,10 +46,17 @@ from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import (
     UnknownLabel,
     Untolerated,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.request import Request
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import Room
-from kschedx.simulate.scenarios.autoscaler.karpenter.volumes import unread_kind
-from kschedx.simulate.scenarios.autoscaler.node_groups import rejection
+from kschedx.autoscalers.karpenter.request import Request
+from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.volumes import unread_kind
+from kschedx.cluster.daemon_pods import first_pods
+from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, NODE_POOL, ZONE
+from kschedx.ecosystem.karpenter_providers import PROVIDERS
+from kschedx.engine.scheduler import Ability, Scheduler
+from kschedx.explain.scale_up import KARPENTER, LEAVES_DAEMONS, GroupAnswer, NewNode, ScaleUp
+from kschedx.fixes.edits.autoscaler import AllowCapacityType, NodePoolEdit, RaiseNodePoolLimit
+from kschedx.fixes.fix import Fix, steps
 from kschedx.snapshot.instance_types import UNKNOWN_RESOURCES
 from kschedx.snapshot.snapshot import Snapshot
 

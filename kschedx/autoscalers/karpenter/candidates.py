@@ -22,6 +22,8 @@ from kschedx.api.selectors import (
     NodeSelectorRequirement,
     parse,
 )
+from kschedx.autoscalers.karpenter.requirements import of_pod
+from kschedx.autoscalers.karpenter.volumes import complaint
 from kschedx.ecosystem.karpenter_labels import (
     ALIASES,
     CAPACITY_TYPE,
@@ -32,8 +34,6 @@ from kschedx.ecosystem.karpenter_labels import (
     well_known,
 )
 from kschedx.ecosystem.karpenter_providers import AWS, PROVIDERS
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import of_pod
-from kschedx.simulate.scenarios.autoscaler.karpenter.volumes import complaint
 from kschedx.snapshot.snapshot import Snapshot
 
 _STAYS: Final = "karpenter.sh/do-not-disrupt"

@@ -13,11 +13,10 @@ from typing import Final
 from kschedx.api.quantity import milli
 from kschedx.api.selectors import NodeSelectorRequirement, show_requirement
 from kschedx.api.words import counted, listed
-from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, ZONE
-from kschedx.simulate.scenarios.autoscaler.karpenter import room
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import Machine
-from kschedx.simulate.scenarios.autoscaler.karpenter.planned import Template
-from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import (
+from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.machines import Machine
+from kschedx.autoscalers.karpenter.planned import Template
+from kschedx.autoscalers.karpenter.refusals import (
     Clashes,
     Deferred,
     Incompatible,
@@ -29,9 +28,10 @@ from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import (
     UnknownLabel,
     Untolerated,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.request import Request
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import Requirement, clash
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import Room
+from kschedx.autoscalers.karpenter.request import Request
+from kschedx.autoscalers.karpenter.requirements import Requirement, clash
+from kschedx.autoscalers.karpenter.room import Room
+from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, ZONE
 
 _MOST_SHOWN: Final = 3
 _LISTED: Final = re.compile(r"^(In|NotIn) \[(.*)\]$")

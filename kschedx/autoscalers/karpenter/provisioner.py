@@ -19,31 +19,29 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, field, replace
 from kschedx.api.workloads import Namespace
-from kschedx.cluster.accounting import thousandths
-from kschedx.ecosystem.karpenter_labels import INSTANCE_TYPE, NODE_POOL
-from kschedx.simulate.scenarios.autoscaler.karpenter import candidates, room
-from kschedx.simulate.scenarios.autoscaler.karpenter.daemons import DaemonPods
-from kschedx.simulate.scenarios.autoscaler.karpenter.existing import (
+from kschedx.autoscalers.karpenter import candidates, room
+from kschedx.autoscalers.karpenter.daemons import DaemonPods
+from kschedx.autoscalers.karpenter.existing import (
     ExistingNode,
     Machinery,
     in_order,
     machinery,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.host_ports import HostPorts
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import (
+from kschedx.autoscalers.karpenter.host_ports import HostPorts
+from kschedx.autoscalers.karpenter.machines import (
     Machine,
     by_price,
     missing_choice,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.market import Daemons, Load, Market
-from kschedx.simulate.scenarios.autoscaler.karpenter.planned import (
+from kschedx.autoscalers.karpenter.market import Daemons, Load, Market
+from kschedx.autoscalers.karpenter.planned import (
     Fit,
     PlannedNode,
     Shared,
     Template,
     template_requirements,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import (
+from kschedx.autoscalers.karpenter.refusals import (
     DEVICE_CLAIMS,
     NO_INSTANCE_TYPES,
     NO_NODE_POOLS,
@@ -54,13 +52,15 @@ from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import (
     Refused,
     TooLittleChoice,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.relaxation import relax
-from kschedx.simulate.scenarios.autoscaler.karpenter.request import Request
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import of_pod
-from kschedx.simulate.scenarios.autoscaler.karpenter.reservations import Reservations
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import Room
-from kschedx.simulate.scenarios.autoscaler.karpenter.topology import Domains, Located, Topology
-from kschedx.simulate.scenarios.autoscaler.karpenter.volumes import alternatives, attached
+from kschedx.autoscalers.karpenter.relaxation import relax
+from kschedx.autoscalers.karpenter.request import Request
+from kschedx.autoscalers.karpenter.requirements import of_pod
+from kschedx.autoscalers.karpenter.reservations import Reservations
+from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.topology import Domains, Located, Topology
+from kschedx.autoscalers.karpenter.volumes import alternatives, attached
+from kschedx.cluster.accounting import thousandths
+from kschedx.ecosystem.karpenter_labels import INSTANCE_TYPE, NODE_POOL
 from kschedx.snapshot.snapshot import Snapshot
 
 MOST_INSTANCE_TYPES: Final = 600

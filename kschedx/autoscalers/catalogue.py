@@ -11,6 +11,7 @@ from kschedx.api.node import Node
 from kschedx.api.quantity import CPU, whole
 from kschedx.api.record import Record
 from kschedx.api.selectors import EXISTS, IN, NodeSelectorRequirement
+from kschedx.autoscalers.karpenter.machines import Machine, machine
 from kschedx.ecosystem.karpenter_labels import (
     CAPACITY_TYPE,
     CORE,
@@ -21,7 +22,6 @@ from kschedx.ecosystem.karpenter_labels import (
     ZONE,
 )
 from kschedx.ecosystem.karpenter_providers import AWS, PROVIDERS, Ec2Types, Provider
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import Machine, machine
 from kschedx.snapshot.snapshot import Snapshot
 
 _OFFERED: Final = frozenset({CAPACITY_TYPE, ZONE, INSTANCE_TYPE, NODE_POOL})

@@ -21,11 +21,9 @@ from kschedx.api.node import Taint
 from kschedx.api.pod import Pod, PodAffinityTerm, Toleration, TopologySpreadConstraint
 from kschedx.api.record import Record
 from kschedx.api.selectors import EVERYTHING, IN, NOTHING, Selector, SelectorError, parse
-from kschedx.cluster.placement import tolerated
-from kschedx.ecosystem.karpenter_labels import HOSTNAME
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import Machine
-from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import NoDomain
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import (
+from kschedx.autoscalers.karpenter.machines import Machine
+from kschedx.autoscalers.karpenter.refusals import NoDomain
+from kschedx.autoscalers.karpenter.requirements import (
     Requirement,
     Requirements,
     anything,
@@ -35,6 +33,8 @@ from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import (
     of_labels,
     of_selector,
 )
+from kschedx.cluster.placement import tolerated
+from kschedx.ecosystem.karpenter_labels import HOSTNAME
 
 HONOR: Final = "Honor"
 IGNORE: Final = "Ignore"

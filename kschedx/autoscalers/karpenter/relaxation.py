@@ -10,7 +10,7 @@ from typing import Final
 from kschedx.api.change import replaced
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Affinity, Pod, PodAffinity, Toleration
-from kschedx.simulate.scenarios.autoscaler.karpenter.topology import SCHEDULE_ANYWAY
+from kschedx.autoscalers.karpenter.topology import SCHEDULE_ANYWAY
 
 _ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE)
 

@@ -8,9 +8,9 @@ import pytest
 
 from kschedx.api.cluster_autoscaler import AutoscalerStatus
 from kschedx.api.node import Node
+from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers, node_groups
 from kschedx.explain.scale_up import ScaleUp
 from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.scenarios.autoscaler.node_groups import NodeGroupAnswers, node_groups
 from tests.builders import RELEASE, cluster, node, pod
 
 GROUP = {"eks.amazonaws.com/nodegroup": "workers"}

@@ -7,8 +7,8 @@ from functools import cached_property
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import Requirements, of_pod
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import Room
+from kschedx.autoscalers.karpenter.requirements import Requirements, of_pod
+from kschedx.autoscalers.karpenter.room import Room
 
 
 class Request(Record, dict=True):

@@ -6,9 +6,9 @@ from collections.abc import Callable, Sequence
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
+from kschedx.autoscalers.autoscaler import Autoscaler, OrderedNode
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.scale_up import ScaleUp
-from kschedx.simulate.control_plane import Autoscaler, OrderedNode
 
 
 class TwoAutoscalers:

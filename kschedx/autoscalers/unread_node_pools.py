@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kschedx.api.pod import Pod
+from kschedx.autoscalers.autoscaler import OrderedNode
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter_labels import NODE_POOL
 from kschedx.explain.scale_up import KARPENTER, LEAVES_DAEMONS, GroupAnswer, ScaleUp
-from kschedx.simulate.control_plane import OrderedNode
 
 
 class UnreadNodePools:

@@ -13,6 +13,24 @@ from kschedx.api.karpenter import NodeClaim
 from kschedx.api.meta import StringMap
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node, Taint
 from kschedx.api.pod import Pod
+from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.host_ports import HostPorts
+from kschedx.autoscalers.karpenter.machines import Machine
+from kschedx.autoscalers.karpenter.request import Request
+from kschedx.autoscalers.karpenter.requirements import (
+    Requirements,
+    exactly,
+    mismatch,
+    narrowed,
+    of_labels,
+)
+from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.topology import Topology, untolerated
+from kschedx.autoscalers.karpenter.volumes import (
+    attached,
+    attachment_limits,
+    both,
+)
 from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter_labels import (
     HOSTNAME,
@@ -20,24 +38,6 @@ from kschedx.ecosystem.karpenter_labels import (
     INSTANCE_TYPE,
     NODE_POOL,
     REGISTERED,
-)
-from kschedx.simulate.scenarios.autoscaler.karpenter import room
-from kschedx.simulate.scenarios.autoscaler.karpenter.host_ports import HostPorts
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import Machine
-from kschedx.simulate.scenarios.autoscaler.karpenter.request import Request
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import (
-    Requirements,
-    exactly,
-    mismatch,
-    narrowed,
-    of_labels,
-)
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import Room
-from kschedx.simulate.scenarios.autoscaler.karpenter.topology import Topology, untolerated
-from kschedx.simulate.scenarios.autoscaler.karpenter.volumes import (
-    attached,
-    attachment_limits,
-    both,
 )
 from kschedx.snapshot.snapshot import Snapshot
 

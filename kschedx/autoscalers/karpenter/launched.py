@@ -11,13 +11,13 @@ from collections.abc import Mapping
 from kschedx.api.karpenter import NodeClaim
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import Node, NodeSpec, NodeStatus
+from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.machines import by_price
+from kschedx.autoscalers.karpenter.planned import PlannedNode
+from kschedx.autoscalers.karpenter.requirements import narrowed
+from kschedx.autoscalers.karpenter.room import Room
 from kschedx.ecosystem.karpenter_labels import ALIASES, HOSTNAME, INITIALIZED, REGISTERED
 from kschedx.ecosystem.karpenter_providers import AZURE_DISK_ZONE, AZURE_NO_ZONE, PROVIDERS
-from kschedx.simulate.scenarios.autoscaler.karpenter import room
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import by_price
-from kschedx.simulate.scenarios.autoscaler.karpenter.planned import PlannedNode
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import narrowed
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import Room
 
 
 def node_of(planned: PlannedNode, name: str) -> Node:

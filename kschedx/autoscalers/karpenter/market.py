@@ -9,18 +9,18 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence, Set
 
 from kschedx.api.record import Record
-from kschedx.ecosystem.karpenter_labels import HOSTNAME
-from kschedx.simulate.scenarios.autoscaler.karpenter import room
-from kschedx.simulate.scenarios.autoscaler.karpenter.host_ports import HostPorts
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import Machine, missing_choice
-from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import NoInstanceType, Tests
-from kschedx.simulate.scenarios.autoscaler.karpenter.request import Request
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import (
+from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.host_ports import HostPorts
+from kschedx.autoscalers.karpenter.machines import Machine, missing_choice
+from kschedx.autoscalers.karpenter.refusals import NoInstanceType, Tests
+from kschedx.autoscalers.karpenter.request import Request
+from kschedx.autoscalers.karpenter.requirements import (
     Requirement,
     Requirements,
     clash,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import Room, Units
+from kschedx.autoscalers.karpenter.room import Room, Units
+from kschedx.ecosystem.karpenter_labels import HOSTNAME
 
 
 class Daemons(Record):

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import Machine
-from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import (
+from kschedx.autoscalers.karpenter.machines import Machine
+from kschedx.autoscalers.karpenter.refusals import (
     RESERVATION_LOST,
     RESERVATIONS_FULL,
     RESERVED_BY_ANOTHER,
     Deferred,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import Requirements
+from kschedx.autoscalers.karpenter.requirements import Requirements
 
 
 class Reservations:

@@ -16,6 +16,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
 from kschedx.api.record import Record, replace
 from kschedx.api.words import counted, listed
+from kschedx.autoscalers.autoscaler import OrderedNode, new_names
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.new_nodes import lasting_taints, twin
 from kschedx.cluster.ownership import is_one_per_node
@@ -36,7 +37,6 @@ from kschedx.explain.scale_up import (
 from kschedx.fixes.edits.autoscaler import RaiseGroupMaximum
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.fix import Fix, steps
-from kschedx.simulate.control_plane import OrderedNode, new_names
 from kschedx.snapshot.group_members import (
     Members,
     group_creator,

@@ -13,6 +13,16 @@ from typing import Final
 from kschedx.api import karpenter as api
 from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record
+from kschedx.autoscalers.karpenter.requirements import (
+    Requirement,
+    Requirements,
+    anything,
+    exactly,
+    mismatch,
+    narrowed,
+    of_selector,
+)
+from kschedx.autoscalers.karpenter.room import Room
 from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter_labels import (
     CAPACITY_TYPE,
@@ -23,16 +33,6 @@ from kschedx.ecosystem.karpenter_labels import (
     RESERVED,
     ZONE,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import (
-    Requirement,
-    Requirements,
-    anything,
-    exactly,
-    mismatch,
-    narrowed,
-    of_selector,
-)
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import Room
 
 UNPRICED: Final = math.inf
 _OF_OFFERINGS: Final = CORE | {RESERVATION}

@@ -11,15 +11,15 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.cluster.claims import claim_name
-from kschedx.ecosystem.karpenter_labels import HOSTNAME
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import (
+from kschedx.autoscalers.karpenter.requirements import (
     Requirements,
     clash,
     exactly,
     narrowed,
     of_selector,
 )
+from kschedx.cluster.claims import claim_name
+from kschedx.ecosystem.karpenter_labels import HOSTNAME
 from kschedx.snapshot.snapshot import Snapshot
 
 Attached = Mapping[str, frozenset[str]]

@@ -22,9 +22,9 @@ from kschedx.api.selectors import (
     NOT_IN,
     NodeSelectorRequirement,
 )
+from kschedx.autoscalers.karpenter.refusals import Clash, Clashes, UnknownLabel
 from kschedx.ecosystem.karpenter_labels import ALIASES
 from kschedx.ecosystem.karpenter_providers import AZURE_DISK_ZONE, AZURE_NO_ZONE
-from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import Clash, Clashes, UnknownLabel
 
 _AT_LEAST: Final = "Gte"
 _AT_MOST: Final = "Lte"

@@ -15,21 +15,21 @@ from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Affinity, Container, NodeAffinity, Pod, Toleration
 from kschedx.api.workloads import DaemonSet
-from kschedx.ecosystem.karpenter_labels import well_known
-from kschedx.simulate.scenarios.autoscaler.karpenter import room
-from kschedx.simulate.scenarios.autoscaler.karpenter.existing import Machinery
-from kschedx.simulate.scenarios.autoscaler.karpenter.host_ports import HostPorts
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import Machine
-from kschedx.simulate.scenarios.autoscaler.karpenter.market import Daemons
-from kschedx.simulate.scenarios.autoscaler.karpenter.relaxation import without_first_term
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import (
+from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.existing import Machinery
+from kschedx.autoscalers.karpenter.host_ports import HostPorts
+from kschedx.autoscalers.karpenter.machines import Machine
+from kschedx.autoscalers.karpenter.market import Daemons
+from kschedx.autoscalers.karpenter.relaxation import without_first_term
+from kschedx.autoscalers.karpenter.requirements import (
     Requirements,
     clash,
     mismatch,
     of_labels,
     of_pod,
 )
-from kschedx.simulate.scenarios.autoscaler.karpenter.topology import untolerated
+from kschedx.autoscalers.karpenter.topology import untolerated
+from kschedx.ecosystem.karpenter_labels import well_known
 from kschedx.snapshot.snapshot import Snapshot
 
 _ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE)

@@ -11,6 +11,29 @@ from collections.abc import Collection
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
+from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.machines import Machine
+from kschedx.autoscalers.karpenter.market import Daemons, Load, Market
+from kschedx.autoscalers.karpenter.refusals import (
+    Incompatible,
+    Refusal,
+    TooManyVolumes,
+    Untolerated,
+)
+from kschedx.autoscalers.karpenter.request import Request
+from kschedx.autoscalers.karpenter.requirements import (
+    Requirement,
+    Requirements,
+    exactly,
+    mismatch,
+    narrowed,
+    of_labels,
+    of_selector,
+)
+from kschedx.autoscalers.karpenter.reservations import Reservations
+from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.topology import Topology, untolerated
+from kschedx.autoscalers.karpenter.volumes import Attached, both
 from kschedx.ecosystem.karpenter_labels import (
     CAPACITY_TYPE,
     HOSTNAME,
@@ -23,29 +46,6 @@ from kschedx.ecosystem.karpenter_labels import (
     well_known,
 )
 from kschedx.ecosystem.karpenter_providers import PROVIDERS
-from kschedx.simulate.scenarios.autoscaler.karpenter import room
-from kschedx.simulate.scenarios.autoscaler.karpenter.machines import Machine
-from kschedx.simulate.scenarios.autoscaler.karpenter.market import Daemons, Load, Market
-from kschedx.simulate.scenarios.autoscaler.karpenter.refusals import (
-    Incompatible,
-    Refusal,
-    TooManyVolumes,
-    Untolerated,
-)
-from kschedx.simulate.scenarios.autoscaler.karpenter.request import Request
-from kschedx.simulate.scenarios.autoscaler.karpenter.requirements import (
-    Requirement,
-    Requirements,
-    exactly,
-    mismatch,
-    narrowed,
-    of_labels,
-    of_selector,
-)
-from kschedx.simulate.scenarios.autoscaler.karpenter.reservations import Reservations
-from kschedx.simulate.scenarios.autoscaler.karpenter.room import Room
-from kschedx.simulate.scenarios.autoscaler.karpenter.topology import Topology, untolerated
-from kschedx.simulate.scenarios.autoscaler.karpenter.volumes import Attached, both
 
 
 class Template(Record, eq=False):

@@ -1,0 +1,96 @@
+"""The factory that finds the autoscalers of a cluster and makes their replays."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache, partial
+from typing import Final
+
+from kschedx.api.cluster_autoscaler import STATUS_MAP, AutoscalerStatus
+from kschedx.api.config_map import ConfigMap
+from kschedx.api.karpenter import NodePool
+from kschedx.api.node import Node
+from kschedx.api.pod import Pod
+from kschedx.api.words import OnProgress, no_progress
+from kschedx.autoscalers.autoscaler import Autoscaler, AutoscalerSettings
+from kschedx.cluster.clock import Calendar
+from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.node_groups import AUTOSCALER_IMAGE, AUTOSCALER_TAINTS
+from kschedx.engine.scheduler import Ability, Scheduler
+from kschedx.snapshot.autoscaler_status import read_status
+from kschedx.snapshot.files.coverage import lacks_node_pools
+from kschedx.snapshot.group_members import group_creator
+from kschedx.snapshot.snapshot import Snapshot
+
+_OUTDATED_SECONDS: Final = 3600
+"""Cluster Autoscaler reports every 10 seconds. After it is removed, its last report stays."""
+
+
+def autoscaler_of(
+    snapshot: Snapshot,
+    scheduler: Scheduler,
+    settings: AutoscalerSettings,
+    on_progress: OnProgress = no_progress,
+) -> Callable[[ClusterView], Autoscaler] | None:
+    """The autoscaler that the snapshot shows, for all states of its cluster; None without a trace."""
+    if settings.ignored:
+        return None
+    status = _status(snapshot)
+    node_groups = None
+    if Ability.JUDGE_NODES in scheduler.abilities and (status is not None or _runs(snapshot)):
+        from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers
+
+        node_groups = partial(NodeGroupAnswers, scheduler=scheduler, status=status)
+    karpenter = _karpenter(snapshot, scheduler, settings, on_progress)
+    if karpenter is None or node_groups is None:
+        return karpenter or node_groups
+    from kschedx.autoscalers.combined import TwoAutoscalers
+
+    return partial(TwoAutoscalers, karpenter, node_groups)
+
+
+def _karpenter(
+    snapshot: Snapshot, scheduler: Scheduler, settings: AutoscalerSettings, on_progress: OnProgress
+) -> Callable[[ClusterView], Autoscaler] | None:
+    if not snapshot.all(NodePool):
+        if not lacks_node_pools(snapshot):
+            return None
+        from kschedx.autoscalers.unread_node_pools import UnreadNodePools
+
+        return UnreadNodePools
+    from kschedx.autoscalers.catalogue import catalogue
+    from kschedx.autoscalers.karpenter.provisioner import Settings
+    from kschedx.autoscalers.karpenter_answer import KarpenterAnswers
+    from kschedx.snapshot.instance_types import ec2_instance_types
+
+    known = cache(partial(catalogue, snapshot, ec2_instance_types, settings.instance_types))
+
+    def karpenter(cluster: ClusterView) -> Autoscaler:
+        return KarpenterAnswers(cluster, scheduler, known(), Settings(), on_progress)
+
+    return karpenter
+
+
+def _runs(snapshot: Snapshot) -> bool:
+    """Whether anything but a readable status shows Cluster Autoscaler. Labels of pools do not."""
+    nodes = snapshot.all(Node).values()
+    maps = (own for own in snapshot.all(ConfigMap).values() if own.name == STATUS_MAP)
+    pods = (pod for pod in snapshot.all(Pod).values() if pod.status.phase == "Running")
+    return (
+        any(read_status(own.data) is None for own in maps)  # the text of releases before 1.30
+        or any(taint.key in AUTOSCALER_TAINTS for node in nodes for taint in node.spec.taints)
+        or bool(group_creator(nodes))
+        or any(
+            map(AUTOSCALER_IMAGE.fullmatch, {c.image for pod in pods for c in pod.spec.containers})
+        )
+    )
+
+
+def _status(snapshot: Snapshot) -> AutoscalerStatus | None:
+    """What Cluster Autoscaler reports; None if it does not run, or not any more."""
+    maps = snapshot.all(ConfigMap).values()
+    status = next((read_status(own.data) for own in maps if own.name == STATUS_MAP), None)
+    if status is None:
+        return None
+    age = -(Calendar.of(snapshot).seconds(status.time) or 0)
+    return status if age <= _OUTDATED_SECONDS else None

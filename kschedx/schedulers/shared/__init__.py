@@ -1,0 +1,1 @@
+"""Rules and data structures that several schedulers share and no other layer uses."""

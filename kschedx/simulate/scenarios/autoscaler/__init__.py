@@ -1,1 +1,0 @@
-"""Would a new node come? Karpenter's provisioner, and groups of equal nodes."""
