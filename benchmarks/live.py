@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 from benchmarks.bench import CONTROL_PLANE, Bench, program_path
 from benchmarks.clusters.objects import Raw
-from tests.live.control_plane import ControlPlane
+from tests.judges.live.control_plane import ControlPlane
 
 AT_ONCE = 100
 FOLDERS = {"Node": "minions", "Pod": "pods", "Namespace": "namespaces"}

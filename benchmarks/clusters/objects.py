@@ -46,7 +46,7 @@ def write_list(path: Path, items: Iterable[Raw]) -> None:
 
 
 def write_case(path: Path, items: Iterable[Raw], pod_name: str) -> None:
-    """One line for the program that tests/oracle builds, which judges the pod once."""
+    """One line for the program that tests/judges/kube_scheduler builds, which judges the pod once."""
     key = ""
     with path.open("w") as file:
         file.write('{"id":"large","runs":1,"objects":[')

@@ -15,9 +15,9 @@ from kschedx.schedulers.kube.configuration import Configuration, parse_configura
 from kschedx.snapshot.redact import public_words
 from kschedx.snapshot.redact.pseudonyms import split_image
 from tests.builders import setup as setup_of
+from tests.judges.kube_scheduler.generate.cases import cases
+from tests.judges.kube_scheduler.generate.families import FAMILIES
 from tests.loading import read_text, snapshot_from_objects
-from tests.oracle.generate.cases import cases
-from tests.oracle.generate.families import FAMILIES
 
 RELEASE = parse_release("1.35")
 EACH = 200 // len(FAMILIES) + 1

@@ -21,9 +21,9 @@ from kschedx.reports.verify import VerifyReport
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.builders import node, pod, snapshot
 from tests.builders import setup as setup_of
+from tests.judges.kube_scheduler.generate.cases import cases
+from tests.judges.kube_scheduler.generate.families import FAMILIES
 from tests.loading import snapshot_from_objects
-from tests.oracle.generate.cases import cases
-from tests.oracle.generate.families import FAMILIES
 
 RELEASE = parse_release("1.35")
 FULL = (

@@ -18,8 +18,8 @@ from tests.builders import setup as setup_of
 from tests.cases.clusters import cluster_file, oracle_line, recorded_file
 from tests.cases.expected import EXPECTED
 from tests.conformance.replay import replay_line
+from tests.judges.kube_scheduler.compare import differences
 from tests.loading import load
-from tests.oracle.compare import differences
 from tests.render.schemas import checked
 
 TRIED = [name for name, expected in EXPECTED.items() if expected.tried]

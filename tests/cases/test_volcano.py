@@ -18,7 +18,7 @@ from kschedx.render.text.page import Style
 from kschedx.render.text.pod_groups import render_group
 from kschedx.reports.pod_groups import PodGroupReport
 from kschedx.schedulers.factory import Request
-from tests.cases.follow_volcano import follow
+from tests.judges.fixes.follow_volcano import follow
 from tests.loading import load
 from tests.render.schemas import checked
 

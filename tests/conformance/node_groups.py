@@ -1,6 +1,6 @@
 """Would a new node of a group take the pod? Compares the answers with the real kube-scheduler's.
 
-`python -m tests.conformance.node_groups CASES VERDICTS [RECORD]`; tests/oracle/blank_node.py makes the
+`python -m tests.conformance.node_groups CASES VERDICTS [RECORD]`; tests/judges/kube_scheduler/blank_node.py makes the
 cases. RECORD keeps them with what the scheduler said of the new node.
 """
 
@@ -19,8 +19,8 @@ from kschedx.cluster.views import ClusterView
 from kschedx.explain.scale_up import ScaleUp
 from kschedx.schedulers.kube.configuration import Configuration, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
+from tests.judges.kube_scheduler.blank_node import BLANK
 from tests.loading import snapshot_from_objects
-from tests.oracle.blank_node import BLANK
 
 Object = dict[str, Any]
 RELEASE = "1.35.4"

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.compare_drains import differences
 from tests.conformance.drains import simulate
+from tests.judges.live.compare_drains import differences
 
 RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance"
 

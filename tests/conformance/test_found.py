@@ -8,7 +8,7 @@ import pytest
 
 from kschedx.cli.main import run
 from tests.conformance.replay import replay_line
-from tests.oracle.compare import differences
+from tests.judges.kube_scheduler.compare import differences
 
 FOUND = Path(__file__).parents[1] / "fixtures" / "conformance" / "found"
 RECORDS = [

@@ -7,9 +7,9 @@ from typing import Final
 import pytest
 
 from tests.conformance.karpenter import replay_line
-from tests.karpenter.compare import reports
-from tests.karpenter.generate.families import FAMILIES
-from tests.oracle.compare import Object, lines
+from tests.judges.karpenter.compare import reports
+from tests.judges.karpenter.generate.families import FAMILIES
+from tests.judges.kube_scheduler.compare import Object, lines
 
 VECTORS: Final = Path(__file__).parents[1] / "fixtures" / "conformance" / "karpenter-1.15"
 RECORDED: Final = sorted(

@@ -8,7 +8,7 @@ from typing import Final
 import pytest
 
 from tests.conformance.legacy import replay_line
-from tests.oracle.compare import lines
+from tests.judges.kube_scheduler.compare import lines
 
 VECTORS: Final = Path(__file__).parents[1] / "fixtures" / "conformance" / "legacy-1.11"
 FAMILIES: Final = sorted(

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from tests.conformance.node_groups import answer
-from tests.oracle.compare import lines
+from tests.judges.kube_scheduler.compare import lines
 
 RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance" / "node-groups-1.35.jsonl.gz"
 

@@ -8,8 +8,8 @@ from typing import Any, Final
 
 import pytest
 
-from tests.conformance.compare_rollouts import differences
 from tests.conformance.rollouts import ends, simulate
+from tests.judges.live.compare_rollouts import differences
 
 RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance"
 MOST_ORDERS: Final = 100

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from tests.conformance.compare_rollouts import differences
 from tests.conformance.rollouts import simulate
+from tests.judges.live.compare_rollouts import differences
 
 RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance"
 

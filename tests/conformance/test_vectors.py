@@ -8,7 +8,7 @@ from typing import Final
 
 import pytest
 
-from tests.oracle.compare import Object, differences, lines
+from tests.judges.kube_scheduler.compare import Object, differences, lines
 
 VECTORS: Final = Path(__file__).parents[1] / "fixtures" / "conformance"
 CASES: Final = VECTORS / "kube-1.35"  # the other versions judge the first of the same cases

@@ -55,10 +55,10 @@ from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.conformance.replay import replay_line
 from tests.fixes.kubectl import Object, Objects
 from tests.fixes.rare_causes import RARE_CAUSES, REGION
+from tests.judges.kube_scheduler.generate.cases import case
+from tests.judges.kube_scheduler.generate.draw import ZONE
+from tests.judges.kube_scheduler.generate.families import FAMILIES
 from tests.loading import snapshot_from_objects
-from tests.oracle.generate.cases import case
-from tests.oracle.generate.draw import ZONE
-from tests.oracle.generate.families import FAMILIES
 
 RELEASE: Final = Release(35)
 KINDS: Final = (

@@ -1,4 +1,4 @@
-"""Clusters in which a pod waits for the rarer causes, drawn as those of tests/oracle/generate are:
+"""Clusters in which a pod waits for the rarer causes, drawn as those of tests/judges/kube_scheduler/generate are:
 a pod to be near that is in the way of preemption, a zone full of newer pods, missing labels, no
 slots near the right neighbour.
 """
@@ -6,9 +6,9 @@ slots near the right neighbour.
 from collections.abc import Sequence
 from typing import Final
 
-from tests.oracle.generate.cases import Family
-from tests.oracle.generate.constraints import REQUIRED
-from tests.oracle.generate.draw import HOSTNAME, ZONE, Draw, Object, name_of
+from tests.judges.kube_scheduler.generate.cases import Family
+from tests.judges.kube_scheduler.generate.constraints import REQUIRED
+from tests.judges.kube_scheduler.generate.draw import HOSTNAME, ZONE, Draw, Object, name_of
 
 OLD_ZONE: Final = "failure-domain.beta.kubernetes.io/zone"
 REGION: Final = "topology.kubernetes.io/region"

@@ -18,11 +18,11 @@ import pytest
 
 from kschedx.cli.main import run
 from tests.conformance.replay import replay_line
-from tests.incidents.follow import Object, follow
+from tests.judges.fixes.follow import Object, follow
 
 CASES = Path(__file__).parents[1] / "fixtures" / "incidents"
 ORACLE = os.environ.get("KSCHEDX_ORACLE", "")
-"""The real scheduler of 1.35, as tests/oracle/build.sh builds it; by default the replay judges."""
+"""The real scheduler of 1.35, as tests/judges/kube_scheduler/build.sh builds it; by default the replay judges."""
 IRRELEVANT = {
     "Cluster",
     "ControllerRevision",

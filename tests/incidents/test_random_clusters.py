@@ -1,8 +1,8 @@
-"""Fixes on random clusters; `python -m tests.incidents.random_clusters COUNT SEED` tries more."""
+"""Fixes on random clusters; `python -m tests.judges.fixes.random_clusters COUNT SEED` tries more."""
 
 from itertools import islice
 
-from tests.incidents.random_clusters import useless
+from tests.judges.fixes.random_clusters import useless
 
 
 def test_every_fix_works_and_leaves_no_other_pod_without_a_node() -> None:

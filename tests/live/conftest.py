@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 
 from kschedx.cli.main import run
-from tests.live.company import USERS, Desk, make_certificates, populate
-from tests.live.control_plane import ControlPlane
+from tests.judges.live.company import USERS, Desk, make_certificates, populate
+from tests.judges.live.control_plane import ControlPlane
 
 Asked = Callable[..., tuple[int, Any, str]]
 
@@ -41,7 +41,7 @@ def control_plane(
 def company(
     binaries: Path, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[tuple[ControlPlane, Path]]:
-    """The cluster of tests/live/company.py, and the folder with its certificates."""
+    """The cluster of tests/judges/live/company.py, and the folder with its certificates."""
     certificates, folder = tmp_path_factory.mktemp("tls"), tmp_path_factory.mktemp("company")
     options = make_certificates(certificates)
     with ControlPlane(binaries, folder, users=USERS, server_options=options) as running:

@@ -19,7 +19,7 @@ python=${PYTHON:-.venv/bin/python}
 home=${KSCHEDX_CONTROL_PLANE:-${KSCHEDX_ORACLE_DIR:-$HOME/.cache/kschedx-oracle}/$version}
 
 if [[ -z ${KSCHEDX_CONTROL_PLANE:-} ]]; then
-  bash tests/judge.sh oracle "$version" "$home" --control-plane || {
+  bash tests/judges/build.sh kube_scheduler "$version" "$home" --control-plane || {
     status=$?
     [[ $status == 3 ]] || exit "$status"
     echo 'live tests: SKIPPED, there is no Go to build a control plane with'

@@ -14,9 +14,9 @@ from kschedx.api.release import parse_release
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.kube.cycle import KubeScheduler
+from tests.judges.live.control_plane import ControlPlane, Raw
+from tests.judges.live.generated import Loaded, cases
 from tests.live.conftest import Asked
-from tests.live.control_plane import ControlPlane, Raw
-from tests.live.generated import Loaded, cases
 from tests.loading import snapshot_from_objects
 
 CLUSTERS: Final = int(os.environ.get("KSCHEDX_LIVE_CLUSTERS", "120"))

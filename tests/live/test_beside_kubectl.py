@@ -15,9 +15,9 @@ from typing import Any, Final
 
 import pytest
 
-from tests.live.company import VISITOR, Desk
-from tests.live.control_plane import ADMIN
-from tests.live.proxies import proxy
+from tests.judges.live.company import VISITOR, Desk
+from tests.judges.live.control_plane import ADMIN
+from tests.judges.live.proxies import proxy
 from tests.snapshot.live.tls_server import Handler, tls_server
 
 API: Final = "client.authentication.k8s.io/v1"

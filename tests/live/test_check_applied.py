@@ -16,8 +16,8 @@ from typing import Any, Final
 import pytest
 
 from tests.gate.sets import budget, document, node, pod_spec, workload
+from tests.judges.live.control_plane import Api, ControlPlane, free_port
 from tests.live.conftest import Asked
-from tests.live.control_plane import Api, ControlPlane, free_port
 
 STILL_SECONDS: Final = 4
 MOST_SECONDS: Final = 40

@@ -7,8 +7,8 @@ from kschedx.api.pod import Pod
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.live.access import Access, ClusterOptions
 from kschedx.snapshot.live.lister import read_names
-from tests.live.control_plane import ControlPlane
-from tests.live.generated import Loaded, cases
+from tests.judges.live.control_plane import ControlPlane
+from tests.judges.live.generated import Loaded, cases
 
 
 def test_names(control_plane: ControlPlane) -> None:

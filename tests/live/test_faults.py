@@ -14,10 +14,10 @@ from kschedx.api.record import replace
 from kschedx.snapshot.files.save import encoded
 from kschedx.snapshot.live.access import Access, ClusterOptions
 from kschedx.snapshot.live.read import read_cluster
-from tests.live import faulty_proxy
+from tests.judges.live import faulty_proxy
+from tests.judges.live.control_plane import ControlPlane, write_kubeconfig
+from tests.judges.live.faulty_proxy import Fault, FaultyProxy
 from tests.live.conftest import Asked
-from tests.live.control_plane import ControlPlane, write_kubeconfig
-from tests.live.faulty_proxy import Fault, FaultyProxy
 
 PODS: Final = 1_100
 """Three pages."""

@@ -9,9 +9,9 @@ from pathlib import Path
 from mcp import Client, StdioServerParameters
 from mcp.types import TextContent
 
+from tests.judges.live.control_plane import ControlPlane
+from tests.judges.live.generated import Loaded, cases
 from tests.live.conftest import Asked
-from tests.live.control_plane import ControlPlane
-from tests.live.generated import Loaded, cases
 
 
 def answers(pod: str, *options: str) -> list[str]:

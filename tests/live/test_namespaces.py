@@ -15,8 +15,8 @@ from mcp.server.mcpserver.exceptions import ToolError
 from kschedx.cli.mcp_tools import Tools
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.rereading import Rereader
-from tests.live.company import DEVELOPER, NODE_READER, VISITOR, Desk, pod_spec
-from tests.live.control_plane import Raw
+from tests.judges.live.company import DEVELOPER, NODE_READER, VISITOR, Desk, pod_spec
+from tests.judges.live.control_plane import Raw
 
 DEFINITIONS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 

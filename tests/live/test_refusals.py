@@ -9,8 +9,8 @@ from typing import Any, Final
 
 import pytest
 
+from tests.judges.live.control_plane import ADMIN, ControlPlane, write_kubeconfig
 from tests.live.conftest import Asked
-from tests.live.control_plane import ADMIN, ControlPlane, write_kubeconfig
 
 TOKEN: Final = "a-token-that-nobody-must-ever-see"
 

@@ -16,8 +16,8 @@ import pytest
 import yaml
 
 from kschedx.snapshot import kinds
+from tests.judges.live.control_plane import Api, ControlPlane, Raw, write_kubeconfig
 from tests.live.conftest import Asked
-from tests.live.control_plane import Api, ControlPlane, Raw, write_kubeconfig
 
 ROOT: Final = Path(__file__).parents[2]
 RBAC: Final = ROOT / "docs" / "rbac.yaml"

@@ -7,9 +7,9 @@ from typing import Final
 
 import pytest
 
+from tests.judges.live.control_plane import ControlPlane
+from tests.judges.live.generated import Loaded, cases
 from tests.live.conftest import Asked
-from tests.live.control_plane import ControlPlane
-from tests.live.generated import Loaded, cases
 
 FAMILIES: Final = ("mix", "interpod", "topology", "volumes", "preemption")
 

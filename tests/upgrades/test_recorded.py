@@ -1,11 +1,11 @@
-"""Upgrades by the real Helm, as `python -m tests.upgrades` has recorded them."""
+"""Upgrades by the real Helm, as `python -m tests.judges.helm` has recorded them."""
 
 import gzip
 import json
 from collections import Counter
 from pathlib import Path
 
-from tests.upgrades.verdicts import replayed, verdict
+from tests.judges.helm.verdicts import replayed, verdict
 
 FILE = Path(__file__).parents[1] / "fixtures" / "upgrades" / "helm-4.2.0.jsonl.gz"
 MAX_NOT_CHECKED = 0.05

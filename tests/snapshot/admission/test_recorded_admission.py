@@ -1,6 +1,6 @@
 """Defaults and admission give the same objects as a real API server.
 
-The pairs were recorded from kube-apiserver 1.35.4 (tests/live/record_admission.py): each manifest
+The pairs were recorded from kube-apiserver 1.35.4 (tests/judges/live/record_admission.py): each manifest
 was applied, then the stored object was read.
 """
 

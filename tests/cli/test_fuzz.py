@@ -1,0 +1,19 @@
+"""A few cases of the fuzzer, the same in every run; .ci/run plays new ones for five minutes a day."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.judges.fuzz.cases import draw_case
+from tests.judges.fuzz.limited import played
+
+
+@pytest.mark.parametrize("number", range(10))
+def test_broken_input_gets_an_answer_or_an_error(number: int, tmp_path: Path) -> None:
+    result = played(draw_case("tests", number), tmp_path)
+
+    assert result.problem == ""
+
+
+def test_the_same_seed_draws_the_same_case() -> None:
+    assert draw_case("tests", 3) == draw_case("tests", 3)

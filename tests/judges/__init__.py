@@ -1,0 +1,1 @@
+"""Programs that judge kschedx from outside, and generators of cases for them: see README.md."""

@@ -1,0 +1,155 @@
+"""One fuzz case: a broken cluster, a manifest for `check`, and a command line, all from its seed."""
+
+from __future__ import annotations
+
+import gzip
+import json
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from random import Random
+from typing import Any, Final
+
+import yaml
+
+from tests.cases.clusters import folders, objects
+from tests.judges.fuzz.mutations import mutate, written
+from tests.judges.kube_scheduler.generate.cases import case as drawn_case
+from tests.judges.kube_scheduler.generate.families import FAMILIES
+from tests.judges.kube_scheduler.generate.more_families import MORE_FAMILIES
+
+ROOT: Final = Path(__file__).parents[3]
+MANIFESTS: Final = ROOT / "tests" / "fixtures" / "manifests"
+WORKLOADS: Final = ("Deployment", "StatefulSet", "DaemonSet")
+MOST_BYTES: Final = 4_000_000
+
+Json = Any
+
+
+@dataclass(frozen=True)
+class Case:
+    """Files to write, by name, and the arguments of a command that reads them."""
+
+    files: dict[str, bytes]
+    arguments: tuple[str, ...]
+
+
+@cache
+def _documents(path: Path) -> str:
+    with path.open(encoding="utf-8") as file:
+        return json.dumps([document for document in yaml.safe_load_all(file) if document])
+
+
+@cache
+def _recorded(folder: str) -> str:
+    return json.dumps(objects(folder), default=str)
+
+
+def _cluster(draw: Random) -> list[Json]:
+    """A generated cluster, one of a public incident, one with workloads, or one with gangs."""
+    kind = draw.random()
+    if kind < 0.4:
+        families = {**FAMILIES, **MORE_FAMILIES}
+        family = draw.choice(sorted(families))
+        drawn = drawn_case(family, families[family], str(draw.random()), 0)
+        return list(json.loads(json.dumps(drawn["objects"])))
+    if kind < 0.8:
+        return list(json.loads(_recorded(draw.choice(folders()))))
+    example = draw.choice(("gang", "upgrade"))
+    return list(json.loads(_documents(ROOT / "kschedx" / "examples" / f"{example}.yaml")))
+
+
+def _manifests(draw: Random, cluster: list[Json]) -> list[Json]:
+    """Manifests of a repository, or workloads of the cluster that change."""
+    own = [item for item in cluster if isinstance(item, dict) and item.get("kind") in WORKLOADS]
+    if own and draw.random() < 0.5:
+        return list(json.loads(json.dumps(own)))
+    return list(json.loads(_documents(draw.choice(sorted(MANIFESTS.glob("*.yaml"))))))
+
+
+def _file(draw: Random, items: list[Json]) -> bytes:
+    """As a list in JSON, as it is or damaged: compressed, cut off, with a changed byte."""
+    text = written({"apiVersion": "v1", "kind": "List", "items": items}).encode()
+    form = draw.random()
+    if form < 0.05:
+        return gzip.compress(text, 1)
+    if form < 0.08:
+        return text[: draw.randrange(len(text))]
+    if form < 0.11:
+        at = draw.randrange(len(text))
+        return text[:at] + bytes([draw.randrange(256)]) + text[at + 1 :]
+    return text
+
+
+def _broken(draw: Random, items: list[Json]) -> list[Json]:
+    for _ in range(draw.choice((1, 1, 2, 3, 5))):
+        before = written(items)
+        mutate(draw, items)
+        if len(written(items)) > MOST_BYTES:
+            return list(json.loads(before, parse_float=str, parse_int=_integer))
+    return items
+
+
+def _integer(text: str) -> int | str:
+    return int(text) if len(text) < 100 else text
+
+
+def _names(items: list[Json], *kinds: str) -> list[str]:
+    names = []
+    for item in items:
+        metadata = item.get("metadata") if isinstance(item, dict) else None
+        if isinstance(metadata, dict) and item.get("kind") in kinds:
+            namespace = metadata.get("namespace") or "default"
+            names.append(f"{namespace}/{metadata.get('name')}")
+    return [name for name in names if "\0" not in name and name.isprintable()]
+
+
+def draw_case(seed: str, number: int) -> Case:
+    """The same case for the same seed and number."""
+    draw = Random(f"{seed}/{number}")
+    cluster = _cluster(draw)
+    manifests = _manifests(draw, cluster)
+    pods = _names(cluster, "Pod") or ["x"]
+    workloads = [
+        f"{item['kind']}/{name}"
+        for item in cluster
+        if item.get("kind") in WORKLOADS
+        for name in _names([item], *WORKLOADS)
+    ]
+    groups = _names(cluster, "PodGroup")
+    files = {
+        "cluster.json": _file(draw, _broken(draw, cluster)),
+        "manifests.json": _file(draw, _broken(draw, manifests)),
+    }
+    source = ["-f", "cluster.json"]
+    pod, workload = draw.choice(pods), draw.choice(workloads or ["--all"])
+    output = draw.choice(([], ["-o", "json"], ["-o", "yaml"]))
+    page = draw.choice((output, ["-o", "html"]))
+    commands: list[list[str]] = [
+        ["why", *page],
+        ["why", pod, "--nodes", *page],
+        ["why", pod, "--with", "manifests.json", *page],
+        ["preempt", pod, *page],
+        ["score", pod, *output],
+        ["verify", *output],
+        ["snapshot", "-"],
+        ["snapshot", "-", "--redact"],
+        ["simulate-upgrade", "--all", *page],
+        ["simulate-upgrade", workload, *page],
+        ["simulate-upgrade", "--to", "manifests.json", *page],
+        [
+            "simulate-upgrade",
+            "--nodes",
+            "!x",
+            "--like",
+            draw.choice(("gke", "eks", "aks")),
+            *page,
+        ],
+        ["simulate-drain", "-l", "!x", "--ignore-daemonsets", *page],
+        ["check", "manifests.json", *page],
+        ["check", "manifests.json", "-o", draw.choice(("sarif", "junit", "github", "markdown"))],
+        ["check", "manifests.json", "--base", "cluster.json", "--node-loss"],
+    ]
+    if groups:
+        commands += [["queues", *output], ["why", f"pg/{draw.choice(groups)}", *output]] * 3
+    return Case(files, (*draw.choice(commands), *source))

@@ -1,0 +1,1 @@
+"""The real Helm as the judge of `kschedx check`."""

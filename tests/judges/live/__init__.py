@@ -1,0 +1,1 @@
+"""A real control plane without machines, and what is recorded on it."""
