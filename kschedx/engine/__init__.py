@@ -1,1 +1,1 @@
-"""The contract between schedulers and everybody else."""
+"""The interface that every scheduler implements, and the result types that it returns."""

@@ -1,4 +1,4 @@
-"""Attempt: one scheduling cycle for one pod, with all that was found on the way."""
+"""The result of one scheduling cycle for one pod: filter verdicts, scores and preemption."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from kschedx.engine.verdict import NodeTrace, Verdict
 
 
 class NodeScore(Record):
-    """How one feasible node was scored."""
+    """The scores of one feasible node."""
 
     node: str
     weighted: Mapping[str, int]
-    """By plugin: the normalised score times the weight."""
+    """The normalised score times the plugin's weight, by plugin name."""
     raw: Mapping[str, int]
-    """By plugin: the score before normalisation."""
+    """The score before normalisation, by plugin name."""
 
     @published
     def total(self) -> int:
@@ -31,141 +31,156 @@ class NodeScore(Record):
 
 
 class Candidate(Record):
-    """A node on which evicting pods makes room. Upstream: preemption Candidate."""
+    """A node where the pod fits after evicting other pods. Upstream: preemption Candidate."""
 
     node: str
     victims: tuple[PodView, ...]
-    """Most important first."""
+    """The pods to evict, most important first."""
     violations: int
-    """How many victims break a disruption budget."""
+    """The number of victims whose eviction violates a PodDisruptionBudget."""
     spared: tuple[PodView, ...] = ()
-    """Pods of lower priority that could stay, in the order in which they were put back."""
+    """Lower-priority pods that need not be evicted, in the order they were reprieved."""
     violated: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """Victim key -> the budgets ("namespace/name") that its eviction breaks."""
+    """The PodDisruptionBudgets ("namespace/name") that each eviction violates, by victim key."""
     rank: tuple[float, ...] = ()
-    """By the scheduler's criteria, in their order; more is better."""
+    """The candidate's value for each of the scheduler's ranking criteria; higher is better."""
     not_checked: tuple[str, ...] = ()
     """Rules that could not be checked: the node may reject the pod even after the evictions."""
     equals: tuple[PodView, ...] = ()
-    """Spared pods that are as important as a victim: the scheduler may evict them instead."""
+    """Spared pods that are as important as a victim, so the scheduler may evict them instead."""
 
 
 class Preemption(Record):
-    """Whether evicting pods of lower priority would help. Upstream: PostFilter."""
+    """The result of trying to fit a pod by evicting lower-priority pods. Upstream: PostFilter."""
 
     eligible: bool
     ineligible_reason: str = ""
-    """Upstream's words; empty where eligible."""
+    """The scheduler's message on why the pod may not preempt; empty if it may."""
     potential: tuple[str, ...] = ()
-    """Nodes on which a dry run was made."""
+    """Names of the nodes on which preemption was tried in a dry run."""
     candidates: Mapping[str, Candidate] = field(default_factory=dict)
     still_rejected: Mapping[str, NodeTrace] = field(default_factory=dict)
-    """By node: what rejects the pod after all pods of lower priority are gone."""
+    """The verdicts that still reject the pod once all lower-priority pods are gone, by node."""
     no_victims: tuple[str, ...] = ()
-    """Potential nodes without any pod of lower priority."""
+    """Names of the nodes that were tried but have no lower-priority pod to evict."""
     not_helpful: tuple[str, ...] = ()
-    """Nodes where no eviction can help."""
+    """Names of the nodes where evicting pods cannot help."""
     best: tuple[str, ...] = ()
-    """The best candidates: one, or all that tie."""
+    """Names of the best candidate nodes; more than one if they tie."""
     decided_by: str = ""
-    """The criterion that left only these."""
+    """The name of the ranking criterion that selected the best candidates."""
     message: str = ""
-    """The tail that upstream adds to its message."""
+    """The text about preemption that the scheduler appends to its FailedScheduling message."""
     enabled: bool = True
-    """The profile has preemption; without it nobody is evicted whatever the dry run finds."""
+    """Whether the scheduler profile enables preemption.
+
+    If not, no pod is evicted, whatever the dry run finds.
+    """
     sample: int | None = None
-    """The real scheduler stops after this many candidates; None where it ranks them all."""
+    """The number of candidates after which the real scheduler stops; None if it ranks all."""
     given_back: tuple[str, ...] = ()
-    """Device claims ("namespace/name") that keep the pod off some node: the scheduler frees one."""
+    """ResourceClaims ("namespace/name") whose allocation keeps the pod off some node.
+
+    The scheduler deallocates one of them.
+    """
     undecided_by: tuple[str, ...] = ()
-    """Plugins and rules that are not replayed or not checked, and that could change `best`."""
+    """Unmodelled or unchecked plugins and rules that could change the best candidates."""
 
     stays_nominated: bool = False
-    """The pod keeps the node that is held for it although no eviction helps now."""
+    """Whether the pod keeps its nominated node although no eviction helps now."""
     failures: tuple[FilterFailed, ...] = ()
-    """Errors in dry runs. Empty if there is a candidate: the scheduler ignores them then."""
+    """Filter errors from the dry runs.
+
+    Empty if there is a candidate, because the scheduler then ignores them.
+    """
 
     @property
     def error(self) -> str:
-        """The scheduler's own text if preemption fails with an error."""
+        """The scheduler's error message if preemption fails; otherwise empty."""
         return joined([each.error for each in self.failures]) if self.failures else ""
 
     @property
     def nominated(self) -> tuple[str, ...]:
-        """The node that the scheduler frees: one of these. Empty if that is not known."""
+        """Names of the nodes of which the scheduler nominates one; empty if unknown."""
         return () if self.undecided_by else self.best
 
     @property
     def doubt(self) -> str:
-        """Why it is not known whether pods are evicted; empty if it is."""
+        """The reason why it is unknown whether pods are evicted; empty if it is known."""
         if not (self.undecided_by and self.best and self.enabled):
             return ""
         return f"whether pods are evicted depends on {listed(self.undecided_by)}, not checked here"
 
 
 class Attempt(Record, dict=True):
-    """What the scheduler does with a pod now, and why."""
+    """The result of one scheduling cycle for a pod, with the reasons for it."""
 
     pod: PodView
     scheduler: str
-    """Such as "kube-scheduler 1.35"."""
+    """The scheduler's name and version, such as "kube-scheduler 1.35"."""
     retry: str = ""
-    """When the scheduler tries a waiting pod again by itself; empty if that is not known."""
+    """A phrase that says when the scheduler retries a pending pod; empty if unknown."""
     held: Verdict | None = None
-    """PreEnqueue: the pod is not even tried."""
+    """The verdict that keeps the pod out of the scheduling queue (PreEnqueue), if any."""
     prefilter: Verdict | None = None
-    """Rejected before any node was looked at."""
+    """The verdict that rejects the pod before any node is evaluated (PreFilter), if any."""
     narrowed_to: frozenset[str] | None = None
-    """The only nodes that were looked at; None for all."""
+    """Names of the nodes to which PreFilter limited the search; None if it set no limit."""
     narrowed_by: tuple[str, ...] = ()
-    """The plugins that narrowed, sorted."""
+    """Sorted names of the plugins that limited the search to certain nodes."""
     node_count: int = 0
     traces: Mapping[str, NodeTrace] = field(default_factory=dict)
-    """Every node looked at, in the cluster's order."""
+    """The filter results of each evaluated node, by name, in the cluster's node order."""
     scores: Mapping[str, NodeScore] = field(default_factory=dict)
     weights: tuple[tuple[str, int], ...] = ()
-    """The plugins that can score, in order, with their weights."""
+    """The name and weight of each score plugin, in the scheduler's order."""
     winners: tuple[str, ...] = ()
-    """The top scorers, any of which may be taken; sorted."""
+    """Sorted names of the highest-scoring nodes; the scheduler may choose any of them."""
     sought: int | None = None
-    """The real scheduler stops after finding this many nodes that fit; None: it checks all."""
+    """The number of feasible nodes after which the real scheduler stops; None if no limit."""
     sought_by: str = ""
-    """The scheduler's setting that limits this."""
+    """The scheduler setting that limits how many feasible nodes it searches for."""
     preemption: Preemption | None = None
     message: str = ""
-    """The scheduler's own sentence; empty where the pod gets a node."""
+    """The scheduler's FailedScheduling message; empty if the pod gets a node."""
     not_modelled: tuple[str, ...] = ()
-    """Plugins and features in play that are not replayed."""
+    """Plugins and features that affect the pod but that kschedx does not model."""
     unknown_fields: tuple[str, ...] = ()
-    """Fields that the pod sets and that the scheduler does not know, such as "spec.overhead"."""
+    """Fields that the pod sets but the scheduler does not know, such as "spec.overhead"."""
     writes: Callable[[str], bool] | None = None
-    """Whether a reason in a recorded message can be this scheduler's; None: any may be."""
+    """A test of whether this scheduler can have written a given reason in a recorded message.
+
+    None accepts every reason.
+    """
     by_nomination: bool = False
-    """The pod fits its nominated node, which wins whatever the scores are."""
+    """Whether the pod fits its nominated node, which then wins regardless of scores."""
     takes_turns: bool = False
-    """Equal winners are taken in turn, the last by name first; otherwise at random."""
+    """Whether tied nodes are chosen round-robin, in reverse name order, instead of at random."""
     may_refuse: tuple[str, ...] = ()
-    """Those of them that may refuse the pod although it has winners."""
+    """Unmodelled plugins that may still reject the pod although it has feasible nodes."""
     error: str = ""
-    """The scheduler's own error, where it gives no verdict or its preemption fails."""
+    """The scheduler's error message if the cycle or its preemption fails; otherwise empty."""
     batch: Batch | None = None
-    """The whole session, where the scheduler decides about queues and groups of pods."""
+    """The result of the whole session, if the scheduler is a batch scheduler such as Volcano."""
     error_cause: Cause | None = None
-    """What causes the error, if that is known."""
+    """The cause of the scheduler's error, if known."""
 
     @cached_property
     def outcomes(self) -> Mapping[str, Outcome]:
-        """Of each node that was looked at."""
+        """The filter outcome of each evaluated node, by node name."""
         return {name: trace.outcome for name, trace in self.traces.items()}
 
     @cached_property
     def feasible(self) -> tuple[str, ...]:
-        """The nodes that can take the pod, in the cluster's order."""
+        """Names of the nodes that the pod fits, in the cluster's node order."""
         return tuple([name for name, outcome in self.outcomes.items() if outcome is FITS])
 
     @cached_property
     def outcome(self) -> Outcome:
-        """FITS if some node takes it; NOT_CHECKED if none is known to but some might."""
+        """The best outcome over all nodes, or that of a rejection before any node is evaluated.
+
+        FITS if the pod fits a node, NOT_CHECKED if no node is known to fit but one might.
+        """
         if self.held is not None:
             return self.held.outcome
         if self.prefilter is not None:

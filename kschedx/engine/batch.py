@@ -1,4 +1,4 @@
-"""Batch: what a scheduler of queues and groups decided about all of them in one session."""
+"""The result of one session of a batch scheduler: its queues, PodGroups, binds and evictions."""
 
 from __future__ import annotations
 
@@ -11,125 +11,131 @@ from kschedx.engine.verdict import NodeTrace
 
 
 class QueueState(Record):
-    """A queue when the session opened."""
+    """The state of a batch scheduler's queue at the start of the session."""
 
     name: str
     weight: int = 1
     priority: int = 0
     state: str = "Open"
-    """Upstream's word: Open, Closed, Closing or Unknown."""
+    """The queue's state as Volcano names it: Open, Closed, Closing or Unknown."""
     reclaimable: bool = True
-    """Pods of other queues may take back what it has beyond its share."""
+    """Whether other queues may reclaim the resources that this queue uses beyond its share."""
     parent: str = ""
     capability: Amounts | None = None
-    """As written in the queue; None without a limit."""
+    """The resource limit in the queue's spec.capability; None if it sets none."""
     guarantee: Amounts = field(default_factory=dict)
     at_most: Amounts = field(default_factory=dict)
-    """What it may ever take: its capability, and what is guaranteed to no other queue."""
+    """The maximum resources that the queue can ever use.
+
+    This is its capability, limited to the resources that are not guaranteed to other queues.
+    """
     deserved: Amounts | None = None
-    """Its share of the cluster; None if no plugin computes shares."""
+    """The queue's fair share of the cluster's resources; None if no plugin computes shares."""
     limit: Amounts = field(default_factory=dict)
-    """What its pods may hold in this session: what it deserves, or more if the plugins lend."""
+    """The maximum resources that the queue's pods may use in this session.
+
+    This is its deserved share, or more if the plugins allow borrowing.
+    """
     allocated: Amounts = field(default_factory=dict)
-    """By pods that have a node and are not terminating."""
+    """Resources requested by the queue's pods that have a node and are not terminating."""
     request: Amounts = field(default_factory=dict)
-    """By these and the waiting ones."""
+    """Resources requested by the queue's scheduled and pending pods."""
     inqueue: Amounts = field(default_factory=dict)
-    """Asked for by groups that were admitted and have not started yet."""
+    """Resources requested by PodGroups that were admitted but have not started yet."""
     share: float = 0.0
-    """The largest part of what it deserves that it has of any resource."""
+    """The highest ratio of allocated to deserved amount among the queue's resources."""
     phases: Mapping[str, int] = field(default_factory=dict)
-    """How many groups are in each phase after the session: Pending, Inqueue, Running, ..."""
+    """The number of PodGroups in each phase (Pending, Inqueue, Running, ...) after the session."""
 
 
 class Member(Record):
-    """One pod of a group after the session."""
+    """The state of one pod of a PodGroup after the session."""
 
     pod: str
-    """ "namespace/name"."""
+    """The pod's "namespace/name"."""
     status: str
-    """Upstream's word: Pending, Allocated, Pipelined, Binding, Bound, Running, Releasing, ..."""
+    """The pod's task status in Volcano, such as Pending, Allocated, Pipelined or Running."""
     node: str = ""
-    """Where it is, or would be."""
+    """The node on which the pod runs or would be placed; empty if there is none."""
     alternatives: tuple[str, ...] = ()
-    """Nodes as good as this one: the real scheduler draws one of them."""
+    """Nodes that score as high as the chosen one; the real scheduler picks one at random."""
     causes: tuple[Cause, ...] = ()
-    """Why it does not start now, apart from single nodes."""
+    """Causes that keep the pod from starting and are not specific to one node."""
     traces: Mapping[str, NodeTrace] = field(default_factory=dict)
-    """What rejects it on each node, where the scheduler looked for one and found none."""
+    """The verdicts that reject the pod, by node, if the scheduler found no node for it."""
 
     @property
     def has_place(self) -> bool:
-        """It runs, or there is room for it now or once others have left."""
+        """Whether the pod runs, or fits a node now or after other pods have terminated."""
         return bool(self.node)
 
 
 class Group(Record):
-    """A group of pods (PodGroup) after the session."""
+    """The state of a PodGroup after the session."""
 
     key: str
-    """ "namespace/name"."""
+    """The PodGroup's "namespace/name"."""
     queue: str
     priority: int
     min_member: int
-    """How many pods must start together."""
+    """The number of pods that must start together."""
     min_resources: Amounts | None
     phase_before: str
     phase: str
     members: tuple[Member, ...] = ()
-    """In the snapshot's order."""
+    """The group's pods, in the snapshot's order."""
     not_admitted: tuple[Cause, ...] = ()
-    """Why the group did not enter its queue in this session."""
+    """Causes that kept the group from being admitted to its queue in this session."""
     waits: tuple[Cause, ...] = ()
-    """Why it was not started, apart from single members."""
+    """Causes that keep the whole group from starting, as opposed to those of single pods."""
     message: str = ""
-    """The scheduler's own sentence; empty where it has none."""
+    """The scheduler's message about the group; empty if there is none."""
 
     @property
     def placed(self) -> int:
-        """Members that run or have a place."""
+        """The number of the group's pods that run or were assigned a node."""
         return sum(member.has_place for member in self.members)
 
 
 class Eviction(Record):
-    """A pod that the session evicts."""
+    """A pod that the batch scheduler evicts in this session."""
 
     pod: str
     reason: str
-    """Upstream's word: preempt, reclaim or shuffle."""
+    """The Volcano action that evicts the pod: preempt, reclaim or shuffle."""
     for_pod: str = ""
-    """The pod that gets the room."""
+    """The pending pod for which this pod is evicted, if any."""
 
 
 class Victim(Record):
-    """A pod that stands where a waiting group could run."""
+    """A running pod that uses resources which a pending PodGroup could use."""
 
     pod: str
     node: str
     group: str
     queue: str
     by: str
-    """How it could be evicted: preempt (same queue) or reclaim (another queue)."""
+    """The action that could evict the pod: preempt (same queue) or reclaim (another queue)."""
     protected_by: tuple[Cause, ...] = ()
-    """Why it stays; none if it may be evicted."""
+    """Causes that protect the pod from eviction; empty if it may be evicted."""
 
 
 class Batch(Record):
-    """The outcome of one session."""
+    """The result of one session of a batch scheduler, for all queues and PodGroups."""
 
     queues: Mapping[str, QueueState] = field(default_factory=dict)
     groups: Mapping[str, Group] = field(default_factory=dict)
-    """By key."""
+    """The PodGroups, by "namespace/name"."""
     binds: Mapping[str, str] = field(default_factory=dict)
-    """Pod key -> the node on which it starts now."""
+    """The node to which each pod is bound in this session, by pod key."""
     evictions: tuple[Eviction, ...] = ()
     by_chance: bool = False
-    """The real scheduler may decide otherwise: some of its choices are random."""
+    """Whether the real scheduler may decide differently, because some choices are random."""
     not_modelled: tuple[str, ...] = ()
-    """What the configuration or the groups use and is not replayed."""
+    """Features that the configuration or the PodGroups use but that kschedx does not model."""
     may_refuse: tuple[str, ...] = ()
-    """Those of them that may keep groups waiting which start here."""
+    """Unmodelled features that may block a PodGroup which this result shows as starting."""
     may_evict: tuple[str, ...] = ()
-    """Those of them that may evict pods, so that groups start which wait here."""
+    """Unmodelled features that may evict pods, so that a pending PodGroup may start after all."""
     assumed: str = ""
-    """Why the scheduler's default configuration is assumed; empty if its own is known."""
+    """The reason why the default configuration is assumed; empty if the real one is known."""

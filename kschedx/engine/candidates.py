@@ -1,4 +1,4 @@
-"""Nodes on which evictions make room, compared as kube-scheduler has always compared them.
+"""Ranking of preemption candidates by the criteria that all kube-scheduler releases share.
 
 Upstream: pkg/scheduler/framework/preemption/preemption.go (v1.35.4), and
 pkg/scheduler/core/generic_scheduler.go (v1.11.10), pickOneNodeForPreemption.
@@ -17,10 +17,10 @@ from kschedx.engine.causes.cause import NotModelled
 from kschedx.engine.verdict import NodeTrace
 
 _RAISED: Final = 2**31
-"""Added to every priority, so that one more victim always raises the sum."""
+"""An offset added to every priority, so that one more victim always raises the sum."""
 
 Criterion = tuple[str, Callable[[Candidate], float]]
-"""Its name, and a figure: more is better."""
+"""A ranking criterion: its name, and a function that rates a candidate (higher is better)."""
 
 COMMON_CRITERIA: Final[tuple[Criterion, ...]] = (
     ("fewest disruption budgets violated", lambda c: -c.violations),
@@ -34,18 +34,18 @@ COMMON_CRITERIA: Final[tuple[Criterion, ...]] = (
     ),
     ("fewest victims", lambda c: -len(c.victims)),
 )
-"""Those of every release, in order."""
+"""The ranking criteria that every kube-scheduler release uses, in the order it applies them."""
 
 
 def ranked(candidate: Candidate, criteria: Sequence[Criterion]) -> Candidate:
-    """The candidate with its figures for each criterion."""
+    """Return the candidate with `rank` set to its value for each criterion."""
     return replace(candidate, rank=tuple(figure(candidate) for _, figure in criteria))
 
 
 def best(
     candidates: Mapping[str, Candidate], criteria: Sequence[Criterion]
 ) -> tuple[tuple[str, ...], str]:
-    """The best candidates' names, sorted: all that tie; and the criterion that decided."""
+    """Return the sorted node names of the best candidates, and the criterion that decided."""
     left = list(candidates.values())
     decided_by = ""
     for index, (name, _) in enumerate(criteria):
@@ -60,7 +60,7 @@ def best(
 
 
 def unchecked(trace: NodeTrace) -> tuple[str, ...]:
-    """What could not be checked on a node that nothing else rejects."""
+    """Return the rules that could not be checked on a node that no other rule rejects."""
     rules = {
         cause.what if isinstance(cause, NotModelled) else f"{verdict.plugin} ({cause.sentence()})"
         for verdict in trace.verdicts
@@ -70,6 +70,6 @@ def unchecked(trace: NodeTrace) -> tuple[str, ...]:
 
 
 def outranked(pod: PodView, node: str, cluster: ClusterView) -> tuple[PodView, ...]:
-    """The pods that lose their nomination to a node once this pod is nominated to it."""
+    """Return the lower-priority pods that lose their nomination to the node to this pod."""
     nominated = cluster.nominated.get(node, ())
     return tuple(other for other in nominated if other.priority < pod.priority)

@@ -1,4 +1,4 @@
-"""Decision: what a simulation needs to know of an attempt."""
+"""The summary of a scheduling attempt that a simulation needs."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ from kschedx.engine.causes.cause import Outcome
 
 
 class Decision(Record):
-    """The outcome of one attempt."""
+    """The outcome of one scheduling attempt, without the details for each node."""
 
     winners: tuple[str, ...] = ()
     rejected_by: frozenset[str] = frozenset()
-    """Upstream: Diagnosis.UnschedulablePlugins."""
+    """Names of the plugins that rejected the pod. Upstream: Diagnosis.UnschedulablePlugins."""
     causes: Mapping[str, int] = field(default_factory=dict)
-    """Cause in plain words -> how many nodes it rules out, most first."""
+    """The number of nodes that each cause rules out, by the cause's text, largest first."""
     node_count: int = 0
     preemption: Preemption | None = None
     doubt: str = ""
-    """Why the scheduler's decision is not known; empty where it is."""
+    """The reason why the scheduler's decision is unknown; empty if it is known."""
 
 
 def decision_of(attempt: Attempt) -> Decision:
-    """What a simulation needs of an attempt."""
+    """Reduce a scheduling attempt to the summary that a simulation needs."""
     return Decision(
         attempt.winners,
         rejecting_plugins(attempt),
@@ -38,7 +38,10 @@ def decision_of(attempt: Attempt) -> Decision:
 
 
 def rejecting_plugins(attempt: Attempt) -> frozenset[str]:
-    """Upstream: Diagnosis.UnschedulablePlugins."""
+    """Return the names of the plugins that rejected the pod.
+
+    Upstream: Diagnosis.UnschedulablePlugins.
+    """
     if attempt.prefilter is not None:
         own = {attempt.prefilter.plugin} - {""}
         return frozenset({*own, *attempt.narrowed_by})
@@ -47,7 +50,7 @@ def rejecting_plugins(attempt: Attempt) -> frozenset[str]:
 
 
 def texts_by_cause(attempt: Attempt) -> dict[str, int]:
-    """How many nodes each cause rules out, in plain words."""
+    """Count the nodes that each cause rules out, keyed by the cause's text."""
     if attempt.prefilter is not None:
         sentences = (cause.sentence() for cause in attempt.prefilter.causes)
         return dict.fromkeys(sentences, attempt.node_count)
@@ -57,13 +60,16 @@ def texts_by_cause(attempt: Attempt) -> dict[str, int]:
 
 
 def most_first(counts: Mapping[str, int]) -> dict[str, int]:
-    """Counts above 0, largest first, equals by name."""
+    """Return the counts above 0, sorted by descending count and then by name."""
     counted = [(subject, count) for subject, count in counts.items() if count > 0]
     return dict(sorted(counted, key=lambda item: (-item[1], item[0])))
 
 
 def _doubt(attempt: Attempt) -> str:
-    """The first rule that could not be decided; of several texts the first by name."""
+    """Return the reason why the attempt's result is unknown, or "" if it is known.
+
+    If several rules could not be checked, the first is reported; ties are broken alphabetically.
+    """
     if attempt.error:
         return attempt.error
     if attempt.preemption is not None:

@@ -1,4 +1,4 @@
-"""The plugin protocol: what a scheduler's rule offers, and what it gets to see.
+"""Base classes for scheduler plugins: PreEnqueue, Filter and Score.
 
 Upstream: k8s.io/kube-scheduler/framework interface.go (v0.35.4).
 Differences: a plugin yields causes instead of a status, and never stops another plugin.
@@ -16,38 +16,38 @@ from kschedx.engine.causes.cause import Cause
 
 
 class CycleError(Exception):
-    """The real scheduler ends this cycle with an error instead of a verdict; the text is its own."""
+    """An error that ends the real scheduler's cycle without a verdict; the text is upstream's."""
 
     def __init__(self, text: str, cause: Cause | None = None) -> None:
         super().__init__(text)
         self.cause = cause
         self.plugin = ""
-        """The filter that failed, if it was one."""
+        """The name of the filter plugin that failed; empty if the error is not from a filter."""
 
 
 class Prepared(Record):
-    """What a filter plugin knows of a pod before it looks at any node. Upstream: PreFilter."""
+    """The result that a filter plugin computes once per pod. Upstream: PreFilter."""
 
     state: Any = None
-    """The plugin's own; handed back to `filter` and `after`."""
+    """Plugin-specific state, which is passed back to the plugin for each node."""
     skip: bool = False
-    """The rule does not concern this pod: `filter` is not called."""
+    """Whether the plugin does not apply to this pod, so that `filter` is not called."""
     rejects: tuple[Cause, ...] = ()
     """Causes that rule out every node at once."""
     nodes: frozenset[str] | None = None
-    """The only nodes to look at; None for all."""
+    """Names of the only nodes to evaluate; None for all nodes."""
 
 
 SKIP: Final = Prepared(skip=True)
 
 
 class PreEnqueuePlugin:
-    """A rule that keeps a pod out of the queue: it is not even tried. Upstream: PreEnqueue."""
+    """A plugin that can keep a pod out of the scheduling queue. Upstream: PreEnqueue."""
 
     name: ClassVar[str]
 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterable[Cause]:
-        """Why the pod is held back; nothing yielded means that it may be tried.
+        """Yield the causes that keep the pod out of the queue; none if it may be scheduled.
 
         The answer may depend only on the pod and the snapshot.
         """
@@ -55,61 +55,65 @@ class PreEnqueuePlugin:
 
 
 class Reads(enum.IntEnum):
-    """How much of a pod a plugin looks at. Each level includes those before it."""
+    """The parts of a pod that a plugin reads. Each level includes the lower ones."""
 
     SPEC = 0
-    """Namespace and spec."""
+    """The plugin reads only the pod's namespace and spec."""
     NAME = 1
-    """Everything: no two pods share an answer."""
+    """The plugin may read the whole pod, so two pods never share a cached result."""
 
 
 class Plugin:
-    """What every rule declares.
+    """Base class of filter and score plugins, which declare the inputs that they read.
 
-    Schedulers remember answers accordingly. A plugin that declares nothing is asked every time.
+    Schedulers cache results according to these declarations. A plugin that declares nothing is
+    called every time.
     """
 
     name: ClassVar[str]
-    """Upstream's name, as a scheduler configuration writes it."""
+    """The plugin's upstream name, as written in a scheduler configuration."""
 
     def reads(self, pod: PodView) -> Reads:
-        """How much of this pod the answer depends on, apart from what `looks_elsewhere` covers."""
+        """Return the parts of the pod that the plugin's result depends on.
+
+        Dependencies on other objects are declared separately, by filter plugins.
+        """
         return Reads.NAME
 
 
 class FilterPlugin(Plugin):
-    """A rule that can rule out nodes. Subclasses are values: they keep nothing between calls."""
+    """A plugin that can reject nodes for a pod. Subclasses keep no state between calls."""
 
     has_prefilter: ClassVar[bool] = False
-    """Upstream registers it for PreFilter: a profile can leave that half out."""
+    """Whether upstream registers the plugin for PreFilter, which a profile can disable."""
     prefilter_since: ClassVar[int] = 0
-    """The first minor version in which it is."""
+    """The first Kubernetes minor version in which the plugin has a PreFilter."""
     needs_prefilter: ClassVar[bool] = False
-    """Upstream's Filter fails with an error where its PreFilter has not run."""
+    """Whether upstream's Filter fails with an error if its PreFilter has not run."""
 
     def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Whether it looks at more than the node in question: at other nodes, pods or claims.
+        """Return whether filtering a node also reads other nodes, their pods or claims.
 
         The answer may depend only on the pod, the snapshot and `required_anti_affinities`.
         """
         return True
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        """Once per pod: everything that does not depend on the node looked at."""
+        """Compute, once per pod, everything that does not depend on the node being filtered."""
         return Prepared()
 
     def filter(self, state: Any, node: NodeView) -> Iterable[Cause]:
-        """Why this node is ruled out; nothing yielded means that it fits. Changes nothing."""
+        """Yield the causes that reject the node; none if the pod fits. Has no side effects."""
         raise NotImplementedError
 
     def detailed(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
-        """The causes with details that only an explanation needs."""
+        """Return the causes with added details that only an explanation needs."""
         return causes
 
     def after(
         self, state: Any, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
     ) -> Any:
-        """The state as if these pods had come to or gone from this node (dry runs).
+        """Return the plugin's state as if these pods were added to or removed from the node.
 
         Upstream: PreFilterExtensions AddPod and RemovePod. The given state stays as it is.
         """
@@ -117,7 +121,7 @@ class FilterPlugin(Plugin):
 
 
 class NodeFilter(FilterPlugin):
-    """A filter that looks at nothing but the pod's spec and the node in question."""
+    """A filter plugin that reads only the pod's spec and the node being filtered."""
 
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC
@@ -127,10 +131,10 @@ class NodeFilter(FilterPlugin):
 
 
 class ClaimFilter(FilterPlugin):
-    """A filter that also looks up the claims behind the pod's volumes."""
+    """A filter plugin that also reads the PersistentVolumeClaims of the pod's volumes."""
 
     def reads(self, pod: PodView) -> Reads:
-        """An ephemeral volume's claim is named after the pod."""
+        """Include the pod's name if it has an ephemeral volume, whose claim is named after it."""
         ephemeral = any(volume.ephemeral is not None for volume in pod.pod.spec.volumes)
         return Reads.NAME if ephemeral else Reads.SPEC
 
@@ -139,32 +143,32 @@ class ClaimFilter(FilterPlugin):
 
 
 class ScorePlugin(Plugin):
-    """A rule that prefers nodes over others."""
+    """A plugin that scores the feasible nodes for a pod."""
 
     has_prescore: ClassVar[bool] = False
-    """Upstream registers it for PreScore: a profile can leave that half out."""
+    """Whether upstream registers the plugin for PreScore, which a profile can disable."""
     needs_prescore: ClassVar[bool] = False
-    """Upstream's Score fails with an error where its PreScore has not run."""
+    """Whether upstream's Score fails with an error if its PreScore has not run."""
     score_since: ClassVar[int] = 0
-    """The first minor version in which it scores."""
+    """The first Kubernetes minor version in which the plugin scores nodes."""
     scores_alone: ClassVar[bool] = False
-    """A score depends on nothing but the node's `load` and a hashable state: it is remembered."""
+    """Whether scores can be cached, as they depend only on node `load` and a hashable state."""
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Any | None:
-        """Once per pod, with the feasible nodes. None: the rule adds nothing on any node.
+        """Compute the pod's scoring state from the feasible nodes; None skips the plugin.
 
         Upstream: PreScore, where None is Skip.
         """
         return ()
 
     def score(self, state: Any, node: NodeView) -> int:
-        """The raw score of one feasible node."""
+        """Return the raw score of one feasible node."""
         raise NotImplementedError
 
     def normalize(self, state: Any, scores: Mapping[str, int]) -> Mapping[str, int]:
-        """Raw scores by node name -> 0..100. Upstream: NormalizeScore."""
+        """Scale the raw scores, given by node name, to 0..100. Upstream: NormalizeScore."""
         return scores
 
 
@@ -174,7 +178,7 @@ MAX_NODE_SCORE: Final = 100
 def default_normalize(
     scores: Mapping[str, int], *, reverse: bool, highest: int = MAX_NODE_SCORE
 ) -> dict[str, int]:
-    """Scores from 0 to `highest`, in proportion. Upstream: helper.DefaultNormalizeScore."""
+    """Scale scores proportionally to 0..`highest`. Upstream: helper.DefaultNormalizeScore."""
     most = max(scores.values(), default=0)
     if most == 0:
         return dict.fromkeys(scores, highest if reverse else 0)

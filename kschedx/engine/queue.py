@@ -1,4 +1,4 @@
-"""Queue: which pods a scheduler decides about next, and what wakes those that wait."""
+"""The interface of a scheduling queue, and the cluster events that requeue pending pods."""
 
 from __future__ import annotations
 
@@ -13,22 +13,28 @@ from kschedx.cluster.views import PodView
 Seconds = Fraction | int
 
 Rank = Callable[[PodView], int]
-"""Lower goes first, before priority; 0 for every pod in an unchanged scheduler."""
+"""A function that orders queued pods ahead of their priority, lowest value first.
+
+The real scheduler's order results if it returns 0 for every pod.
+"""
 Rejects = Callable[[PodView], frozenset[str] | None]
-"""The plugins that reject a pod, if nothing else follows from trying it."""
+"""A function that returns the plugins that reject a pod.
+
+It returns None if trying the pod would do more than fail.
+"""
 
 
 class Change(enum.Enum):
-    """What happened to a pod that has a node."""
+    """The kind of change to a pod that is assigned to a node."""
 
     ADDED = "added"
-    """It was bound."""
+    """The pod was bound to a node."""
     DELETED = "deleted"
-    """It is gone, or its phase became terminal."""
+    """The pod was deleted, or reached a terminal phase."""
 
 
 class PodEvent(Record):
-    """An event on a pod with a node. Upstream: AssignedPod/Add and AssignedPod/Delete."""
+    """An event on a pod assigned to a node. Upstream: AssignedPod/Add and AssignedPod/Delete."""
 
     change: Change
     pod: PodView
@@ -38,22 +44,22 @@ class NodeEvent(Record):
     """An event on a node. Upstream: Node/Add, Node/Update*, Node/Delete."""
 
     old: Node | None
-    """None: the node is new."""
+    """The node before the event; None if the node was added."""
     new: Node | None
-    """None: the node is gone."""
+    """The node after the event; None if the node was deleted."""
 
 
 class QueuedPod(Record, gc=False):
-    """A pod in the queue. Upstream: QueuedPodInfo."""
+    """A pod in the scheduling queue. Upstream: QueuedPodInfo."""
 
     pod: PodView
     timestamp: Seconds
-    """When it came in, or last failed."""
+    """The time at which the pod entered the queue or last failed to schedule."""
     sequence: int
-    """Orders pods of the same instant."""
+    """A counter that orders pods with the same timestamp."""
     attempts: int = 0
     rejected_by: frozenset[str] = frozenset()
-    """Upstream: UnschedulablePlugins."""
+    """Names of the plugins that last rejected the pod. Upstream: UnschedulablePlugins."""
 
     @property
     def key(self) -> str:
@@ -61,68 +67,73 @@ class QueuedPod(Record, gc=False):
 
 
 class Queue:
-    """The queue of one simulated scheduler; owned and changed by one run only."""
+    """The mutable scheduling queue of a simulated scheduler; each simulation run has its own."""
 
     def add(self, pod: PodView, now: Seconds, *, held: bool = False) -> None:
-        """A new pod; `held`: the scheduler does not try it."""
+        """Add a new pod to the queue. If `held` is set, the scheduler does not try the pod."""
         raise NotImplementedError
 
     def update(self, pod: PodView) -> None:
-        """The same pod with another status; it keeps its place."""
+        """Replace a queued pod with its updated version, keeping its position in the queue."""
         raise NotImplementedError
 
     def remove(self, key: str) -> None:
-        """The pod is deleted or has a node."""
+        """Remove a pod from the queue because it was deleted or bound to a node."""
         raise NotImplementedError
 
     def pop(self, now: Seconds) -> tuple[QueuedPod, ...]:
-        """The pods to schedule now, together; none if no pod is due."""
+        """Remove and return the pods to schedule together now; empty if no pod is due."""
         raise NotImplementedError
 
     def peek(self) -> QueuedPod | None:
-        """The pod that comes after the last one that was popped; None if that is not defined."""
+        """Return the next pod in the queue without removing it; None if that is undefined."""
         return None
 
     def put_back(self, entry: QueuedPod) -> None:
-        """A popped pod was not tried: it is the next one. Only called after `peek`."""
+        """Return a popped, untried pod to the front of the queue. Only called after `peek`."""
         raise NotImplementedError
 
     def fail(
         self, entry: QueuedPod, pod: PodView, rejected_by: frozenset[str], now: Seconds
     ) -> None:
-        """Back after a failed attempt; nothing rejected it where the attempt ended in an error."""
+        """Requeue a pod after a failed attempt.
+
+        `rejected_by` is empty if the attempt ended in an error.
+        """
         raise NotImplementedError
 
     def fail_while(self, rejected_by: Rejects, now: Seconds) -> None:
-        """A short cut for `pop` and `fail`: after each event, most woken pods only fail again.
+        """Mark pods at the front of the queue as failed while `rejected_by` rejects them.
 
-        It stops one pod early: that pod may still change places with the next one.
+        This is a fast path for `pop` and `fail`: after an event, most requeued pods only fail
+        again. It stops one pod early, because that pod may still swap places with the next one.
         """
 
     def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
-        """Wake the pods that the event may help; those woken, in queue order."""
+        """Requeue the pods that the event may make schedulable; return them in queue order."""
         raise NotImplementedError
 
     def wake_one(self, key: str, now: Seconds) -> None:
-        """The pod has lost its nomination to another one."""
+        """Requeue a pod that has lost its nominated node to another pod."""
         raise NotImplementedError
 
     @property
     def has_work(self) -> bool:
-        """Some pod is to be tried now or after its back-off."""
+        """Whether any pod is due to be tried, now or after its back-off."""
         raise NotImplementedError
 
     def age(self) -> None:
-        """Treat all failures so far as long ago: no back-off is left."""
+        """End the back-off of all pods, as if their failures had happened long ago."""
         raise NotImplementedError
 
     def advance(self, now: Seconds) -> None:
-        """The clock has moved: back-offs end, pods that have waited too long are retried."""
+        """Advance the queue's clock: end back-offs and retry pods that have waited too long."""
         raise NotImplementedError
 
     def next_event_at(self, changed: Seconds) -> Seconds | None:
-        """When `advance` has something to do next; `changed`: when a pod last changed.
+        """Return the next time at which `advance` has work to do.
 
-        None where every waiting pod has been tried since: trying again gives the same result.
+        `changed` is the time of the last change to a pod. Return None if every pending pod has been
+        tried since then, because another try would give the same result.
         """
         raise NotImplementedError

@@ -1,4 +1,4 @@
-"""Rules: what keeps one pod off the nodes of one cluster, prepared once and asked about any node."""
+"""The scheduler's filter rules for one pod, prepared once and then evaluated on any node."""
 
 from __future__ import annotations
 
@@ -13,21 +13,21 @@ from kschedx.engine.verdict import NodeTrace, Verdict
 
 
 class Rules:
-    """A pod's rules. Asking about a node changes nothing."""
+    """The filter rules prepared for one pod. Evaluating a node has no side effects."""
 
     pod: PodView
     rejection: Verdict | None
-    """What rules out every node before any is looked at."""
+    """The verdict that rejects the pod before any node is evaluated, if any."""
     narrowed_to: frozenset[str] | None
-    """The only nodes that are looked at; None for all."""
+    """Names of the only nodes that are evaluated; None for all nodes."""
     narrowed_by: tuple[str, ...]
-    """The plugins that narrowed, sorted."""
+    """Sorted names of the plugins that limited the search to certain nodes."""
     not_checked: tuple[Verdict, ...]
-    """Rules that could not be decided, on any node."""
+    """Verdicts of the rules that could not be checked for any node."""
     configured: tuple[str, ...]
-    """The names of all rules of the scheduler, in the order in which it asks them."""
+    """Names of all the scheduler's filter rules, in the order in which it runs them."""
     asked: tuple[str, ...]
-    """Those of them that apply to this pod."""
+    """Names of the filter rules that apply to this pod."""
 
     def trace(
         self,
@@ -37,22 +37,23 @@ class Rules:
         added: tuple[PodView, ...] = (),
         every: bool = True,
     ) -> NodeTrace:
-        """What rejects the pod on this node, as if some pods had left it and others had come.
+        """Run the filters on one node, optionally with some pods removed from or added to it.
 
-        `every`: all rejections instead of the first. Raises CycleError as the real scheduler would.
+        If `every` is set, report all rejections instead of only the first. Raise CycleError if the
+        real scheduler would fail with an error.
         """
         raise NotImplementedError
 
     def again(self, pod: PodView, cluster: ClusterView) -> Rules:
-        """The same rules for an equal pod, in a cluster where only nominations have changed."""
+        """Reuse these rules for an equivalent pod, in a cluster where only nominations changed."""
         raise NotImplementedError
 
     def rejected_by_node_alone(self, node: NodeView) -> bool:
-        """Whether a rule that looks at nothing but the node rejects the pod there."""
+        """Return whether a rule that reads only this node, and no other, rejects the pod."""
         raise NotImplementedError
 
     def traces(self, cluster: ClusterView, *, every: bool) -> dict[str, NodeTrace]:
-        """`trace` of every node that is looked at, in the cluster's order."""
+        """Run the filters on every node that the scheduler evaluates, in the cluster's order."""
         names = self.narrowed_to
         if names is None:
             return {name: self.trace(node, every=every) for name, node in cluster.nodes.items()}
@@ -62,7 +63,7 @@ class Rules:
         return {node.name: self.trace(node, every=every) for node in nodes}
 
     def looks_at(self, node: str) -> bool:
-        """Whether the scheduler looks at this node at all."""
+        """Return whether the scheduler evaluates this node, as PreFilter has not excluded it."""
         return self.narrowed_to is None or node in self.narrowed_to
 
     def fits(
@@ -72,7 +73,7 @@ class Rules:
         removed: tuple[PodView, ...] = (),
         added: tuple[PodView, ...] = (),
     ) -> bool:
-        """Whether the node surely takes the pod, once some pods have left and others have come."""
+        """Return whether the pod is known to fit the node, with these pods removed and added."""
         if self.rejection is not None or not self.looks_at(node.name):
             return False
         try:
@@ -82,16 +83,17 @@ class Rules:
         return trace.outcome is Outcome.FITS
 
     def verdicts_on(self, node: NodeView) -> tuple[Verdict, ...]:
-        """Everything that keeps the pod off the node, what rejects it everywhere included."""
+        """Return all verdicts that keep the pod off the node, including those from PreFilter."""
         if self.rejection is not None:
             return (self.rejection,)
         verdicts = self.trace(node).verdicts
         return verdicts if verdicts or self.looks_at(node.name) else (self._left_out(),)
 
     def drift_on(self, node: NodeView, *, removed: tuple[PodView, ...] = ()) -> tuple[Verdict, ...]:
-        """Why a pod that runs on the node would not fit there if it were scheduled again.
+        """Return the verdicts that would reject a running pod if it were rescheduled to its node.
 
-        Room that is reserved for nominated pods does not count: the pod has its room already.
+        Capacity reserved for nominated pods is ignored, because the running pod already has its
+        resources.
         """
         if self.rejection is not None:
             return (self.rejection,)
@@ -104,32 +106,33 @@ class Rules:
 
 
 class Resolved(Record):
-    """A rejection of every node that is taken to be resolved."""
+    """A verdict that rejects the pod on all nodes, and what is ignored to assume it is fixed."""
 
     rejection: Verdict
     claims: tuple[str, ...] = ()
-    """ "namespace/name": ignored, while rules about the pod's other claims still apply."""
+    """The claims ("namespace/name") that are ignored; the pod's other claims still count."""
     rules: tuple[str, ...] = ()
-    """Plugins that are ignored altogether; empty where ignoring claims is enough."""
+    """Plugins that are ignored entirely; empty if ignoring the claims is enough."""
 
 
 class Supposition(Record):
-    """The rules that remain once everything that rejects the pod on all nodes is resolved."""
+    """The pod's filter rules, assuming that every problem which rejects all nodes is fixed."""
 
     resolved: tuple[Resolved, ...]
-    """In the order in which the scheduler would meet them: first the real rejection."""
+    """The rejections assumed to be fixed, in the scheduler's order; the actual one is first."""
     rules: Rules | None
-    """None where the scheduler would end that cycle with an error."""
+    """The remaining filter rules; None if the scheduler's cycle would then end in an error."""
     error: str = ""
-    """The scheduler's own text; empty without an error."""
+    """The scheduler's error message for the hypothetical cycle; empty if there is no error."""
 
 
 def without_claims(
     pod: PodView, rejection: Verdict, cluster: ClusterView
 ) -> tuple[tuple[str, ...], PodView | None]:
-    """The claims that the rejection is about, and the pod without their volumes and devices.
+    """Return the claims that the rejection names, and a copy of the pod without these claims.
 
-    None if something else is wrong as well, or if the pod has neither.
+    The copy is None if the rejection also has a cause that names no claim, or if the pod has no
+    volume or device that uses these claims.
     """
     claims = tuple(dict.fromkeys(str(c.facts().get("claim", "")) for c in rejection.causes))
     spec = pod.pod.spec

@@ -1,4 +1,4 @@
-"""Scheduler: what every engine offers, and what only some of them can do."""
+"""The base class of all scheduler engines, with the optional abilities that they may have."""
 
 from __future__ import annotations
 
@@ -21,38 +21,38 @@ from kschedx.engine.verdict import Verdict
 
 
 class Ability(enum.Enum):
-    """What an engine may be unable to do; the value completes "cannot ..."."""
+    """An optional ability of a scheduler engine. The value follows "cannot" in an error message."""
 
     JUDGE_NODES = "check a pod against a single node"
-    """`rules`, `suppose_resolved`"""
+    """The engine can filter single nodes: it implements `rules` and `suppose_resolved`."""
     PREEMPT = "evict pods"
-    """Its attempts have `preemption` where no node fits."""
+    """The engine models preemption: it sets `Attempt.preemption` if no node fits."""
     SCORE = "rank nodes"
-    """Its attempts have `scores` where several nodes fit."""
+    """The engine scores nodes: it sets `Attempt.scores` if several nodes fit."""
     PLAY = "play what happens over time"
-    """`queue`"""
+    """The engine can be used in simulations: it implements `queue`."""
     BATCH = "decide about queues and groups of pods"
-    """`batch`, `victims`"""
+    """The engine schedules queues and PodGroups: it implements `batch` and `victims`."""
 
 
 class Scheduler:
-    """One scheduler with its configuration. Its answers depend on nothing but the arguments.
+    """A scheduler engine with its configuration. Results depend only on the arguments.
 
-    Simulations ask for a `session` of all pods that are due; everything else asks about one pod
-    with `attempt`.
+    Simulations call `session` with all pods that are due. Other callers call `attempt` with one
+    pod.
     """
 
     abilities: ClassVar[frozenset[Ability]] = frozenset()
     name: str
-    """As reports show it, such as "kube-scheduler 1.35.4"."""
+    """The scheduler's name as shown in reports, such as "kube-scheduler 1.35.4"."""
     accounting: Accounting
-    """How it counts what a pod takes."""
+    """The rules by which this scheduler computes a pod's resource requests."""
     scheduler_names: tuple[str, ...]
-    """The values of spec.schedulerName that it serves, its default first."""
+    """The values of spec.schedulerName that this scheduler handles, its default first."""
     retry: str = ""
-    """When it tries a waiting pod again by itself; empty if that is not known."""
+    """A phrase that says when the scheduler retries a pending pod; empty if unknown."""
     configured_texts: frozenset[str] = frozenset()
-    """Every text in its configuration: names and labels that a redacted snapshot has to keep."""
+    """All strings in the scheduler's configuration, which a redacted snapshot has to keep."""
 
     def session(
         self,
@@ -62,10 +62,10 @@ class Scheduler:
         every_rule: bool = True,
         dry_runs: bool = True,
     ) -> Mapping[str, Attempt]:
-        """Decide about these pods, as the scheduler would now; by pod key.
+        """Try to schedule these pods as the scheduler would now; return attempts by pod key.
 
-        `every_rule`: report all rejections on every node, not only the first. `dry_runs`: play
-        preemption where a pod fits no node.
+        If `every_rule` is set, report all rejections on each node, not only the first. If
+        `dry_runs` is set, simulate preemption for pods that fit no node.
         """
         raise NotImplementedError
 
@@ -77,35 +77,35 @@ class Scheduler:
         every_rule: bool = True,
         dry_runs: bool = True,
     ) -> Attempt:
-        """The session of one pod."""
+        """Try to schedule one pod, as a `session` that contains only this pod."""
         return self.session((pod,), cluster, every_rule=every_rule, dry_runs=dry_runs)[pod.key]
 
     def held(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
-        """Why the scheduler does not even try the pod."""
+        """Return the verdict that keeps the pod out of the scheduling queue, if any."""
         return None
 
     def serves(self, pod: PodView) -> bool:
-        """Whether the pod's schedulerName calls for this scheduler."""
+        """Return whether this scheduler handles the pod's schedulerName."""
         return pod.pod.spec.scheduler_name in self.scheduler_names
 
     def not_modelled(self, pod: PodView) -> tuple[str, ...]:
-        """Plugins and extensions that affect the pod and are not replayed."""
+        """Return the plugins and extensions that affect the pod but are not modelled."""
         return ()
 
     def unknown_fields(self, pod: PodView) -> tuple[str, ...]:
-        """Fields that the pod sets, that this scheduler does not know, and therefore ignores."""
+        """Return the fields that the pod sets but this scheduler does not know and ignores."""
         return ()
 
     def shape(self, pod: PodView) -> str:
-        """Equal for waiting pods that always get the same answer."""
+        """Return a key that is equal for pending pods that always get the same result."""
         return pod.key
 
     def decisions(self) -> Decisions:
-        """A new memory for any number of simulated runs."""
+        """Return a new decision cache, which any number of simulation runs can share."""
         return Decisions(self)
 
     def require(self, ability: Ability) -> None:
-        """Raises KschedxError (wrong usage) for something that this engine cannot do."""
+        """Raise UsageError if this scheduler engine lacks the ability."""
         if ability not in self.abilities:
             hint = "--scheduler names another one"
             if Ability.BATCH in self.abilities:
@@ -119,15 +119,15 @@ class Scheduler:
     # JUDGE_NODES
 
     def rules(self, pod: PodView, cluster: ClusterView) -> Rules:
-        """The pod's rules, prepared against the cluster.
+        """Prepare the pod's filter rules for this cluster.
 
-        Raises CycleError where the real scheduler would end the cycle with an error, and KeyError
-        where the scheduler does not serve the pod.
+        Raise CycleError if the real scheduler would end the cycle with an error, and KeyError if
+        the scheduler does not handle the pod's schedulerName.
         """
         raise NotImplementedError
 
     def rules_if_tried(self, pod: PodView, cluster: ClusterView) -> Rules | None:
-        """As `rules`; None where the scheduler would look at no node."""
+        """Prepare the pod's filter rules, or return None if no node would be evaluated."""
         if not self.serves(pod):
             return None
         try:
@@ -137,15 +137,15 @@ class Scheduler:
         return rules if rules.rejection is None else None
 
     def suppose_resolved(self, pod: PodView, cluster: ClusterView) -> Supposition:
-        """The rules as if everything that rejects the pod on all nodes at once were resolved."""
+        """Prepare the pod's rules, assuming that all problems which reject all nodes are fixed."""
         raise NotImplementedError
 
     def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Whether a change on one node can alter what the rules say of another."""
+        """Return whether a change on one node can affect the pod's filter result on another."""
         return True
 
     def bound(self, pod: PodView, cluster: ClusterView, node: str) -> ClusterView:
-        """The cluster once the pod is bound to a node that fits, with the devices of its claims."""
+        """Return the cluster with the pod bound to a feasible node and its devices allocated."""
         claims = tuple(self.device_claims(pod, cluster, node))
         if claims:
             cluster = cluster.with_snapshot(cluster.snapshot.with_objects(claims))
@@ -154,53 +154,53 @@ class Scheduler:
     def device_claims(
         self, pod: PodView, cluster: ClusterView, node: str
     ) -> Iterable[ResourceClaim]:
-        """The pod's device claims as they are once it is bound to a node that fits."""
+        """Return the pod's ResourceClaims as they are after it is bound to a feasible node."""
         return ()
 
     # BATCH
 
     def batch(self, cluster: ClusterView, on_progress: OnProgress = no_progress) -> Batch:
-        """One session over all queues and groups."""
+        """Run one scheduling session over all queues and PodGroups."""
         raise NotImplementedError
 
     def victims(self, group: str, cluster: ClusterView) -> tuple[Victim, ...]:
-        """The pods that could make room for a waiting group, and what protects the others.
+        """Return the pods whose eviction could help a pending PodGroup, and what protects each.
 
-        `group`: "namespace/name".
+        `group` is the PodGroup's "namespace/name".
         """
         raise NotImplementedError
 
     # PLAY
 
     def queue(self, rank: Rank) -> Queue:
-        """An empty queue for one simulated run."""
+        """Return an empty scheduling queue for one simulation run."""
         raise NotImplementedError
 
 
 class Decisions:
-    """One scheduler's decisions during any number of runs.
+    """The source of one scheduler's decisions for any number of simulation runs.
 
-    An engine may remember what it decided, as long as the answers stay those of its `session`.
+    A subclass may cache decisions, as long as they stay equal to those of `Scheduler.session`.
     """
 
     def __init__(self, scheduler: Scheduler) -> None:
         self.scheduler = scheduler
         self.looked_at = 0
-        """Nodes looked at so far: a measure of work that does not depend on a clock."""
+        """The number of node evaluations so far, which measures work without using a clock."""
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
-        """Decide about these waiting pods together; by pod key."""
+        """Try to schedule these pending pods together; return the decisions by pod key."""
         self.looked_at += len(pods) * len(cluster.nodes)
         attempts = self.scheduler.session(pods, cluster, every_rule=False)
         return {key: decision_of(attempt) for key, attempt in attempts.items()}
 
     def about(self, pod: PodView, cluster: ClusterView) -> Decision:
-        """The session of one pod."""
+        """Return the scheduler's decision for one pending pod."""
         return self.session((pod,), cluster)[pod.key]
 
 
 class PodByPodScheduler(Scheduler):
-    """Decides about one pod at a time: each is treated as if it came next."""
+    """A scheduler that handles one pod at a time, each as if it were next in the queue."""
 
     def session(
         self,
@@ -218,5 +218,5 @@ class PodByPodScheduler(Scheduler):
     def _try(
         self, pod: PodView, cluster: ClusterView, *, every_rule: bool, dry_runs: bool
     ) -> Attempt:
-        """The decision about one pod."""
+        """Run one scheduling cycle for the pod."""
         raise NotImplementedError

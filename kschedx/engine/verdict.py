@@ -1,4 +1,4 @@
-"""Verdict: why one rule rejects a pod. NodeTrace: the verdicts of all rules on one node."""
+"""Filter results: the verdict of one plugin, and the verdicts of all plugins on one node."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from kschedx.engine.causes.cause import FITS, NOT_CHECKED, Cause, Outcome
 
 
 class Verdict(Record):
-    """Why one plugin rejects the pod, or could not be checked."""
+    """The causes for which one plugin rejects the pod, or could not be checked."""
 
     plugin: str
     causes: tuple[Cause, ...]
@@ -22,16 +22,16 @@ class Verdict(Record):
 
 
 class NodeTrace(Record):
-    """All that rejects the pod on one node, in plugin order; no verdicts mean that it fits."""
+    """The filter verdicts for the pod on one node, in plugin order; none if the pod fits."""
 
     node: str
     verdicts: tuple[Verdict, ...] = ()
     fits_without_nominated: bool = False
-    """Only the room held for nominated pods stands in the way."""
+    """Whether the pod would fit if no capacity were reserved for nominated pods."""
 
     @property
     def causes(self) -> tuple[Cause, ...]:
-        """The causes of all verdicts."""
+        """The causes of all verdicts on this node."""
         causes: tuple[Cause, ...] = ()
         for verdict in self.verdicts:
             causes += verdict.causes
@@ -39,7 +39,7 @@ class NodeTrace(Record):
 
     @property
     def first(self) -> Verdict | None:
-        """The verdict that the scheduler itself reports: its first rejection."""
+        """The verdict that the real scheduler reports, which is the first rejection."""
         for verdict in self.verdicts if len(self.verdicts) > 1 else ():
             if verdict.outcome > NOT_CHECKED:
                 return verdict

@@ -1,1 +1,1 @@
-"""What can stand in a pod's way, shared by all schedulers."""
+"""The causes that can keep a pod from being scheduled, shared by all schedulers."""

@@ -1,4 +1,4 @@
-"""Cause: one thing that stands in a pod's way, with its numbers; shared by all schedulers."""
+"""The base class of all causes that keep a pod from being scheduled, and the generic causes."""
 
 from __future__ import annotations
 
@@ -9,14 +9,17 @@ from kschedx.api.record import Record
 
 
 class Outcome(enum.IntEnum):
-    """What a rule decides about a pod on a node, mildest first. Unknown does not count as fitting."""
+    """The result of a filter rule for a pod on a node, ordered from best to worst.
+
+    An unknown result does not count as a fit.
+    """
 
     FITS = 0
     NOT_CHECKED = 1
     UNSCHEDULABLE = 2
-    """Evicting pods might help. Upstream's Unschedulable."""
+    """The node rejects the pod, but evicting pods might help. Upstream's Unschedulable."""
     UNRESOLVABLE = 3
-    """No eviction helps. Upstream's UnschedulableAndUnresolvable."""
+    """The node rejects the pod and no eviction helps. Upstream's UnschedulableAndUnresolvable."""
 
     @property
     def upstream(self) -> str:
@@ -36,7 +39,7 @@ UNRESOLVABLE: Final = Outcome.UNRESOLVABLE
 
 
 class Cause(Record):
-    """One cause with its numbers. Each subclass is one cause; its fields are the facts.
+    """One reason why a pod cannot be scheduled. Each subclass holds the details in its fields.
 
     Subclasses set `code` (kebab-case, part of the public JSON) and, if evictions can help,
     `default_outcome`.
@@ -50,54 +53,57 @@ class Cause(Record):
         return self.default_outcome
 
     def sentence(self) -> str:
-        """The fact in one plain sentence, with need and supply in units. No advice, no full stop."""
+        """Describe the cause in one sentence, without advice or a full stop.
+
+        The sentence gives the needed and the available amounts with their units.
+        """
         raise NotImplementedError
 
     def shared(self) -> str:
-        """The same without names that belong to one pod alone: equal for pods with one cause."""
+        """Describe the cause without names specific to one pod, so that pods can be grouped."""
         return self.sentence()
 
     def facts(self) -> dict[str, Any]:
-        """The fields by name, for machines."""
+        """Return the cause's fields by name, for machine-readable output."""
         return {name: getattr(self, name) for name in self.__struct_fields__}
 
     def subject(self) -> str:
-        """The name of the cause in a table, such as "insufficient cpu".
+        """Return the cause's short label for a table row, such as "insufficient cpu".
 
         Nodes whose causes have the same code and subject share one row.
         """
         return self.code.replace("-", " ")
 
     def alike(self) -> str:
-        """The subject without the value that differs from node to node.
+        """Return the cause's table label without the value that differs from node to node.
 
         If many nodes differ in that value alone, they share one row as well.
         """
         return self.subject()
 
     def detail(self) -> str:
-        """What the table adds below the subject for a single node; may be empty."""
+        """Return the text that a table shows below the label for a single node; may be empty."""
         return self.sentence()
 
     def short_by(self) -> int | None:
-        """How much is missing, to find the closest node; None if the cause has no amount."""
+        """Return the missing amount, used to find the closest node; None if there is no amount."""
         return None
 
 
 class SnapshotLacks(Cause):
-    """The snapshot does not contain a kind that the rule needs."""
+    """The snapshot lacks a kind of object that a scheduling rule needs."""
 
     code: ClassVar[str] = "snapshot-lacks"
     default_outcome: ClassVar[Outcome] = Outcome.NOT_CHECKED
     kind: str
     what: str = ""
-    """What the rule would have looked up, such as "PersistentVolumeClaim prod/data"."""
+    """The object that the rule needs, such as "PersistentVolumeClaim prod/data"."""
     namespace: str = ""
-    """The namespace without such objects; empty if they are cluster-scoped, or missing everywhere."""
+    """The namespace whose objects are missing; empty if cluster-scoped or missing everywhere."""
 
     @classmethod
     def named(cls, kind: str, key: str) -> SnapshotLacks:
-        """One object, by "namespace/name" or name, of a kind that the snapshot does not contain."""
+        """Create the cause for one missing object, given by "namespace/name" or by name."""
         return cls(kind, f"{kind} {key}", key.rpartition("/")[0])
 
     @property
@@ -118,12 +124,12 @@ class SnapshotLacks(Cause):
 
 
 class NotModelled(Cause):
-    """kschedx does not replay the rule."""
+    """A scheduling rule applies that kschedx does not model."""
 
     code: ClassVar[str] = "not-modelled"
     default_outcome: ClassVar[Outcome] = Outcome.NOT_CHECKED
     what: str
-    """The rule and what it decides here, such as "allocation of device claims (gpu)"."""
+    """A description of the unmodelled rule, such as "allocation of device claims (gpu)"."""
 
     def sentence(self) -> str:
         return f"{self.what} is not modelled"
@@ -140,7 +146,7 @@ class FilterFailed(Cause):
 
     code: ClassVar[str] = "filter-failed"
     error: str
-    """The scheduler's own text."""
+    """The scheduler's error message."""
     cause: Cause | None = None
 
     def sentence(self) -> str:

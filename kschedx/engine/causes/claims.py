@@ -1,4 +1,4 @@
-"""Causes in the pod's claims, their volumes and StorageClasses."""
+"""Causes related to a pod's PersistentVolumeClaims, their volumes and their StorageClasses."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from kschedx.engine.causes.cause import Cause
 
 
 class ClaimCause(Cause):
-    """A cause in one claim of the pod."""
+    """Base class of the causes that concern one PersistentVolumeClaim of the pod."""
 
     claim: str
-    """ "namespace/name"."""
+    """The PersistentVolumeClaim's "namespace/name"."""
 
     @property
     def _claim(self) -> str:
@@ -25,7 +25,7 @@ class ClaimCause(Cause):
 
 
 class ClaimNotFound(ClaimCause):
-    """The pod names a claim that does not exist."""
+    """The pod refers to a PersistentVolumeClaim that does not exist."""
 
     code: ClassVar[str] = "claim-not-found"
 
@@ -43,18 +43,18 @@ class EphemeralClaimPending(ClaimCause):
 
 
 class ClaimOfAnotherPod(ClaimCause):
-    """The claim has the name that an ephemeral volume's would have, but is not the pod's."""
+    """The claim for the pod's ephemeral volume already exists, but the pod does not own it."""
 
     code: ClassVar[str] = "claim-of-another-pod"
     pod: str
-    """ "namespace/name"."""
+    """The pending pod's "namespace/name"."""
 
     def sentence(self) -> str:
         return f"{self._claim} exists but was not created for pod {self.pod}"
 
 
 class ClaimLost(ClaimCause):
-    """The claim's volume is gone."""
+    """The claim is in phase Lost, because its PersistentVolume no longer exists."""
 
     code: ClassVar[str] = "claim-lost"
     volume: str
@@ -73,11 +73,11 @@ class ClaimBeingDeleted(ClaimCause):
 
 
 class ClaimNotBound(ClaimCause):
-    """The claim is not bound yet, although it does not wait for the pod to get a node."""
+    """The claim is not bound yet, and its binding does not wait for the pod to be scheduled."""
 
     code: ClassVar[str] = "claim-not-bound"
     storage_class: str
-    """Empty for none."""
+    """The name of the claim's StorageClass; empty if it has none."""
     class_exists: bool
     volume: str = ""
     """The volume that the claim requests by name, if any."""
@@ -119,15 +119,15 @@ class VolumeOutOfReach(ClaimCause):
     code: ClassVar[str] = "volume-out-of-reach"
     volume: str
     wanted: tuple[str, ...]
-    """The terms of the volume's node affinity; matching one is enough."""
+    """The node affinity terms of the volume; a node has to match one of them."""
     has: tuple[str, ...]
-    """The node's labels that these terms mention, as "key=value"."""
+    """The node's labels that the volume's node affinity refers to, as "key=value"."""
 
     @classmethod
     def from_node(
         cls, claim: str, volume: str, terms: Sequence[NodeTerm], labels: Mapping[str, str]
     ) -> VolumeOutOfReach:
-        """For a node with these labels, which match none of the terms."""
+        """Create the cause for a node whose labels match none of the volume's affinity terms."""
         keys = {e.key for term in terms for e in term.term.match_expressions}
         return cls(
             claim,
@@ -179,15 +179,15 @@ class ProvisionedElsewhere(ClaimCause):
 
 
 class NoVolumeToBind(ClaimCause):
-    """No existing volume matches the claim here, and its class provisions none."""
+    """No existing volume on this node matches the claim, and its StorageClass provisions none."""
 
     code: ClassVar[str] = "no-volume-to-bind"
     storage_class: str
     size_bytes: int
     volumes: int
-    """How many volumes the class has."""
+    """The number of PersistentVolumes of the claim's StorageClass."""
     suitable: int
-    """How many of them are free and match the claim, on any node."""
+    """The number of free PersistentVolumes that match the claim, on any node."""
     reserved: str = ""
     """The volume that is reserved for the claim, if any."""
 
@@ -209,14 +209,14 @@ class NoVolumeToBind(ClaimCause):
 
 
 class TopologyNotAllowed(ClaimCause):
-    """The claim's class provisions no volumes for nodes like this one."""
+    """The node is outside the allowed topologies of the claim's StorageClass."""
 
     code: ClassVar[str] = "storage-topology-not-allowed"
     storage_class: str
     wanted: tuple[str, ...]
-    """The class's allowed topologies; matching one is enough."""
+    """The allowed topologies of the StorageClass; a node has to match one of them."""
     has: tuple[str, ...]
-    """The node's labels that these mention, as "key=value"."""
+    """The node's labels that the allowed topologies refer to, as "key=value"."""
 
     def sentence(self) -> str:
         return (
@@ -238,9 +238,9 @@ class StorageExhausted(ClaimCause):
     storage_class: str
     size_bytes: int
     largest_bytes: int
-    """The largest volume that can still be provisioned for the node."""
+    """The size of the largest volume that can still be provisioned for the node."""
     capacities: int
-    """How many CSIStorageCapacity objects apply to the node."""
+    """The number of CSIStorageCapacity objects that apply to the node."""
 
     def sentence(self) -> str:
         need, largest = show_each(STORAGE, self.size_bytes, self.largest_bytes)
@@ -257,7 +257,7 @@ class StorageExhausted(ClaimCause):
 
 
 class ClaimWithoutName(Cause):
-    """A volume of the pod names no claim."""
+    """A volume of the pod refers to a PersistentVolumeClaim with an empty name."""
 
     code: ClassVar[str] = "claim-without-name"
 
@@ -266,7 +266,7 @@ class ClaimWithoutName(Cause):
 
 
 class ClaimWithoutClass(ClaimCause):
-    """The claim is bound to no volume and has no class that could provision one."""
+    """The claim is not bound and has no StorageClass that could provision a volume."""
 
     code: ClassVar[str] = "claim-without-class"
 
@@ -275,7 +275,7 @@ class ClaimWithoutClass(ClaimCause):
 
 
 class StorageClassNotFound(ClaimCause):
-    """The claim's class does not exist."""
+    """The claim's StorageClass does not exist."""
 
     code: ClassVar[str] = "storage-class-not-found"
     storage_class: str
@@ -288,7 +288,7 @@ class StorageClassNotFound(ClaimCause):
 
 
 class BindingModeNotSet(Cause):
-    """The claim's class does not define when claims are bound."""
+    """The claim's StorageClass has no volumeBindingMode."""
 
     code: ClassVar[str] = "binding-mode-not-set"
     storage_class: str
@@ -298,7 +298,7 @@ class BindingModeNotSet(Cause):
 
 
 class ClaimWithoutVolume(ClaimCause):
-    """The claim should have been bound before the pod is scheduled."""
+    """The claim has no volume yet, but has to be bound before the pod is scheduled."""
 
     code: ClassVar[str] = "claim-without-volume"
 
@@ -317,15 +317,15 @@ class VolumeNotFound(ClaimCause):
 
 
 class VolumeInOtherZone(ClaimCause):
-    """The node does not have a zone or region label that the volume has."""
+    """The node does not match a zone or region label of the claim's volume."""
 
     code: ClassVar[str] = "volume-in-other-zone"
     volume: str
     label: str
     wanted: tuple[str, ...]
-    """The node must have one of these values; sorted."""
+    """The label values that the volume allows, sorted."""
     has: str | None
-    """The node's value; None without the label."""
+    """The node's value for the label; None if the node lacks the label."""
 
     def sentence(self) -> str:
         return (

@@ -1,6 +1,7 @@
-"""What a pod's requests for devices find on a node, and why a device is no help.
+"""Details of a failed device allocation: a node's devices, and why each cannot be used.
 
-Texts follow "n1 has": "8 devices: 7 in use by train/old-0; 1 free; 2 needed".
+The texts are written to follow "n1 has", as in "8 devices: 7 in use by train/old-0; 1 free; 2
+needed".
 """
 
 from __future__ import annotations
@@ -16,38 +17,38 @@ from kschedx.api.words import counted, listed
 
 _QUANTITY: Final = re.compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
 _MOST_TEXT: Final = 120
-"""A longer part of a selector is cut."""
+"""The maximum length at which part of a selector is shown; longer text is truncated."""
 
 
 class Obstacle(Record):
-    """Why a device cannot be taken for a request; the first check that fails."""
+    """The reason why a device cannot be allocated to a request: the first check that fails."""
 
     code: ClassVar[str]
 
     @published
     def reason(self) -> str:
-        """The obstacle's code."""
+        """The code that identifies the kind of obstacle, such as "in-use"."""
         return self.code
 
     def text(self) -> str:
-        """What such devices are: "in use"."""
+        """Describe the devices that have this obstacle, such as "in use"."""
         raise NotImplementedError
 
     def text_of_all(self) -> str:
-        """The same of all devices: "all in use"."""
+        """Describe the obstacle when all devices have it, such as "all in use"."""
         return f"all {self.text()}"
 
     def found(self) -> str:
-        """What the device has instead of what is needed; empty if that says nothing."""
+        """Describe the device's values that fail the request; empty if there are none to show."""
         return ""
 
     def holders(self) -> tuple[str, ...]:
-        """Who has the device or what is missing of it."""
+        """Return the pods or claims that use the device, or the capacity that it lacks."""
         return ()
 
 
 def _rest(claims: Sequence[str]) -> str:
-    """Who follows is named after it."""
+    """Return the suffix that introduces the claims which use the remaining capacity, if any."""
     return ", the rest in use" if claims else ""
 
 
@@ -56,13 +57,13 @@ def _claims(names: Iterable[str]) -> tuple[str, ...]:
 
 
 class InUse(Obstacle):
-    """The device is allocated to a claim, of whatever namespace."""
+    """The device is already allocated to a ResourceClaim, in any namespace."""
 
     code: ClassVar[str] = "in-use"
     claim: str
-    """ "namespace/name"."""
+    """The "namespace/name" of the ResourceClaim to which the device is allocated."""
     pods: tuple[str, ...]
-    """Who the claim is reserved for: names of pods in its namespace; empty if nobody uses it."""
+    """Names of the pods for which the claim is reserved; empty if no pod uses it."""
 
     def text(self) -> str:
         return "in use"
@@ -74,7 +75,7 @@ class InUse(Obstacle):
 
 
 class TakenByThisPod(Obstacle):
-    """A request of the same pod has the device already."""
+    """The device is already chosen for a request of the same pod."""
 
     code: ClassVar[str] = "taken-by-this-pod"
     claim: str
@@ -85,18 +86,21 @@ class TakenByThisPod(Obstacle):
 
 
 class NotSelected(Obstacle):
-    """A selector of the class or of the request does not match."""
+    """The device does not match a selector of the DeviceClass or of the request."""
 
     code: ClassVar[str] = "not-selected"
     device_class: str
-    """The class whose selector it is; empty if it is the request's own."""
+    """The DeviceClass that defines the selector; empty if the request defines it."""
     selector: int
-    """Its place in the list, from 0."""
+    """The selector's index in its list, starting at 0."""
     expression: str
     part: str
-    """The smallest part of the expression that decided."""
+    """The smallest part of the CEL expression that caused the mismatch."""
     readings: tuple[tuple[str, str | None], ...] = ()
-    """What that part read: text of the expression and value; None if the device has no such."""
+    """The device values that the failing part read, as pairs of expression and value.
+
+    The value is None if the device lacks it.
+    """
 
     def found(self) -> str:
         return listed(
@@ -108,7 +112,10 @@ class NotSelected(Obstacle):
         )
 
     def _nearly(self, value: str) -> str:
-        """Drivers report a little less than the size by which a device is known."""
+        """Return a hint if the value is up to 5% below a quantity that the selector asks for.
+
+        Drivers report a little less than a device's nominal size.
+        """
         for wanted in _QUANTITY.findall(self.part) if is_quantity(value) else ():
             if is_quantity(wanted) and 0.95 * nano(wanted) <= nano(value) < nano(wanted):
                 return f", a little less than {wanted}"
@@ -126,24 +133,24 @@ class NotSelected(Obstacle):
 
 
 def _last(source: str) -> str:
-    """ "memory" of "device.capacity['gpu.example.com'].memory"."""
+    """Return the last name in a CEL path, such as "memory" for "device.capacity['x'].memory"."""
     return source.rpartition(".")[2].lstrip("?") or source
 
 
 class CapacityShort(Obstacle):
-    """The device has too little of a capacity left, or none of that name."""
+    """The device has too little of a requested capacity left, or lacks that capacity."""
 
     code: ClassVar[str] = "capacity-short"
     capacity: str
     needed: str
-    """A quantity, after rounding as the device's request policy demands."""
+    """The requested quantity, rounded as the device's request policy demands."""
     left: str | None
-    """A quantity; None if the device has no such capacity."""
+    """The quantity that is still free; None if the device lacks this capacity."""
     total: str | None
     claims: tuple[str, ...] = ()
-    """Claims that hold a share of the device, "namespace/name", sorted."""
+    """The claims ("namespace/name") that hold a share of the device, sorted."""
     refused: bool = False
-    """The device's request policy does not allow this amount."""
+    """Whether the device's request policy forbids the requested amount."""
 
     def text(self) -> str:
         if self.left is None:
@@ -158,7 +165,7 @@ class CapacityShort(Obstacle):
 
 
 class CounterShort(Obstacle):
-    """The device shares a counter with others of its pool, and too little of it is left."""
+    """Too little is left of a counter that the device shares with other devices in its pool."""
 
     code: ClassVar[str] = "counter-short"
     counter_set: str
@@ -167,7 +174,7 @@ class CounterShort(Obstacle):
     left: str
     total: str
     claims: tuple[str, ...] = ()
-    """Claims whose devices consume the counter, "namespace/name", sorted."""
+    """The claims ("namespace/name") whose devices consume the counter, sorted."""
 
     def text(self) -> str:
         return (
@@ -187,7 +194,7 @@ class Tainted(Obstacle):
     value: str
     effect: str
     rule: str = ""
-    """The DeviceTaintRule that adds the taint; empty if the driver's ResourceSlice has it."""
+    """The DeviceTaintRule that adds the taint; empty if the taint is from the ResourceSlice."""
 
     def text(self) -> str:
         taint = f"{self.key}{f'={self.value}' if self.value else ''}:{self.effect}"
@@ -196,18 +203,18 @@ class Tainted(Obstacle):
 
 
 class ConstraintViolated(Obstacle):
-    """The device does not go with the devices chosen before."""
+    """The device violates a constraint of the claim, given the devices already chosen."""
 
     code: ClassVar[str] = "constraint-violated"
     constraint: int
-    """Its place in the claim's list, from 0."""
+    """The constraint's index in the claim's list, starting at 0."""
     attribute: str
     distinct: bool
-    """All devices must differ in the attribute; else they must be equal."""
+    """Whether the constraint requires distinct attribute values instead of equal ones."""
     value: str | None
-    """What this device has; None if it lacks the attribute."""
+    """This device's value for the attribute; None if it lacks the attribute."""
     others: tuple[str, ...] = ()
-    """What the devices chosen before have."""
+    """The attribute values of the devices already chosen."""
 
     def text(self) -> str:
         if self.value is None:
@@ -218,7 +225,7 @@ class ConstraintViolated(Obstacle):
 
 
 class FeatureOff(Obstacle):
-    """The device needs a feature that is off in this scheduler."""
+    """The device needs a feature gate that is disabled in this scheduler."""
 
     code: ClassVar[str] = "feature-off"
     gate: str
@@ -228,48 +235,48 @@ class FeatureOff(Obstacle):
 
 
 class DeviceGroup(Record):
-    """Devices of one pool with the same obstacle."""
+    """Devices of one pool that are unusable for the same reason, or that are all usable."""
 
     driver: str
     pool: str
     devices: tuple[str, ...]
-    """Their names."""
+    """Names of the devices in this group."""
     obstacle: Obstacle | None
-    """None: the device is free and matches."""
+    """The reason why the devices cannot be used; None if they are free and match."""
 
     @property
     def other_class(self) -> bool:
-        """Whether the devices are not of the class that the request names."""
+        """Whether the devices do not belong to the requested DeviceClass."""
         return isinstance(self.obstacle, NotSelected) and bool(self.obstacle.device_class)
 
 
 class DeviceRequest(Record):
-    """What one request finds on the node, other requests of the pod left aside."""
+    """One device request and the node's devices for it, ignoring the pod's other requests."""
 
     claim: str
-    """ "namespace/name"; of a pod without a claim (extended resources) the pod's own name."""
+    """The claim's "namespace/name", or the pod's name for an extended resource without a claim."""
     request: str
-    """ "request", or "request/alternative"."""
+    """The request's name, as "request" or "request/alternative"."""
     device_class: str
     count: int | None
-    """None: all devices that match."""
+    """The number of devices requested; None if the request is for all matching devices."""
     resource: str = ""
-    """The extended resource that the request stands for; empty in a claim of the user's."""
+    """The extended resource that the request stands for; empty for an ordinary claim."""
     groups: tuple[DeviceGroup, ...] = ()
 
     @property
     def name(self) -> str:
-        """What the user knows it by."""
+        """The name to show for the request: its extended resource, or "request NAME"."""
         return self.resource or f"request {self.request}"
 
     @property
     def free(self) -> int:
-        """How many devices of the node could be taken."""
+        """The number of devices on the node that could be allocated to the request."""
         return sum(len(group.devices) for group in self.groups if group.obstacle is None)
 
     @property
     def existing(self) -> int:
-        """How many devices of the node match, whoever has them."""
+        """The number of devices on the node that match the request, whether free or in use."""
         held = (CapacityShort, CounterShort)
         return self.free + sum(
             len(group.devices)
@@ -280,7 +287,7 @@ class DeviceRequest(Record):
 
     @property
     def missing(self) -> int:
-        """How many devices are missing, even if no other request took any."""
+        """The number of devices that the request lacks, even if no other request takes any."""
         if self.count is not None:
             return max(0, self.count - self.free)
         matching = [group for group in self.groups if not isinstance(group.obstacle, NotSelected)]
@@ -288,14 +295,14 @@ class DeviceRequest(Record):
         return blocked if matching else 1
 
     def wanted(self) -> str:
-        """ "2 devices of class gpu.nvidia.com"."""
+        """Describe the requested devices, such as "2 devices of class gpu.nvidia.com"."""
         if self.resource:
             return f"{self.count} {self.resource}"
         many = "all devices" if self.count is None else counted(self.count, "device")
         return f"{many} of class {self.device_class}"
 
     def found(self) -> str:
-        """What the node has, such as "8 devices: 7 in use by train/old-0; 1 free; 2 needed"."""
+        """Describe the node's devices, such as "8 devices: 7 in use by a/b; 1 free; 2 needed"."""
         groups = [group for group in self.groups if not group.other_class]
         if not groups:
             causes = [group.obstacle for group in self.groups]
@@ -318,7 +325,7 @@ class DeviceRequest(Record):
 
 
 def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
-    """Each obstacle once: how many devices have it, what they are, what they are if all have it."""
+    """Yield for each distinct obstacle its device count, its text, and its "all ..." text."""
     together: dict[tuple[str, str], list[DeviceGroup]] = {}
     for group in groups:
         if group.obstacle is not None:
@@ -334,26 +341,26 @@ def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
 
 
 class UnusablePool(Record):
-    """A pool for the node from which no device can be taken."""
+    """A device pool of the node from which no device can be allocated."""
 
     driver: str
     pool: str
     slices: int = 0
-    """ResourceSlices that exist."""
+    """The number of the pool's ResourceSlices that exist."""
     expected: int = 0
-    """ResourceSlices that the driver says there are."""
+    """The number of ResourceSlices that the driver declares for the pool."""
     problem: str = ""
-    """Why the pool is invalid, in upstream's words; empty if it is not."""
+    """The scheduler's message on why the pool is invalid; empty if the pool is valid."""
     gate: str = ""
-    """The feature that the scheduler lacks for this pool; it ignores all of it then."""
+    """The disabled feature gate that makes the scheduler ignore the whole pool, if any."""
 
     @property
     def empty(self) -> bool:
-        """Whether nothing is wrong, but the driver has published no devices."""
+        """Whether the pool is valid and complete, but has no devices."""
         return not self.gate and not self.problem and self.slices == self.expected
 
     def text(self) -> str:
-        """ "an incomplete pool ..."."""
+        """Describe why the pool is unusable, such as "an incomplete pool p of driver d: ..."."""
         if self.gate:
             return (
                 f"devices of driver {self.driver} that the scheduler ignores, as feature gate "
@@ -370,7 +377,7 @@ class UnusablePool(Record):
 
 
 def best_alternatives(requests: Sequence[DeviceRequest]) -> list[DeviceRequest]:
-    """One of each request: the alternative that lacks the fewest devices."""
+    """Return for each request the alternative that lacks the fewest devices."""
     best: dict[tuple[str, str], DeviceRequest] = {}
     for each in requests:
         key = each.claim, each.request.partition("/")[0]

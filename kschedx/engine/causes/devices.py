@@ -1,6 +1,7 @@
-"""Causes in the pod's device claims, their classes and the devices of a node.
+"""Causes related to a pod's ResourceClaims, their DeviceClasses and the devices of a node.
 
-Details (`NoDevices.requests`, `NoDevices.stopped_at`) are only worked out if all rules are asked for.
+The details (`NoDevices.requests`, `NoDevices.stopped_at`) are computed only if the caller asks for
+all rejections.
 """
 
 from __future__ import annotations
@@ -19,43 +20,49 @@ from kschedx.engine.causes.device_findings import (
 
 
 class TooFewDevices(Cause):
-    """The scheduler finds no devices for all of the pod's claims together."""
+    """The scheduler cannot allocate devices for all of the pod's claims on this node."""
 
     claims: tuple[str, ...]
-    """The claims that still need devices: "namespace/name", in the pod's order."""
+    """The claims ("namespace/name") that still need devices, in the pod's order."""
     resources: tuple[str, ...] = ()
-    """Extended resources that devices have to provide here."""
+    """The pod's extended resources that devices have to provide on this node."""
     classes: tuple[str, ...] = ()
-    """The classes that the claims name. Claims of pods that are alike differ in name alone."""
+    """The DeviceClasses that the claims request.
+
+    Texts show these instead of claim names, which differ between replicas.
+    """
     requests: tuple[DeviceRequest, ...] = ()
-    """What each request finds, in their order."""
+    """Each device request with the node's devices for it, in request order."""
     stopped_at: DeviceRequest | None = None
-    """The request at which the longest partial solution ended, after those before it got devices."""
+    """The request at which the most complete partial allocation failed, if any."""
     pools: tuple[UnusablePool, ...] = ()
 
     @property
     def lacking(self) -> list[DeviceRequest]:
-        """The requests that find too few devices even alone; of alternatives the best."""
+        """The requests that lack devices even on their own, each with its best alternative."""
         return [request for request in best_alternatives(self.requests) if request.missing]
 
     @property
     def missing(self) -> int:
-        """How many devices they lack."""
+        """The total number of devices that the requests lack."""
         return sum(request.missing for request in self.lacking)
 
     def distance(self) -> tuple[bool, bool, int]:
-        """To find the closest node: one with devices that match, else one with any devices."""
+        """Return a sort key that puts the node closest to satisfying the requests first.
+
+        Nodes with matching devices come first, then nodes with any devices.
+        """
         short = self.lacking or self.requests
         matching = any(request.existing for request in short)
         return not matching, not any(request.groups for request in short), self.missing or 1
 
     def _wanted(self) -> str:
-        """ "devices of class gpu.example.com and example.com/nic"."""
+        """Describe the kinds of devices requested, such as "devices of class gpu.example.com"."""
         of_class = [f"devices of class {listed(self.classes)}"] if self.classes else []
         return listed([*of_class, *self.resources])
 
     def needed(self) -> str:
-        """ "2 devices of class gpu.example.com and 1 device of class nic.example.com"."""
+        """Describe the requested devices with counts, such as "2 devices of class gpu.io"."""
         return listed([request.wanted() for request in best_alternatives(self.requests)])
 
     @property
@@ -63,7 +70,10 @@ class TooFewDevices(Cause):
         return len(best_alternatives(self.requests)) > 1
 
     def on(self, nodes: str, has: str = "has") -> str:
-        """ "n1 has 2 devices, all in use by prod/a"; empty if that was not worked out."""
+        """Describe the devices of `nodes`, such as "n1 has 2 devices, all in use by prod/a".
+
+        The text is empty if the details were not computed.
+        """
         found = self.detail()
         if not found:
             return ""
@@ -89,11 +99,11 @@ class TooFewDevices(Cause):
 
 
 class NoDevices(TooFewDevices):
-    """The node has no devices for the pod."""
+    """The node has too few usable devices for the pod."""
 
     code: ClassVar[str] = "no-devices"
     invalid_pools: bool = False
-    """A pool of the node is invalid, and the scheduler blames that."""
+    """Whether the scheduler reports an invalid device pool of the node as the reason."""
 
     def sentence(self) -> str:
         found = self.on("the node")
@@ -106,7 +116,7 @@ class NoDevices(TooFewDevices):
 
 
 class SearchTooLong(TooFewDevices):
-    """The scheduler gave up its search for devices after its time limit."""
+    """The scheduler's search for devices exceeded its time limit."""
 
     code: ClassVar[str] = "device-search-too-long"
     node: str = ""
@@ -125,10 +135,10 @@ class SearchTooLong(TooFewDevices):
 
 
 class DeviceClaimCause(Cause):
-    """A cause in one device claim of the pod."""
+    """Base class of the causes that concern one ResourceClaim of the pod."""
 
     claim: str
-    """ "namespace/name"."""
+    """The ResourceClaim's "namespace/name"."""
 
     @property
     def _claim(self) -> str:
@@ -139,13 +149,13 @@ class DeviceClaimCause(Cause):
 
 
 class DevicesElsewhere(DeviceClaimCause):
-    """The claim has its devices already, and this node cannot access them."""
+    """The claim is already allocated, and this node cannot access its devices."""
 
     code: ClassVar[str] = "devices-elsewhere"
     where: tuple[str, ...]
-    """Nodes that can use them, by name or as a term of a node selector."""
+    """The nodes that can access the devices, by name or as node selector terms."""
     pods: tuple[str, ...]
-    """Who the claim is reserved for: names of pods in its namespace."""
+    """Names of the pods for which the claim is reserved, in the claim's namespace."""
 
     def sentence(self) -> str:
         where = f"{self._claim} has its devices on {listed(self.where, 'or')}"
@@ -161,15 +171,15 @@ class DevicesElsewhere(DeviceClaimCause):
 
 
 class DeviceNotReady(DeviceClaimCause):
-    """A device of the claim could not be prepared for binding, or not in time."""
+    """A binding condition of one of the claim's devices failed or timed out."""
 
     code: ClassVar[str] = "device-not-ready"
     device: str
-    """ "driver/pool/device"."""
+    """The device's ID, as "driver/pool/device"."""
     condition: str
-    """The condition that failed, or that is still missing."""
+    """The binding condition that failed or has not become true."""
     failed: bool
-    """False: the time limit has passed."""
+    """True if the condition failed, False if it timed out."""
 
     def sentence(self) -> str:
         how = "failed" if self.failed else "did not become true in time"
@@ -186,7 +196,7 @@ class OptionalOperationsMissing(DeviceClaimCause):
 
 
 class LeftoverClaim(DeviceClaimCause):
-    """A claim for the pod's extended resources is left from an earlier attempt."""
+    """A claim for the pod's extended resources is left over from an earlier scheduling attempt."""
 
     code: ClassVar[str] = "leftover-device-claim"
 
@@ -208,7 +218,7 @@ class ResourceNotOffered(Cause):
 
 
 class MappedClaimInUse(DeviceClaimCause):
-    """Another pod has a device that stands for resources of the node; it cannot be shared."""
+    """Another pod uses the claim, which cannot be shared as its device maps to node resources."""
 
     code: ClassVar[str] = "device-claim-not-shared"
 
@@ -217,14 +227,14 @@ class MappedClaimInUse(DeviceClaimCause):
 
 
 class PodLevelTooSmall(Cause):
-    """The resources of the pod as a whole do not cover its containers and devices."""
+    """The pod-level resources are smaller than those of the pod's containers and devices."""
 
     code: ClassVar[str] = "pod-level-resources-too-small"
     resource: str
     kind: str
-    """request or limit."""
+    """The pod-level value that is too small: "request" or "limit"."""
     container: str = ""
-    """The container whose limit is too large together with its devices."""
+    """The container whose limit, plus its devices, exceeds the pod-level limit, if any."""
 
     def sentence(self) -> str:
         whose = f"container {self.container}" if self.container else "the containers"
@@ -238,15 +248,15 @@ class PodLevelTooSmall(Cause):
 
 
 class DeviceClaimPending(Cause):
-    """The claim that a template describes has not been created yet."""
+    """The pod's ResourceClaim has not been created from its template yet."""
 
     code: ClassVar[str] = "device-claim-pending"
     pod: str
-    """ "namespace/name"."""
+    """The pending pod's "namespace/name"."""
     entry: str
-    """The name in the pod's spec.resourceClaims."""
+    """The name of the entry in the pod's spec.resourceClaims."""
     template: str
-    """The ResourceClaimTemplate, in the pod's namespace."""
+    """The name of the ResourceClaimTemplate, in the pod's namespace."""
 
     def sentence(self) -> str:
         return (
@@ -267,7 +277,7 @@ class DeviceClaimWithoutName(Cause):
 
 
 class DeviceClaimNotFound(DeviceClaimCause):
-    """The pod names a claim that does not exist."""
+    """The pod refers to a ResourceClaim that does not exist."""
 
     code: ClassVar[str] = "device-claim-not-found"
 
@@ -276,7 +286,7 @@ class DeviceClaimNotFound(DeviceClaimCause):
 
 
 class DeviceClaimBeingDeleted(DeviceClaimCause):
-    """The claim is about to disappear."""
+    """The ResourceClaim is being deleted."""
 
     code: ClassVar[str] = "device-claim-being-deleted"
 
@@ -285,22 +295,22 @@ class DeviceClaimBeingDeleted(DeviceClaimCause):
 
 
 class DeviceClaimOfAnotherPod(DeviceClaimCause):
-    """The claim was made from a template, but for another pod."""
+    """The ResourceClaim was created from a template, but for another pod."""
 
     code: ClassVar[str] = "device-claim-of-another-pod"
     pod: str
-    """The pod that names it, "namespace/name"."""
+    """The "namespace/name" of the pending pod, which refers to the claim."""
 
     def sentence(self) -> str:
         return f"{self._claim} was not created for pod {self.pod}"
 
 
 class DeviceClassNotFound(DeviceClaimCause):
-    """A request names a class that does not exist."""
+    """A device request refers to a DeviceClass that does not exist."""
 
     code: ClassVar[str] = "device-class-not-found"
     request: str
-    """ "request", or "request/alternative"."""
+    """The request's name, as "request" or "request/alternative"."""
     device_class: str
 
     def sentence(self) -> str:
@@ -317,12 +327,12 @@ class DeviceClassNotFound(DeviceClaimCause):
 
 
 class RequestNotSupported(DeviceClaimCause):
-    """The scheduler does not know this kind of request, or its feature gate is off."""
+    """The scheduler does not know this kind of device request, or its feature gate is off."""
 
     code: ClassVar[str] = "device-request-not-supported"
     request: str
     gate: str = ""
-    """The gate that would have to be on; empty if no feature is known for it."""
+    """The feature gate that the request needs; empty if the kind of request is unknown."""
 
     def sentence(self) -> str:
         why = f"feature gate {self.gate} is off" if self.gate else "its kind is unknown"
@@ -333,24 +343,24 @@ class RequestNotSupported(DeviceClaimCause):
 
 
 class SelectorFailed(Cause):
-    """A selector is not valid, or fails for a device."""
+    """A device selector is invalid, or its evaluation fails for a device."""
 
     code: ClassVar[str] = "device-selector-failed"
     claim: str
-    """ "namespace/name"; empty if the selector is a class's."""
+    """The ResourceClaim's "namespace/name"; empty if a DeviceClass defines the selector."""
     device_class: str
-    """The class whose selector it is; empty if it is the claim's own."""
+    """The DeviceClass that defines the selector; empty if the claim defines it."""
     selector: int
-    """Its place in the list, from 0."""
+    """The selector's index in its list, starting at 0."""
     expression: str
     error: str
-    """Upstream's text."""
+    """The scheduler's error message."""
     device: str = ""
-    """The device for which it fails, "driver/pool/device"; empty if it is not valid at all."""
+    """The "driver/pool/device" on which evaluation fails; empty if the selector is invalid."""
     request: str = ""
-    """The request that asks, "request" or "request/alternative"."""
+    """The request that uses the selector, as "request" or "request/alternative"."""
     missing: str = ""
-    """What the selector reads and the device lacks, as the expression has it."""
+    """The value that the selector reads but the device lacks, as written in the expression."""
 
     def sentence(self) -> str:
         whose = (
@@ -367,7 +377,7 @@ class SelectorFailed(Cause):
 
 
 class PoolBlocksAll(DeviceClaimCause):
-    """A request for all devices cannot be met while a pool is being changed, or is invalid."""
+    """A request for all devices cannot be met because a device pool is incomplete or invalid."""
 
     code: ClassVar[str] = "device-pool-not-ready"
     request: str
@@ -384,12 +394,12 @@ class PoolBlocksAll(DeviceClaimCause):
 
 
 class ConstraintBlocksAll(DeviceClaimCause):
-    """A request for all devices includes one that a constraint of the claim excludes."""
+    """A request for all devices includes a device that violates a constraint of the claim."""
 
     code: ClassVar[str] = "device-constraint-excludes"
     request: str
     device: str
-    """ "driver/pool/device"."""
+    """The excluded device's ID, as "driver/pool/device"."""
 
     def sentence(self) -> str:
         return (
@@ -399,14 +409,14 @@ class ConstraintBlocksAll(DeviceClaimCause):
 
 
 class TooManyDevices(DeviceClaimCause):
-    """The requests of a claim need more devices than a claim can have."""
+    """A claim requests more devices than the maximum for one claim."""
 
     code: ClassVar[str] = "too-many-devices"
     request: str
     """The request that exceeds the limit."""
     adding: int
     before: int
-    """Devices for the requests before it."""
+    """The number of devices that the claim's earlier requests need."""
     limit: int
 
     def sentence(self) -> str:
@@ -418,26 +428,26 @@ class TooManyDevices(DeviceClaimCause):
 
 
 class ConstraintNotSupported(DeviceClaimCause):
-    """The scheduler does not know this kind of constraint."""
+    """The scheduler does not know the kind of one of the claim's constraints."""
 
     code: ClassVar[str] = "device-constraint-not-supported"
     constraint: int
-    """Its place in the claim's list, from 0."""
+    """The constraint's index in the claim's list, starting at 0."""
 
     def sentence(self) -> str:
         return f"constraint {self.constraint + 1} of {self._claim} is not supported"
 
 
 class CapacityNotCountable(DeviceClaimCause):
-    """A request for capacity, or a device's capacity, is beyond what the scheduler can count."""
+    """A requested capacity or a device's capacity is outside the scheduler's numeric range."""
 
     code: ClassVar[str] = "device-capacity-not-countable"
     request: str
     device: str
-    """ "driver/pool/device"."""
+    """The device's ID, as "driver/pool/device"."""
     capacity: str
     problem: str
-    """Upstream's text."""
+    """The scheduler's error message."""
 
     def sentence(self) -> str:
         return (

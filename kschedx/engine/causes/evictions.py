@@ -1,4 +1,4 @@
-"""Causes for which a batch scheduler leaves a running pod alone although a group waits for its room."""
+"""Causes that stop a batch scheduler from evicting a running pod for a pending PodGroup."""
 
 from __future__ import annotations
 
@@ -9,18 +9,18 @@ from kschedx.engine.causes.cause import Cause
 
 
 class ActionNotConfigured(Cause):
-    """The scheduler never evicts pods in this way."""
+    """The action that could evict the pod is not enabled in Volcano's configuration."""
 
     code: ClassVar[str] = "action-not-configured"
     action: str
-    """preempt or reclaim."""
+    """The name of the missing action: "preempt" or "reclaim"."""
 
     def sentence(self) -> str:
         return f"action {self.action} is not in Volcano's configuration"
 
 
 class NotPreemptable(Cause):
-    """The pod says that it must not be evicted."""
+    """The running pod opts out of eviction by setting volcano.sh/preemptable to false."""
 
     code: ClassVar[str] = "not-preemptable"
 
@@ -29,7 +29,7 @@ class NotPreemptable(Cause):
 
 
 class QueueNotReclaimable(Cause):
-    """The pod's queue keeps what it has."""
+    """The running pod's queue sets `reclaimable: false`, so other queues cannot evict its pods."""
 
     code: ClassVar[str] = "queue-not-reclaimable"
     queue: str
@@ -39,7 +39,7 @@ class QueueNotReclaimable(Cause):
 
 
 class QueueWithinShare(Cause):
-    """The pod's queue has no more than it deserves."""
+    """The running pod's queue does not use more than its deserved share."""
 
     code: ClassVar[str] = "queue-within-share"
     queue: str
@@ -49,7 +49,7 @@ class QueueWithinShare(Cause):
 
 
 class SystemPod(Cause):
-    """The cluster needs the pod."""
+    """The running pod is a system pod, which is never evicted."""
 
     code: ClassVar[str] = "system-pod"
 
@@ -58,20 +58,20 @@ class SystemPod(Cause):
 
 
 class PriorityNotLower(Cause):
-    """The pod's group is at least as important as the waiting one."""
+    """The running pod's PodGroup has at least the priority of the pending PodGroup."""
 
     code: ClassVar[str] = "priority-not-lower"
     priority: int
-    """Of the pod's group."""
+    """The priority of the running pod's PodGroup."""
     waiting: int
-    """Of the group that waits."""
+    """The priority of the pending PodGroup."""
 
     def sentence(self) -> str:
         return f"priority {self.priority} is not below {self.waiting}"
 
 
 class GroupAtMinimum(Cause):
-    """The pod's group runs with as few pods as it can."""
+    """Evicting the pod would take its PodGroup below minMember."""
 
     code: ClassVar[str] = "group-at-minimum"
     group: str
@@ -85,7 +85,7 @@ class GroupAtMinimum(Cause):
 
 
 class NoRoomForQueue(Cause):
-    """The waiting group's own queue may not take more, whoever leaves."""
+    """The pending PodGroup's queue would exceed its share, so it may not reclaim resources."""
 
     code: ClassVar[str] = "no-room-for-queue"
     queue: str
@@ -95,7 +95,7 @@ class NoRoomForQueue(Cause):
 
 
 class PluginRefuses(Cause):
-    """Another plugin protects the pod."""
+    """A plugin without a more specific cause protects the running pod from eviction."""
 
     code: ClassVar[str] = "plugin-refuses"
     plugin: str

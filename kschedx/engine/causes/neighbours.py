@@ -1,4 +1,4 @@
-"""Causes in the pods nearby: affinity, anti-affinity, topology spread."""
+"""Causes related to other pods: pod affinity, pod anti-affinity and topology spread."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from kschedx.engine.causes.cause import Cause, Outcome
 
 
 class AffinityUnreadable(Cause):
-    """The pod's own affinity is invalid: the scheduler checks no node."""
+    """The pod's affinity is invalid, so the scheduler evaluates no node."""
 
     code: ClassVar[str] = "affinity-unreadable"
     complaint: str
-    """In the API machinery's own words."""
+    """The validation error, as Kubernetes words it."""
 
     def sentence(self) -> str:
         return f"the pod's affinity is invalid: {self.complaint}"
@@ -40,20 +40,20 @@ class AffinityLabelMissing(Cause):
 
 
 class NoPodToBeNear(Cause):
-    """No pod in the node's domain matches the affinity terms."""
+    """No pod in the node's topology domain matches the pod affinity terms."""
 
     code: ClassVar[str] = "no-pod-to-be-near"
     topology_key: str
     domain: str
-    """The node's own."""
+    """The node's topology domain, which is its value for the topology key."""
     selector: str
-    """Of the pods that the term requires, as kubectl's -l writes it."""
+    """The label selector of the affinity term, in the syntax of `kubectl -l`."""
     where: str
-    """In which namespaces."""
+    """A description of the namespaces that the term covers, such as "namespace prod"."""
     terms: int
-    """How many terms one pod has to match at once."""
+    """The number of affinity terms, all of which a single pod has to match."""
     elsewhere: bool
-    """Such a pod runs in another domain."""
+    """Whether a matching pod runs in another topology domain."""
 
     def sentence(self) -> str:
         others = f" and all {self.terms} affinity terms" if self.terms > 1 else ""
@@ -72,19 +72,19 @@ def _and_more(pod: str, count: int) -> str:
 
 
 class PodToBeApartFrom(Cause):
-    """The node's domain has pods that this pod's anti-affinity excludes."""
+    """The node's topology domain has pods that the pending pod's anti-affinity excludes."""
 
     code: ClassVar[str] = "pod-to-be-apart-from"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     topology_key: str
     domain: str
-    """The node's own."""
+    """The node's topology domain, which is its value for the topology key."""
     selector: str
-    """Of the excluded pods, as kubectl's -l writes it."""
+    """The label selector of the anti-affinity term, in the syntax of `kubectl -l`."""
     pod: str
-    """One of them, "namespace/name"."""
+    """The "namespace/name" of one of the conflicting pods."""
     count: int
-    """How many there are. A pod that matches several terms counts once for each."""
+    """The number of conflicting pods, each counted once for every term that it matches."""
 
     def sentence(self) -> str:
         return (
@@ -97,19 +97,19 @@ class PodToBeApartFrom(Cause):
 
 
 class RepelledByPod(Cause):
-    """The anti-affinity of a running pod excludes this one."""
+    """The anti-affinity of a running pod excludes the pending pod from the node's domain."""
 
     code: ClassVar[str] = "repelled-by-pod"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     topology_key: str
     domain: str
-    """The node's own."""
+    """The node's topology domain, which is its value for the topology key."""
     selector: str
-    """Of the pods that it excludes, as kubectl's -l writes it."""
+    """The label selector of the running pod's anti-affinity, in the syntax of `kubectl -l`."""
     pod: str
-    """One of the running pods, "namespace/name"."""
+    """The "namespace/name" of one running pod whose anti-affinity excludes the pending pod."""
     count: int
-    """How many terms of such pods there are."""
+    """The number of running pods' anti-affinity terms that exclude the pending pod."""
 
     def sentence(self) -> str:
         return (
@@ -140,31 +140,31 @@ class SpreadLabelMissing(Cause):
 
 
 class SkewTooLarge(Cause):
-    """With the pod, the node's domain would have too many matching pods."""
+    """Placing the pod on the node would exceed the maxSkew of a topology spread constraint."""
 
     code: ClassVar[str] = "spread-skew"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     topology_key: str
     domain: str
-    """The node's own."""
+    """The node's topology domain, which is its value for the topology key."""
     selector: str
-    """Of the pods that count, as kubectl's -l writes it."""
+    """The label selector of the spread constraint, in the syntax of `kubectl -l`."""
     count: int
-    """Matching pods in the node's domain now."""
+    """The current number of matching pods in the node's domain."""
     itself: int
-    """1 if the pod matches as well, else 0."""
+    """1 if the pending pod matches the constraint's selector, otherwise 0."""
     minimum: int
-    """Matching pods in the domain with the fewest, as the rule counts them."""
+    """The lowest number of matching pods in any domain, as the constraint counts them."""
     minimum_domain: str
     max_skew: int
     domains: int
-    """The number of domains."""
+    """The number of topology domains that the constraint counts."""
     min_domains: int
-    """With fewer domains than these, the minimum is 0."""
+    """The constraint's minDomains; with fewer domains, the minimum is treated as 0."""
 
     @property
     def skew(self) -> int:
-        """How many more pods the node's domain would have than the one with the fewest."""
+        """The matching pods in the node's domain, including this pod, minus the minimum."""
         return self.count + self.itself - self.minimum
 
     def sentence(self) -> str:

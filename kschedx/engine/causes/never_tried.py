@@ -1,4 +1,4 @@
-"""Causes for which no scheduler even tries the pod."""
+"""Causes that keep a pod out of the scheduling queue, so that it is never tried."""
 
 from __future__ import annotations
 

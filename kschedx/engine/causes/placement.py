@@ -1,4 +1,4 @@
-"""Causes in where the pod may run: node names, labels, taints."""
+"""Causes that restrict the nodes on which a pod may run: node names, labels and taints."""
 
 from __future__ import annotations
 
@@ -11,14 +11,17 @@ from kschedx.engine.causes.cause import Cause
 
 
 class UntoleratedTaint(Cause):
-    """A taint with effect NoSchedule or NoExecute that the pod does not tolerate."""
+    """The node has a NoSchedule or NoExecute taint that the pod does not tolerate."""
 
     code: ClassVar[str] = "untolerated-taint"
     key: str
     value: str
     effect: str
     reported: tuple[str, str]
-    """(key, value) of the node's first such taint, the only one that 1.33 and older report."""
+    """The key and value of the node's first untolerated taint.
+
+    Kubernetes 1.33 and older report only this taint.
+    """
 
     def sentence(self) -> str:
         return f"does not tolerate taint {Taint(self.key, self.value, self.effect)}"
@@ -34,7 +37,7 @@ class UntoleratedTaint(Cause):
 
 
 class NodeCordoned(Cause):
-    """spec.unschedulable is set on the node."""
+    """The node is cordoned: its spec.unschedulable is set."""
 
     code: ClassVar[str] = "node-cordoned"
 
@@ -49,11 +52,11 @@ class NodeCordoned(Cause):
 
 
 class OtherNodeNamed(Cause):
-    """The pod's spec.nodeName is another node."""
+    """The pod's spec.nodeName names a different node."""
 
     code: ClassVar[str] = "other-node-named"
     node_name: str
-    """The node that the pod names."""
+    """The node that the pod's spec.nodeName names."""
 
     def sentence(self) -> str:
         return f"requires node/{self.node_name} (spec.nodeName)"
@@ -67,7 +70,7 @@ class FeatureNotDeclared(Cause):
 
     code: ClassVar[str] = "feature-not-declared"
     features: tuple[str, ...]
-    """The missing ones, sorted."""
+    """Sorted names of the features that the node does not declare."""
 
     def sentence(self) -> str:
         return f"needs {', '.join(self.features)}, which the node's kubelet does not declare"
@@ -77,13 +80,13 @@ class FeatureNotDeclared(Cause):
 
 
 class FailedRequirement(NamedTuple):
-    """One requirement that a node does not meet."""
+    """One node selector requirement that a node does not meet."""
 
     key: str
     operator: str
     values: tuple[str, ...]
     found: str | None
-    """The node's value; None if the node has no such label."""
+    """The node's value for the label; None if the node lacks the label."""
 
     def wanted(self) -> str:
         return show_requirement(NodeSelectorRequirement(self.key, self.operator, self.values))
@@ -115,9 +118,9 @@ class NodeAffinityMismatch(Cause):
 
     code: ClassVar[str] = "node-affinity-mismatch"
     failed: tuple[FailedRequirement, ...]
-    """Those of the nodeSelector, and of the affinity term that comes closest."""
+    """The unmet requirements of the nodeSelector and of the closest node affinity term."""
     alternatives: int = 0
-    """The number of affinity terms; matching one of them is enough."""
+    """The number of node affinity terms; a node has to match one of them."""
 
     def sentence(self) -> str:
         return _mismatch(self.failed, self.alternatives)
@@ -130,7 +133,7 @@ class NodeAffinityMismatch(Cause):
 
 
 class EnforcedAffinityMismatch(Cause):
-    """The node does not match the affinity that the scheduler's configuration adds to all pods."""
+    """The node does not match the addedAffinity in the scheduler's configuration."""
 
     code: ClassVar[str] = "enforced-affinity-mismatch"
     failed: tuple[FailedRequirement, ...]
@@ -147,7 +150,7 @@ class EnforcedAffinityMismatch(Cause):
 
 
 class AffinityTermsConflict(Cause):
-    """Every affinity term requires several nodes by name at the same time."""
+    """Each node affinity term requires several different node names, so no node can match."""
 
     code: ClassVar[str] = "affinity-terms-conflict"
 
@@ -156,12 +159,12 @@ class AffinityTermsConflict(Cause):
 
 
 class NodesNotSatisfying(Cause):
-    """Plugins limit the pod to certain nodes: to others, or to none at all."""
+    """PreFilter plugins limit the pod to a set of nodes that does not include this node."""
 
     code: ClassVar[str] = "narrowed-out"
     plugins: tuple[str, ...]
     simultaneously: bool = False
-    """No node is left at all."""
+    """Whether no node at all satisfies the plugins together."""
 
     def sentence(self) -> str:
         return f"excluded by {' and '.join(self.plugins)} before the scheduler checks any node"

@@ -1,4 +1,4 @@
-"""Causes for which a batch scheduler holds a whole group of pods back: queues and group sizes."""
+"""Causes that keep a PodGroup pending in a batch scheduler: queue limits and group sizes."""
 
 from __future__ import annotations
 
@@ -11,23 +11,23 @@ from kschedx.engine.causes.cause import Cause, Outcome
 
 
 class Shortage(Record):
-    """One resource of which a queue or cluster has too little left. Cpu in milli."""
+    """A resource of which a queue or the cluster has too little left; cpu is in millicores."""
 
     resource: str
     asked: int
-    """By the group, or by the pod."""
+    """The amount that the pending PodGroup or pod requests."""
     taken: int
-    """By pods that run, and by groups that were admitted and have not started yet."""
+    """The amount used by running pods and by admitted PodGroups that have not started yet."""
     limit: int
 
     def shown(self) -> tuple[str, str, str]:
-        """What is asked, taken and the limit, as text."""
+        """Format the requested amount, the used amount and the limit for display."""
         asked, taken, limit = show_each(self.resource, self.asked, self.taken, self.limit)
         return asked, taken, limit
 
 
 def _sentences(shortages: tuple[Shortage, ...], verb: str, who: str) -> str:
-    """Such as "may use 40 nvidia.com/gpu and 38 are taken; the gang asks 8"."""
+    """Describe the shortages, such as "may use 40 cpu and 38 are taken; the gang asks 8"."""
     limits, asks = [], []
     for each in shortages:
         asked, taken, limit = each.shown()
@@ -41,7 +41,7 @@ def _are(amount: str) -> str:
 
 
 class QueueMissing(Cause):
-    """The group names a queue that does not exist: the scheduler ignores the group."""
+    """The PodGroup's queue does not exist, so the scheduler ignores the group."""
 
     code: ClassVar[str] = "queue-missing"
     queue: str
@@ -51,11 +51,11 @@ class QueueMissing(Cause):
 
 
 class GroupMissing(Cause):
-    """The pod belongs to no group that exists."""
+    """The pod has no PodGroup, or its PodGroup does not exist."""
 
     code: ClassVar[str] = "group-missing"
     group: str
-    """ "namespace/name"; empty if the pod names none."""
+    """The PodGroup's "namespace/name"; empty if the pod names none."""
 
     def sentence(self) -> str:
         if not self.group:
@@ -64,19 +64,19 @@ class GroupMissing(Cause):
 
 
 class QueueNotOpen(Cause):
-    """The queue takes no new work."""
+    """The queue is not open, so it admits no new PodGroups."""
 
     code: ClassVar[str] = "queue-not-open"
     queue: str
     state: str
-    """Upstream's word: Closed, Closing or Unknown."""
+    """The queue's state as Volcano names it: Closed, Closing or Unknown."""
 
     def sentence(self) -> str:
         return f"queue {self.queue} is {self.state or 'not open'}"
 
 
 class QueueFull(Cause):
-    """The group's minimum does not fit into what the queue may take at most."""
+    """Admitting the PodGroup's minimum resources would exceed the queue's limit."""
 
     code: ClassVar[str] = "queue-full"
     queue: str
@@ -87,11 +87,14 @@ class QueueFull(Cause):
 
 
 class ClusterOvercommitted(Cause):
-    """Groups that were admitted already ask for all that the cluster has left."""
+    """The PodGroups that are already admitted leave too little cluster capacity for this one."""
 
     code: ClassVar[str] = "cluster-overcommitted"
     shortages: tuple[Shortage, ...]
-    """The limit is what pods leave free, times the factor to which groups are admitted."""
+    """The resources that are short.
+
+    Each limit is the cluster's total times the overcommit factor, minus the amount in use.
+    """
 
     def sentence(self) -> str:
         first = self.shortages[0]
@@ -103,14 +106,14 @@ class ClusterOvercommitted(Cause):
 
 
 class BeyondDeserved(Cause):
-    """With this pod, the queue would have more than it deserves."""
+    """Scheduling the pod would take its queue beyond its deserved share."""
 
     code: ClassVar[str] = "beyond-deserved"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     queue: str
     shortages: tuple[Shortage, ...]
     at_most: bool = False
-    """The limit is what the queue may take at most, not only its share."""
+    """Whether the exceeded limit is the queue's hard maximum instead of its deserved share."""
 
     def sentence(self) -> str:
         verb = "may use" if self.at_most else "deserves"
@@ -118,19 +121,19 @@ class BeyondDeserved(Cause):
 
 
 class ClusterFull(Cause):
-    """The queue has the whole cluster, and the pod needs more."""
+    """The queue may use the whole cluster, but the cluster has too little left for the pod."""
 
     code: ClassVar[str] = "cluster-full"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     shortages: tuple[Shortage, ...]
-    """The limit is what all nodes have together."""
+    """The resources that are short; each limit is the total of all nodes."""
 
     def sentence(self) -> str:
         return f"the cluster {_sentences(self.shortages, 'has', 'the pod')}"
 
 
 class QueueOverused(Cause):
-    """The queue has all that it deserves of every resource: its groups are not looked at."""
+    """The queue already uses its full share of every resource, so its PodGroups are skipped."""
 
     code: ClassVar[str] = "queue-overused"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
@@ -141,13 +144,13 @@ class QueueOverused(Cause):
 
 
 class TooFewPods(Cause):
-    """Fewer pods exist than the group needs."""
+    """The PodGroup has fewer pods than it needs to start."""
 
     code: ClassVar[str] = "too-few-pods"
     pods: int
     needed: int
     role: str = ""
-    """The task of the job that lacks pods; empty for the whole group."""
+    """The job's task that lacks pods; empty if the group as a whole lacks them."""
 
     def sentence(self) -> str:
         exist = "exists" if self.pods == 1 else "exist"
@@ -157,7 +160,7 @@ class TooFewPods(Cause):
 
 
 class GroupNotAdmitted(Cause):
-    """The group is still Pending: its pods are not looked at."""
+    """The PodGroup is not admitted to its queue yet, so the scheduler skips its pods."""
 
     code: ClassVar[str] = "group-not-admitted"
     group: str
@@ -167,13 +170,13 @@ class GroupNotAdmitted(Cause):
 
 
 class GroupIncomplete(Cause):
-    """The pod has a place, but the group starts only as a whole."""
+    """The pod fits a node, but too few pods of its PodGroup fit for the group to start."""
 
     code: ClassVar[str] = "group-incomplete"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     group: str
     placed: int
-    """Members that run or have a place."""
+    """The number of the group's pods that run or were assigned a node."""
     needed: int
 
     def sentence(self) -> str:
@@ -182,19 +185,19 @@ class GroupIncomplete(Cause):
 
 
 class OtherMemberFailed(Cause):
-    """The scheduler gave up on the group at another pod, before it looked at this one."""
+    """The scheduler did not try the pod, because another pod of its PodGroup failed first."""
 
     code: ClassVar[str] = "other-member-failed"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     members: tuple[str, ...]
-    """ "namespace/name"."""
+    """The group's pods ("namespace/name") that fit no node."""
 
     def sentence(self) -> str:
         return f"not tried, because {listed(self.members)} fits nowhere"
 
 
 class RoomNotFreeYet(Cause):
-    """The pod waits for pods that are terminating."""
+    """The pod waits for terminating pods to release their resources on a node."""
 
     code: ClassVar[str] = "room-not-free-yet"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE

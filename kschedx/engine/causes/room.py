@@ -1,4 +1,4 @@
-"""Causes that disappear once other pods leave the node, or once the node gets larger."""
+"""Causes related to node capacity: resources, pod count, host ports and volume attachments."""
 
 from __future__ import annotations
 
@@ -12,18 +12,21 @@ from kschedx.engine.causes.cause import UNRESOLVABLE, UNSCHEDULABLE, Cause, Outc
 
 
 class InsufficientResource(Cause):
-    """The pod requests more of a resource than is free. Cpu in milli, the rest in whole units."""
+    """The pod requests more of a resource than the node has free.
+
+    Amounts of cpu are in millicores, all others in whole units.
+    """
 
     code: ClassVar[str] = "insufficient-resource"
     resource: str
     requested: int
-    """By the pod."""
+    """The amount that the pending pod requests."""
     used: int
-    """By the pods on the node."""
+    """The amount that the pods on the node request in total."""
     allocatable: int
-    """What the node has for all its pods."""
+    """The node's allocatable amount of the resource."""
     preemptible: bool = True
-    """Evicting pods may make room. Since 1.34 the scheduler knows where it cannot."""
+    """Whether evicting pods may free enough; since 1.34 the scheduler detects if it cannot."""
 
     @property
     def outcome(self) -> Outcome:
@@ -43,12 +46,12 @@ class InsufficientResource(Cause):
 
 
 class TooManyPods(Cause):
-    """The node already runs as many pods as it can."""
+    """The node already runs its maximum number of pods."""
 
     code: ClassVar[str] = "too-many-pods"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     pods: int
-    """How many the node runs."""
+    """The number of pods on the node."""
     allocatable: int
 
     def sentence(self) -> str:
@@ -59,7 +62,7 @@ class TooManyPods(Cause):
 
 
 class SidecarsDisabled(Cause):
-    """The pod has a sidecar, but the scheduler's feature gate for them is off."""
+    """The pod has a sidecar container, but the scheduler's SidecarContainers gate is off."""
 
     code: ClassVar[str] = "sidecars-disabled"
 
@@ -75,11 +78,11 @@ class HostPortTaken(Cause):
     port: int
     protocol: str
     host_ip: str
-    """The address that the pod asks for; "0.0.0.0" for all."""
+    """The host IP that the pending pod asks for; "0.0.0.0" means all addresses."""
     holder: str
-    """The first pod on the node that uses the port, "namespace/name"."""
+    """The "namespace/name" of the first pod on the node that uses the port."""
     held_ip: str = EVERY_ADDRESS
-    """The address on which that pod uses it."""
+    """The host IP on which the other pod uses the port."""
 
     def sentence(self) -> str:
         if self.held_ip == self.host_ip:
@@ -97,14 +100,14 @@ class HostPortTaken(Cause):
 
 
 class DiskInUse(Cause):
-    """A pod on the node uses a disk that this pod names in its spec, without a claim."""
+    """A pod on the node already uses a disk that the pending pod mounts as an inline volume."""
 
     code: ClassVar[str] = "disk-in-use"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     disk: str
-    """Kind and name, such as "gcePersistentDisk data"."""
+    """The disk's volume type and name, such as "gcePersistentDisk data"."""
     pod: str
-    """The pod that uses it, "namespace/name"."""
+    """The "namespace/name" of the pod that uses the disk."""
 
     def sentence(self) -> str:
         return f"{self.disk} is in use {self.detail()} on the node"
@@ -117,14 +120,14 @@ class DiskInUse(Cause):
 
 
 class ClaimInUse(Cause):
-    """Another pod uses a claim that only one pod in the cluster can use."""
+    """Another pod already uses a ReadWriteOncePod claim that the pending pod needs."""
 
     code: ClassVar[str] = "claim-in-use"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     claim: str
-    """ "namespace/name"."""
+    """The PersistentVolumeClaim's "namespace/name"."""
     pods: tuple[str, ...]
-    """The pods that use it, "namespace/name", sorted."""
+    """The pods ("namespace/name") that use the claim, sorted."""
 
     def sentence(self) -> str:
         return (
@@ -140,17 +143,17 @@ class ClaimInUse(Cause):
 
 
 class VolumeLimitReached(Cause):
-    """The driver cannot attach the pod's volumes in addition to those already attached."""
+    """Attaching the pod's volumes would exceed the driver's volume limit on the node."""
 
     code: ClassVar[str] = "volume-limit-reached"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     driver: str
     attached: int
-    """Volumes of the driver on the node."""
+    """The number of the driver's volumes that are attached to the node."""
     lingering: int
-    """How many of them no pod on the node uses."""
+    """The number of attached volumes that no pod on the node uses."""
     adding: int
-    """Volumes that the pod adds."""
+    """The number of additional volumes that the pod needs attached."""
     limit: int
 
     def sentence(self) -> str:
@@ -170,12 +173,15 @@ class VolumeLimitReached(Cause):
 
 
 class DriverNotInstalled(Cause):
-    """The node lacks a CSI driver that keeps pods off nodes without it."""
+    """The pod needs a CSI driver that is not installed on the node.
+
+    This applies only to drivers that are set to prevent scheduling on such nodes.
+    """
 
     code: ClassVar[str] = "csi-driver-not-installed"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     drivers: tuple[str, ...]
-    """Sorted; upstream names any one of them."""
+    """Sorted names of the missing drivers; the real scheduler reports only one of them."""
 
     def sentence(self) -> str:
         return f"CSI driver {', '.join(self.drivers)} is not installed on the node"
@@ -188,11 +194,11 @@ class DriverNotInstalled(Cause):
 
 
 class UncountableClaim(Cause):
-    """A claim of the pod does not exist, so that its volumes cannot be counted."""
+    """A claim of the pod does not exist, so the scheduler cannot count the pod's volumes."""
 
     code: ClassVar[str] = "uncountable-claim"
     claim: str
-    """ "namespace/name"."""
+    """The PersistentVolumeClaim's "namespace/name"."""
 
     def sentence(self) -> str:
         return f"PersistentVolumeClaim {self.claim} does not exist, so volumes cannot be counted"
