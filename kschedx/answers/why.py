@@ -92,7 +92,9 @@ def _why_pending(snapshot: Snapshot, question: WhyQuestion, replays: AllReplays)
     if Node.__name__ in snapshot.unread:
         notes += report.notes
     lacking = lacking_pods(snapshot, namespace, replays.setup.server)
-    return replace(report, asked=asked, notes=notes, lacking=tuple(lacking))
+    return replace(
+        report, asked=asked, all_namespaces=namespace is None, notes=notes, lacking=tuple(lacking)
+    )
 
 
 def _no_pods(question: WhyQuestion) -> str:

@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import Paragraph, counted, listed
+from kschedx.api.words import counted, listed
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.causes.claims import (
@@ -41,6 +41,7 @@ from kschedx.explain.blockers import (
     node_results,
     traces_of_all,
 )
+from kschedx.explain.topic import Topic, TopicParagraph
 
 _RESOLVED: Final[dict[type[Cause], str]] = {
     ClaimNotFound: "exists and is bound",
@@ -90,15 +91,18 @@ class AlsoBlocked(Record):
         """ "once the claim is bound, 2 of 3 nodes would still reject the pod: insufficient cpu"."""
         return f"{self.condition}, {'; '.join(self._outcome())}"
 
-    def paragraphs(self) -> Iterator[Paragraph]:
+    def paragraphs(self) -> Iterator[TopicParagraph]:
         """What else has to be resolved, and what is not known before."""
         for cause in self.rejection:
-            yield "Then", cause.message
+            yield Topic.THEN, cause.message
         if self.unknown_claims:
             volumes = "volume is" if len(self.unknown_claims) == 1 else "volumes are"
-            yield "Not known", f"which nodes the pod can use until its {volumes} bound"
+            yield Topic.NOT_KNOWN, f"which nodes the pod can use until its {volumes} bound"
         if self.device_claims:
-            yield "Not known", f"which nodes have devices for claim {listed(self.device_claims)}"
+            yield (
+                Topic.NOT_KNOWN,
+                f"which nodes have devices for claim {listed(self.device_claims)}",
+            )
 
     def _outcome(self) -> Iterator[str]:
         if self.error:

@@ -77,6 +77,8 @@ class Blocker(Record):
     """What is missing there, in the unit of the cause's facts; null if it is not an amount."""
     details: Hidden[tuple[Detail, ...]]
     """Most nodes first, for devices the closest; none for an amount, where the nearest node says enough."""
+    merged_values: Hidden[int] = 0
+    """Number of values, if the blocker merges causes that differ only in a value; else 0."""
 
     def lines(self, most: int = 3) -> list[str]:
         """What is missing on the nearest node, or what the nodes have instead."""
@@ -226,6 +228,7 @@ def _blocker(subject: str, rejections: Sequence[_Rejection]) -> Blocker:
         if rejection.cause.short_by() is None:
             key = _distance(rejection.cause), rejection.cause.detail()
             details.setdefault(key, {})[rejection.node] = None
+    merged = subject != nearest.cause.subject()
     return Blocker(
         subject=subject,
         nodes=tuple(dict.fromkeys(r.node for r in rejections)),
@@ -241,6 +244,7 @@ def _blocker(subject: str, rejections: Sequence[_Rejection]) -> Blocker:
                 details.items(), key=lambda item: (item[0][0], -len(item[1]), item[0][1])
             )
         ),
+        merged_values=len({r.cause.subject() for r in rejections}) if merged else 0,
     )
 
 

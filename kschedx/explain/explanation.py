@@ -8,7 +8,7 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record, field, replace
-from kschedx.api.words import Paragraph, listed
+from kschedx.api.words import listed
 from kschedx.cluster.references import PodReference
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import STARTING, UNHEALTHY
@@ -44,6 +44,7 @@ from kschedx.explain.requests import (
 from kschedx.explain.scale_up import ScaleUp
 from kschedx.explain.situation import FITS_NO_NODE, Situation, situation_of
 from kschedx.explain.summary import placed_summary, predicate, state, summary
+from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.explain.volume_remarks import placed_remarks
 from kschedx.explain.what_if import NOTHING, WhatIf
 from kschedx.fixes.fix import Fixes
@@ -138,6 +139,18 @@ class Explanation(Record):
         return self._waiting
 
     @property
+    def resolves_itself(self) -> bool:
+        """Whether waiting is enough, because the autoscaler adds a node or the scheduler preempts."""
+        scale_up = self.scale_up
+        if scale_up is not None and (scale_up.adds or scale_up.retries or scale_up.undecided):
+            return bool(scale_up.adds)
+        awaited = self._named_in_remarks("partners") or self._named_in_remarks("missing_nodes")
+        return self.situation is Situation.PREEMPTION_WILL_HELP and not awaited
+
+    def _named_in_remarks(self, fact: str) -> list[str]:
+        return [name for remark in self.remarks for name in remark.facts.get(fact, ())]
+
+    @property
     def _waiting(self) -> str:
         """The same without an autoscaler."""
         terminating = self.what_if.after_terminating
@@ -148,11 +161,11 @@ class Explanation(Record):
                     f"Waiting may not help: {listed(stuck)} should have ended long ago; ask whoever "
                     f"runs the nodes why the kubelet cannot stop {'it' if len(stuck) == 1 else 'them'}"
                 )
-        partners = [name for each in self.remarks for name in each.facts.get("partners", ())]
+        partners = self._named_in_remarks("partners")
         if partners:
             have = "has" if len(partners) == 1 else "have"
             return f"Waiting helps once {listed(partners)} {have} a node"
-        missing = [name for each in self.remarks for name in each.facts.get("missing_nodes", ())]
+        missing = self._named_in_remarks("missing_nodes")
         if missing:
             return f"Waiting helps only if {listed(missing, 'or')} comes back"
         recovering = sorted({n for b in self.blockers if _recovers(b) for n in b.alone})
@@ -190,46 +203,46 @@ class Explanation(Record):
             return f"they fit none of {self.node_count} nodes"
         return self.predicate
 
-    def place(self) -> Iterator[Paragraph]:
+    def place(self) -> Iterator[TopicParagraph]:
         """The node that the pod has, or that is reserved for it."""
         if self.placement is not None:
             yield from self.placement.paragraphs(ended=self.situation is Situation.FINISHED)
         if self.nomination is not None:
             yield from self.nomination.paragraphs()
 
-    def details(self) -> Iterator[Paragraph]:
+    def details(self) -> Iterator[TopicParagraph]:
         """What explains the causes."""
         for resource in self.fragmentation:
-            yield "Room", resource.message
+            yield Topic.ROOM, resource.message
         for remark in self.remarks:
-            yield "Details", remark.message
+            yield Topic.DETAILS, remark.message
         if self.also_blocked is not None:
             yield from self.also_blocked.paragraphs()
         yield from self._other_pods()
         if self.scheduler_message:
-            yield "Scheduler", self.scheduler_message
+            yield Topic.SCHEDULER, self.scheduler_message
         if self.agreement is not None and self.agreement.difference:
             differs = self.agreement.status is AgreementStatus.DIFFERS
-            yield "Differs" if differs else "Not compared", self.agreement.difference
+            yield Topic.DIFFERS if differs else Topic.NOT_COMPARED, self.agreement.difference
         if self.retry:
-            yield "Retry", self.retry
+            yield Topic.RETRY, self.retry
         has_spoken = self.agreement is not None and self.agreement.recorded
         if self.situation is Situation.SCHEDULER_NOT_SERVED and not has_spoken:
-            yield "Not known", "whether a scheduler with this name is running"
+            yield Topic.NOT_KNOWN, "whether a scheduler with this name is running"
         if self.not_modelled:
-            yield "Not replayed", f"{', '.join(self.not_modelled)}; this answer ignores them"
+            yield Topic.NOT_REPLAYED, f"{', '.join(self.not_modelled)}; this answer ignores them"
 
-    def _other_pods(self) -> Iterator[Paragraph]:
+    def _other_pods(self) -> Iterator[TopicParagraph]:
         """Pods that leave by themselves, by preemption, or during the pod's own rollout."""
         terminating = self.what_if.after_terminating
         if terminating is not None and self.nomination is None:
             for pod in terminating.pods:
-                yield "Waits for", pod.message
+                yield Topic.WAITS_FOR, pod.message
         if self.preemption is not None:
-            yield "Preemption", self.preemption.message
+            yield Topic.PREEMPTION, self.preemption.message
         stopped = self.what_if.outdated or self.what_if.deadlock
         if stopped is not None:
-            yield "Rollout", f"{stopped.command} simulates it step by step"
+            yield Topic.ROLLOUT, f"{stopped.command} simulates it step by step"
 
 
 _PATIENCE: Final = 300

@@ -8,7 +8,7 @@ from typing import Final
 
 from kschedx.api.published import published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import Paragraph, listed
+from kschedx.api.words import listed
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Preemption
 from kschedx.engine.causes.cause import Cause, Outcome
@@ -19,6 +19,7 @@ from kschedx.explain.also_blocked import supposed
 from kschedx.explain.blockers import ReportedCause, causes_of
 from kschedx.explain.preemption_summary import Victim, victims_of
 from kschedx.explain.room import NodeRoom, room
+from kschedx.explain.topic import Topic, TopicParagraph
 
 
 class RuleResult(enum.StrEnum):
@@ -68,20 +69,20 @@ class PodOnNode(Record):
             return f"{self.node}: the pod {'would fit' if self.supposes else 'fits'}"
         return f"{self.node}: the pod does not fit"
 
-    def paragraphs(self) -> Iterator[Paragraph]:
+    def paragraphs(self) -> Iterator[TopicParagraph]:
         """What explains the rules."""
         if self.error:
-            yield "Error", self.error
+            yield Topic.ERROR, self.error
         if self.supposes:
-            yield "Assumed", listed(self.supposes)
+            yield Topic.ASSUMED, listed(self.supposes)
         if self.left_out:
-            yield "Skipped", "the scheduler does not check this node: the pod is tied to others"
+            yield Topic.SKIPPED, "the scheduler does not check this node: the pod is tied to others"
         if self.fits_without_nominated:
-            yield "Reserved", "the pod would fit if no room were reserved for nominated pods"
+            yield Topic.RESERVED, "the pod would fit if no room were reserved for nominated pods"
         if self.eviction:
-            yield "Preemption", self.eviction
+            yield Topic.PREEMPTION, self.eviction
         for victim in self.victims:
-            yield "Victim", victim.text
+            yield Topic.VICTIM, victim.text
 
 
 def node_report(

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 from kschedx.api.pod import ContainerStatus, Pod
 from kschedx.api.record import Record
-from kschedx.api.words import Paragraph
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.references import TerminatingPod
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.explain.blockers import ReportedCause
+from kschedx.explain.topic import Topic, TopicParagraph
 
 
 class Placement(Record):
@@ -28,19 +28,19 @@ class Placement(Record):
     volumes: tuple[AttachedElsewhere, ...] = ()
     """Volumes that keep the pod from starting, because they are attached to other nodes."""
 
-    def paragraphs(self, *, ended: bool) -> Iterator[Paragraph]:
+    def paragraphs(self, *, ended: bool) -> Iterator[TopicParagraph]:
         """What the kubelet reports, and whether the pod still fits; not if it has ended."""
         for wait in self.waits:
-            yield "Kubelet", wait
+            yield Topic.KUBELET, wait
         if not self.node_known:
-            yield "Node", f"{self.node} is not in the snapshot"
+            yield Topic.NODE, f"{self.node} is not in the snapshot"
         elif self.drift_unknown:
-            yield "Drift", f"not known: {self.drift_unknown}"
+            yield Topic.DRIFT, f"not known: {self.drift_unknown}"
         elif self.drift:
             for cause in self.drift:
-                yield "Drift", f"the pod no longer fits this node: {cause.message}"
+                yield Topic.DRIFT, f"the pod no longer fits this node: {cause.message}"
         elif not ended and not self.volumes:
-            yield "Drift", "none: the pod still fits this node"
+            yield Topic.DRIFT, "none: the pod still fits this node"
 
 
 class Nomination(Record):
@@ -55,15 +55,15 @@ class Nomination(Record):
     then: tuple[ReportedCause, ...] = ()
     """Why it does not fit even then."""
 
-    def paragraphs(self) -> Iterator[Paragraph]:
+    def paragraphs(self) -> Iterator[TopicParagraph]:
         """The node, and what has to happen there first."""
-        yield "Nominated", self.node if self.node_known else f"{self.node}, not in the snapshot"
+        yield Topic.NOMINATED, self.node if self.node_known else f"{self.node}, not in the snapshot"
         for victim in self.victims:
-            yield "Waits for", victim.message
+            yield Topic.WAITS_FOR, victim.message
         if self.fits_after:
-            yield "Then", f"the pod fits {self.node}"
+            yield Topic.THEN, f"the pod fits {self.node}"
         for cause in self.then:
-            yield "Then", f"the pod still does not fit: {cause.message}"
+            yield Topic.THEN, f"the pod still does not fit: {cause.message}"
 
 
 def terminating_victims(pod: PodView, cluster: ClusterView) -> tuple[PodView, ...]:

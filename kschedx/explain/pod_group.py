@@ -9,7 +9,7 @@ from typing import Final
 from kschedx.api.published import Hidden, published
 from kschedx.api.quantity import show
 from kschedx.api.record import Record
-from kschedx.api.words import Paragraph, counted, listed
+from kschedx.api.words import counted, listed
 from kschedx.engine.batch import Batch, Group, Member, Victim
 from kschedx.engine.causes.never_tried import SchedulingGated
 from kschedx.engine.causes.queues import (
@@ -20,6 +20,7 @@ from kschedx.engine.causes.queues import (
 )
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.blockers import Blocker, ReportedCause, blockers
+from kschedx.explain.topic import Topic, TopicParagraph
 
 _MOST_NAMED: Final = 8
 """So many waiting members and protected pods have a line of their own."""
@@ -209,22 +210,25 @@ class GroupExplanation(Record):
             more = f" and {len(pods) - 1} more" if len(pods) > 1 else ""
             yield f"{pods[0]}{more}", message
 
-    def paragraphs(self) -> Iterator[Paragraph]:
+    def paragraphs(self) -> Iterator[TopicParagraph]:
         """What there is to know besides the queue and the members."""
         for cause in self.causes[1:]:
-            yield "Also", cause.message
+            yield Topic.ALSO, cause.message
         if self.phase == "Unknown":
             running = self.pod_count - len(self.waiting)
             runs = "runs" if running == 1 else "run"
-            yield "Phase", f"Unknown: {running} of the {self.min_member} pods that it needs {runs}"
+            yield (
+                Topic.PHASE,
+                f"Unknown: {running} of the {self.min_member} pods that it needs {runs}",
+            )
         if self.ahead:
-            yield "First", f"{listed(self.ahead)} of the same queue"
+            yield Topic.FIRST, f"{listed(self.ahead)} of the same queue"
         if self.could_go and self.state is not GroupState.MAKES_ROOM:
-            yield "Could go", f"{listed(self.could_go)} may be evicted for it"
+            yield Topic.COULD_GO, f"{listed(self.could_go)} may be evicted for it"
         for group in self.protected[:_MOST_NAMED]:
-            yield "Stays", f"{listed(group.pods)}: {group.reason}"
+            yield Topic.STAYS, f"{listed(group.pods)}: {group.reason}"
         if self.scheduler_message and self.state.finding:
-            yield "Scheduler", self.scheduler_message
+            yield Topic.SCHEDULER, self.scheduler_message
 
 
 def _lack_of_all(cause: ReportedCause) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
+from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import amount, show, show_each, show_miss
 from kschedx.api.scheduling import PREEMPT_NEVER
@@ -400,8 +401,10 @@ def _cordoned(blocker: Blocker, evidence: Evidence) -> str:
 
 
 def _taint(blocker: Blocker, evidence: Evidence) -> str:
-    key = blocker.cause.facts["key"]
-    taint = blocker.subject.removeprefix("untolerated ")
+    key, value, effect = (blocker.cause.facts[name] for name in ("key", "value", "effect"))
+    taint = f"taint {Taint(key, value, effect)}"
+    if blocker.merged_values:
+        taint = f"taint {Taint(key, '...', effect)} ({blocker.merged_values} values)"
     trouble = node_trouble(key, evidence.cluster.nodes[blocker.nearest].node)
     if trouble:
         return f"{_nodes(blocker, 'is', 'are')} {trouble} ({taint})"

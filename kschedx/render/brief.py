@@ -13,8 +13,9 @@ import msgspec
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.record import Record
-from kschedx.api.words import Paragraph, counted, listed, printable, visible_json
+from kschedx.api.words import counted, listed, printable, visible_json
 from kschedx.explain.explanation import Explanation
+from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.fix import Fix
 from kschedx.render.json import document
 from kschedx.reports.check import CheckReport
@@ -153,7 +154,7 @@ def _of_pods(report: WhyReport) -> Iterator[Statement]:
         for index, rule in enumerate(report.node.rules):
             for cause in rule.causes:
                 yield Statement(cause.code, cause.message, f"/node/rules/{index}")
-        yield from _of_paragraphs(report.node.paragraphs(), {}, "/node")
+        yield from _of_paragraphs(report.node.paragraphs(), "/node")
     elif len(report.explanations) == 1:
         yield from _of_pod(report.explanations[0], "/explanations/0")
     else:
@@ -179,16 +180,16 @@ def _of_pod(explanation: Explanation, proof: str) -> Iterator[Statement]:
         yield Statement(explanation.situation, explanation.summary, proof)
     yield from _causes(explanation, proof)
     yield from _remedies(explanation, proof)
-    yield from _of_paragraphs(explanation.place(), {}, proof)
+    yield from _of_paragraphs(explanation.place(), proof)
     if explanation.recorded is not None:
         for index, reason in enumerate(explanation.recorded.reasons):
             text = f"{reason.nodes} nodes: {reason.message}" if reason.nodes else reason.message
             yield Statement("recorded-message", text, f"{proof}/recorded/reasons/{index}")
     for index, remark in enumerate(explanation.remarks):
         yield Statement(remark.code, remark.message, f"{proof}/remarks/{index}")
-    for statement in _of_paragraphs(explanation.details(), {}, proof):
-        if statement.code not in ("details", "preemption"):  # these have codes of their own
-            yield statement
+    for topic, text in explanation.details():
+        if topic not in (Topic.DETAILS, Topic.PREEMPTION):  # these have codes of their own
+            yield Statement(topic.code, text, proof)
     if explanation.otherwise is not None:
         proof = f"{proof}/otherwise"
         yield Statement("if-it-were-tried", explanation.otherwise.predicate, proof)
@@ -220,14 +221,14 @@ def _remedies(explanation: Explanation, proof: str) -> Iterator[Statement]:
     if fixes is not None:
         if not fixes.items:
             yield Statement("no-fix", fixes.message, f"{proof}/fixes")
-        yield from _of_fixes(fixes.items, fixes.avoid, f"{proof}/fixes/items")
+        yield from _of_fixes(fixes.items, fixes.avoid, f"{proof}/fixes", "items")
 
 
 @_statements.register(PodGroupReport)
 def _of_group(report: PodGroupReport) -> Iterator[Statement]:
-    yield from _of_paragraphs(report.group.paragraphs(), {}, "/group")
+    yield from _of_paragraphs(report.group.paragraphs(), "/group")
     if report.fixes is not None:
-        yield from _of_fixes(report.fixes.items, report.fixes.avoid, "/fixes/items")
+        yield from _of_fixes(report.fixes.items, report.fixes.avoid, "/fixes", "items")
 
 
 @_statements.register(QueueReport)
@@ -236,15 +237,16 @@ def _of_queue(report: QueueReport) -> Iterator[Statement]:
         yield Statement("waits", f"{group.name}: {group.reason}", f"/groups/{index}")
 
 
-def _of_fixes(fixes: Sequence[Fix], avoid: Sequence[Fix], proof: str) -> Iterator[Statement]:
-    """What would help, and what would help and do harm."""
+def _of_fixes(
+    fixes: Sequence[Fix], avoid: Sequence[Fix], parent: str, key: str
+) -> Iterator[Statement]:
+    """Yield the fixes, which are at `parent`/`key`, and the harmful ones at `parent`/avoid."""
     for index, fix in enumerate(fixes[:_MOST_FIXES]):
         by_hand = dict.fromkeys(step.by_hand for step in fix.steps if step.by_hand)
         text = "; ".join([fix.summary, *by_hand])
-        yield Statement("fix", text, f"{proof}/{index}", fix.commands)
-    beside = f"{proof.rpartition('/')[0]}/avoid"
+        yield Statement("fix", text, f"{parent}/{key}/{index}", fix.commands)
     for index, fix in enumerate(avoid):
-        yield Statement("avoid", f"Don't: {fix.message}: {fix.harm}", f"{beside}/{index}")
+        yield Statement("avoid", f"Don't: {fix.message}: {fix.harm}", f"{parent}/avoid/{index}")
 
 
 @_statements.register(PreemptReport)
@@ -252,35 +254,31 @@ def _of_preemption(report: PreemptReport) -> Iterator[Statement]:
     for index, candidate in enumerate(report.candidates[:_MOST_CAUSES]):
         victims = listed([victim.text for victim in candidate.victims])
         yield Statement("candidate", f"{candidate.node}: evicts {victims}", f"/candidates/{index}")
-    yield from _of_paragraphs((*report.dry_run(), *report.consequences()), _PREEMPT_PROOFS)
+    for topic, text in (*report.dry_run(), *report.consequences()):
+        yield Statement(topic.code, text, _PREEMPT_PROOFS.get(topic, ""))
 
 
 _PREEMPT_PROOFS: Final = {
-    "Not checked": "/unchecked",
-    "Tried": "/tried",
-    "No help": "/notHelpful",
-    "No victims": "/nothingToEvict",
-    "Still rejected": "/stillRejected",
-    "Decided by": "/candidates",
-    "Tie": "/nominated",
-    "Open": "/candidates",
-    "Then": "/evicted",
-    "Shortlist": "/shortlist",
-    "Scheduler": "/schedulerMessage",
-    "Ignored": "/unknownFields",
-    "Not replayed": "/notModelled",
+    Topic.NOT_CHECKED: "/unchecked",
+    Topic.TRIED: "/tried",
+    Topic.NO_HELP: "/notHelpful",
+    Topic.NO_VICTIMS: "/nothingToEvict",
+    Topic.STILL_REJECTED: "/stillRejected",
+    Topic.DECIDED_BY: "/candidates",
+    Topic.TIE: "/nominated",
+    Topic.OPEN: "/candidates",
+    Topic.THEN: "/evicted",
+    Topic.SHORTLIST: "/shortlist",
+    Topic.SCHEDULER: "/schedulerMessage",
+    Topic.IGNORED: "/unknownFields",
+    Topic.NOT_REPLAYED: "/notModelled",
 }
 
 
-def _of_paragraphs(
-    paragraphs: Iterable[Paragraph], proofs: Mapping[str, str], otherwise: str = ""
-) -> Iterator[Statement]:
-    """The heading is the code."""
-    heading = ""
-    for own, text in paragraphs:
-        heading = own or heading
-        code = heading.lower().replace(" ", "-").replace("'", "")
-        yield Statement(code, text, proofs.get(heading, otherwise))
+def _of_paragraphs(paragraphs: Iterable[TopicParagraph], proof: str) -> Iterator[Statement]:
+    """Yield one statement for each paragraph, with the code of its topic."""
+    for topic, text in paragraphs:
+        yield Statement(topic.code, text, proof)
 
 
 # Simulations and manifests
@@ -298,7 +296,7 @@ def _of_rollout(report: RolloutReport) -> Iterator[Statement]:
     yield Statement(report.outcome, report.title, "/worst/timeline")
     for line in report.ending:
         yield Statement("at-the-end", line, "/worst")
-    yield from _of_fixes(report.fixes, report.avoid, "/fixes")
+    yield from _of_fixes(report.fixes, report.avoid, "", "fixes")
     for index, failed in enumerate(report.failed_edits):
         text = f"{failed.message}: {failed.reason}"
         yield Statement("does-not-help", text, f"/failedEdits/{index}")
@@ -312,7 +310,7 @@ def _of_drain(report: DrainReport) -> Iterator[Statement]:
     yield Statement(report.outcome, report.title, "/worst/timeline")
     for line in report.worst.held_by:
         yield Statement("held-by", line, "/worst/blocked")
-    yield from _of_fixes(report.fixes, report.avoid, "/fixes")
+    yield from _of_fixes(report.fixes, report.avoid, "", "fixes")
     for index, each in enumerate(report.worst.workloads):
         if min(each.lowest, each.after) < each.before:
             after = each.after if each.recreated else "not checked"

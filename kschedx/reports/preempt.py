@@ -7,7 +7,7 @@ from typing import Final
 
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record
-from kschedx.api.words import Paragraph, counted, listed
+from kschedx.api.words import counted, listed
 from kschedx.cluster.references import PodReference
 from kschedx.engine.attempt import Attempt, Candidate, Preemption
 from kschedx.engine.causes.cause import Outcome
@@ -15,6 +15,7 @@ from kschedx.engine.causes.devices import NoDevices
 from kschedx.engine.verdict import NodeTrace
 from kschedx.explain.blockers import ReportedCause, causes_of, unchecked_causes
 from kschedx.explain.preemption_summary import Victim, victims_of
+from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.reports.report import PodReport, not_replayed
 
 COMPARISON: Final = "Compared from left to right; the first difference decides"
@@ -180,53 +181,59 @@ class PreemptReport(PodReport, kw_only=True):
             return f"{evicts}, but this scheduler's profile has no preemption"
         return evicts
 
-    def dry_run(self) -> Iterator[Paragraph]:
+    def dry_run(self) -> Iterator[TopicParagraph]:
         """What was tried, and where it does not help."""
         if self.unchecked:
-            yield "Not checked", "; ".join(cause.message for cause in self.unchecked)
+            yield Topic.NOT_CHECKED, "; ".join(cause.message for cause in self.unchecked)
         if self.winners or self.held or self.not_checked or not (self.eligible and self.node_count):
             return
         yield (
-            "Tried",
+            Topic.TRIED,
             f"{len(self.tried)} of {counted(self.node_count, 'node')}, without the pods of "
             f"priority below {self.pod.priority}",
         )
-        yield from _groups("No help", "", self.not_helpful)
+        yield from _groups(Topic.NO_HELP, "", self.not_helpful)
         if self.nothing_to_evict:
             verb = "has" if len(self.nothing_to_evict) == 1 else "have"
-            yield "No victims", f"{listed(self.nothing_to_evict)} {verb} no pods of lower priority"
-        yield from _groups("Still rejected", "even then ", self.still_rejected)
+            yield (
+                Topic.NO_VICTIMS,
+                f"{listed(self.nothing_to_evict)} {verb} no pods of lower priority",
+            )
+        yield from _groups(Topic.STILL_REJECTED, "even then ", self.still_rejected)
 
-    def consequences(self) -> Iterator[Paragraph]:
+    def consequences(self) -> Iterator[TopicParagraph]:
         """Why this node, what comes next, and how sure that is."""
         if self.decided_by:
-            yield "Decided by", self.decided_by
+            yield Topic.DECIDED_BY, self.decided_by
         elif len(self.candidates) == 1:
-            yield "Decided by", "there is only one candidate"
+            yield Topic.DECIDED_BY, "there is only one candidate"
         yield from self._ties()
         for pod in self.evicted:
-            yield "Then", pod.message
+            yield Topic.THEN, pod.message
         if self.candidates and not self.budgets_read:
-            yield "Budgets", "not in the snapshot, so the real scheduler may choose another node"
+            yield (
+                Topic.BUDGETS,
+                "not in the snapshot, so the real scheduler may choose another node",
+            )
         if self.shortlist is not None:
-            yield "Shortlist", self._about_shortlist(self.shortlist)
+            yield Topic.SHORTLIST, self._about_shortlist(self.shortlist)
         if self.scheduler_message:
-            yield "Scheduler", self.scheduler_message
+            yield Topic.SCHEDULER, self.scheduler_message
         yield from self.ignored()
         if self.undecided_by:
-            yield "Not replayed", ", ".join(self.undecided_by)
+            yield Topic.NOT_REPLAYED, ", ".join(self.undecided_by)
         others = [name for name in self.not_modelled if name not in self.undecided_by]
         if others:
-            yield "Not replayed", f"{', '.join(others)}: {self._influence()}"
+            yield Topic.NOT_REPLAYED, f"{', '.join(others)}: {self._influence()}"
 
-    def _ties(self) -> Iterator[Paragraph]:
+    def _ties(self) -> Iterator[TopicParagraph]:
         """Choices between equals, which nothing in the cluster decides."""
         if len(self.nominated) > 1:
-            yield "Tie", "by every criterion; the scheduler picks any of them"
+            yield Topic.TIE, "by every criterion; the scheduler picks any of them"
         equals = self.candidates[0].equals if self.candidates else ()
         if equals:
             names = listed([pod.key for pod in equals])
-            yield "Open", f"{names} may be evicted instead: equal priority and start time"
+            yield Topic.OPEN, f"{names} may be evicted instead: equal priority and start time"
 
     def _about_shortlist(self, shortlist: Shortlist) -> str:
         stops = f"the scheduler compares only {shortlist.size} candidates, from a random start"
@@ -246,7 +253,9 @@ class PreemptReport(PodReport, kw_only=True):
         return "does not affect this answer"
 
 
-def _groups(heading: str, before: str, groups: Sequence[RejectedNodes]) -> Iterator[Paragraph]:
+def _groups(
+    heading: Topic, before: str, groups: Sequence[RejectedNodes]
+) -> Iterator[TopicParagraph]:
     for group in groups[:_MOST_GROUPS]:
         yield heading, f"{listed(group.nodes)}: {before}{group.text}"
     left = sum(len(group.nodes) for group in groups[_MOST_GROUPS:])

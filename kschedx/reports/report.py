@@ -6,10 +6,11 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record
-from kschedx.api.words import Paragraph, listed
+from kschedx.api.words import listed
 from kschedx.cluster.references import PodReference
 from kschedx.explain.blockers import ReportedCause
 from kschedx.explain.remark import ignores
+from kschedx.explain.topic import Topic, TopicParagraph
 
 
 class Report(Record, kw_only=True):
@@ -56,10 +57,10 @@ class PodReport(Report, kw_only=True):
     scheduler_message: str = ""
     """The scheduler's own message if no node fits."""
 
-    def ignored(self) -> Iterator[Paragraph]:
+    def ignored(self) -> Iterator[TopicParagraph]:
         """What the pod asks for in vain."""
         if self.unknown_fields:
-            yield "Ignored", ignores(self.scheduler, self.unknown_fields)
+            yield Topic.IGNORED, ignores(self.scheduler, self.unknown_fields)
 
     @property
     def premise(self) -> str:

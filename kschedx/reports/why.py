@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.published import published
+from kschedx.api.published import Hidden, published
 from kschedx.api.words import Paragraph, counted, listed
 from kschedx.cluster.workload import WorkloadState
 from kschedx.explain.agreement import AgreementStatus
@@ -38,6 +38,8 @@ class WhyReport(Report, kw_only=True):
     node: PodOnNode | None = None
     """The node of --node, else null."""
     notes: tuple[str, ...] = ()
+    all_namespaces: Hidden[bool] = False
+    """Whether the question was about the Pending pods of all namespaces."""
 
     @published
     def pod_count(self) -> int:
@@ -69,7 +71,7 @@ class WhyReport(Report, kw_only=True):
         if not self.asked:
             return self.explanations[0].message
         if not self.pod_count:
-            where = "any namespace" if self.asked == "all namespaces" else self.asked
+            where = "any namespace" if self.all_namespaces else self.asked
             return f"No pod {'was found' if self.notes else 'is Pending'} in {where}"
         verb = "is" if self.pod_count == 1 else "are"
         return f"{counted(self.pod_count, 'pod')} {verb} Pending in {self.asked}"

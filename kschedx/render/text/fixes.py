@@ -8,6 +8,7 @@ from typing import Final
 from rich.table import Table
 from rich.text import Text
 
+from kschedx.explain.explanation import Explanation
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.render.text.page import Page
 
@@ -16,12 +17,18 @@ _GAP: Final = 2
 
 
 def write_fixes(
-    page: Page, fixes: Fixes, waiting: str, numbers: Sequence[int] = (), *, indent: int = 0
+    page: Page,
+    fixes: Fixes,
+    explanation: Explanation | None = None,
+    numbers: Sequence[int] = (),
+    *,
+    indent: int = 0,
 ) -> None:
     """Whether to wait, the fixes in the order in which to try them, and what not to do."""
     page.gap()
-    # "no safe fix found" would contradict the line below it.
-    heading = "What would help" if waiting.startswith("Wait: ") else fixes.message
+    heading, waiting = fixes.message, explanation.waiting if explanation is not None else ""
+    if explanation is not None and explanation.resolves_itself:
+        heading = "What would help"  # "no safe fix found" would contradict the line below it
     page.write(Text(heading, style="heading"), indent=indent)
     if waiting:
         page.write(Text(waiting), indent=indent + 2)

@@ -27,7 +27,7 @@ def render_group(report: PodGroupReport, style: Style) -> str:
     _write_members(page, report.group)
     page.block(report.group.paragraphs())
     if report.fixes is not None:
-        write_fixes(page, report.fixes, "")
+        write_fixes(page, report.fixes)
     page.block(("Note", note) for note in report.notes)
     return page.text()
 

@@ -90,7 +90,7 @@ def _write_causes(page: Page, explanation: Explanation) -> None:
     if explanation.scale_up is not None:
         _write_scale_up(page, explanation.scale_up)
     if explanation.fixes is not None:
-        write_fixes(page, explanation.fixes, explanation.waiting)
+        write_fixes(page, explanation.fixes, explanation)
 
 
 def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
@@ -133,7 +133,7 @@ def _write_many(page: Page, report: WhyReport) -> None:
         page.gap()
         _write_group(page, explanation)
         if (fixes := explanation.fixes) is not None:
-            write_fixes(page, fixes, explanation.waiting, report.numbers(fixes), indent=2)
+            write_fixes(page, fixes, explanation, report.numbers(fixes), indent=2)
     if report.hint:
         page.gap()
         page.write(Text(report.hint, style="quiet"))
