@@ -1,0 +1,1 @@
+"""The comparison with recorded sessions of the real Volcano scheduler."""
