@@ -1,1 +1,1 @@
-"""kube-scheduler 1.11: predicates that rule nodes out, priorities that rank the rest."""
+"""A model of kube-scheduler 1.11, which filters with predicates and scores with priorities."""

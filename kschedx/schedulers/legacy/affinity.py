@@ -1,4 +1,4 @@
-"""Inter-pod affinity terms as 1.11 reads them: it knows no namespaceSelector."""
+"""Matching of inter-pod affinity terms in 1.11, which has no namespaceSelector."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from kschedx.cluster.views import PodView
 
 
 def namespaces_of(term: AffinityTerm, owner_namespace: str) -> frozenset[str]:
-    """The namespaces in which a term of a pod in this namespace selects pods."""
+    """Return the term's namespaces, or the namespace of its own pod if it lists none."""
     return term.namespaces or frozenset((owner_namespace,))
 
 
 def selects(term: AffinityTerm, owner_namespace: str, pod: PodView) -> bool:
-    """Whether a term of a pod in this namespace selects the other pod."""
+    """Return whether an affinity term of a pod in `owner_namespace` selects `pod`."""
     return pod.namespace in namespaces_of(term, owner_namespace) and term.selector.matches(
         pod.labels
     )

@@ -1,4 +1,4 @@
-"""A pod's claims as 1.11 sees them: generic ephemeral volumes are unknown, and have none.
+"""A pod's PersistentVolumeClaims in 1.11, which ignores generic ephemeral volumes.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), podPassesBasicChecks.
 Differences: none.
@@ -18,14 +18,17 @@ from kschedx.snapshot.snapshot import Snapshot
 def claims_of(
     pod: PodView, snapshot: Snapshot
 ) -> Iterator[tuple[str, PersistentVolumeClaim | None]]:
-    """Each claim once, as "namespace/name" and the object; None if that is not there."""
+    """Yield each claim of the pod once, as its "namespace/name" and the object or None."""
     names = (v.persistent_volume_claim for v in pod.pod.spec.volumes)
     for key in dict.fromkeys(f"{pod.namespace}/{own.claim_name}" for own in names if own):
         yield key, snapshot.get(PersistentVolumeClaim, key)
 
 
 def unusable_claim(pod: PodView, snapshot: Snapshot) -> Cause | None:
-    """Why the scheduler looks at no node: the first claim that does not exist or is deleted."""
+    """Return a cause for the pod's first claim that is missing or being deleted, or None.
+
+    The scheduler then evaluates no node.
+    """
     for key, claim in claims_of(pod, snapshot):
         if claim is None:
             if snapshot.read(PersistentVolumeClaim, pod.namespace):

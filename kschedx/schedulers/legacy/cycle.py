@@ -1,4 +1,4 @@
-"""LegacyScheduler: one scheduling cycle of kube-scheduler 1.11 for one pod.
+"""The scheduling cycle of kube-scheduler 1.11 for a single pod.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), Schedule.
 Differences: if several nodes have the best score, all are reported; upstream takes them in turn.
@@ -34,7 +34,7 @@ from kschedx.schedulers.legacy.wording import (
 
 
 class LegacyScheduler(PodByPodScheduler):
-    """kube-scheduler 1.11 with one policy. Keeps nothing between attempts."""
+    """kube-scheduler 1.11 with one Policy. It keeps no state between attempts."""
 
     abilities = frozenset(Ability) - {Ability.BATCH}
     name = "kube-scheduler 1.11"
@@ -113,7 +113,7 @@ class LegacyScheduler(PodByPodScheduler):
         )
 
     def _scored(self, attempt: Attempt, cluster: ClusterView) -> Attempt:
-        """Rate the feasible nodes, unless there is only one."""
+        """Score the feasible nodes, unless there is only one."""
         priorities, feasible = self.policy.priorities, attempt.feasible
         weights = tuple((entry.name, entry.weight) for entry in priorities)
         attempt = replace(attempt, weights=weights)
@@ -127,7 +127,7 @@ class LegacyScheduler(PodByPodScheduler):
 
 
 def _failed(attempt: Attempt, rejection: Verdict, error: str) -> Attempt:
-    """The cycle ends with an error, which no eviction resolves."""
+    """End the attempt with an error that preemption cannot resolve."""
     return replace(
         attempt,
         prefilter=rejection,

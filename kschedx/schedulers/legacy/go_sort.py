@@ -1,4 +1,4 @@
-"""The order in which Go 1.10, which built 1.11, sorts equal elements: not the one they had.
+"""The unstable sort of Go 1.10, which decides how kube-scheduler 1.11 orders equal elements.
 
 Upstream: Go 1.10, src/sort/sort.go, Sort.
 Differences: no switch to heapsort, which needs an order made to defeat the choice of the pivot.
@@ -12,25 +12,25 @@ from typing import Final, Generic, TypeVar
 T = TypeVar("T")
 
 _SHORT: Final = 12
-"""Up to so many elements are sorted by insertion."""
+"""Maximum length of a range that is sorted by insertion sort."""
 _GAP: Final = 6
-"""Elements this far apart are compared once before."""
+"""The gap of the single Shell sort pass that precedes insertion sort."""
 _LONG: Final = 40
-"""From more than so many elements the pivot is the median of nine."""
+"""The range length above which the pivot is the median of nine elements."""
 
 _FEW: Final = 5
-"""With fewer elements above the pivot, many are taken to equal it."""
+"""The number of elements above the pivot below which many duplicates are assumed."""
 
 
 def go_sorted(items: Iterable[T], rank: Callable[[T], int]) -> list[T]:
-    """The elements, lowest rank first."""
+    """Sort the items by ascending rank, leaving ties in the order that Go's sort gives."""
     sorting = _Sorting([(rank(item), item) for item in items])
     sorting.sort(0, len(sorting.pairs))
     return [item for _, item in sorting.pairs]
 
 
 class _Sorting(Generic[T]):
-    """The elements with their ranks, and the steps that move them. Ranges exclude their end."""
+    """An in-place quicksort of (rank, item) pairs. Index ranges exclude their end."""
 
     def __init__(self, pairs: list[tuple[int, T]]) -> None:
         self.pairs = pairs
@@ -59,7 +59,10 @@ class _Sorting(Generic[T]):
                 place -= 1
 
     def partition(self, start: int, end: int) -> tuple[int, int]:
-        """Move the pivot's equals to the middle: what is below ends, and what is above begins."""
+        """Partition a range around a pivot.
+
+        Returns the index where the lower part ends and the index where the upper part begins.
+        """
         middle = (start + end) // 2
         self.choose_pivot(start, middle, end)
         low, high = start + 1, end - 1
@@ -82,7 +85,7 @@ class _Sorting(Generic[T]):
         return split - 1, high
 
     def choose_pivot(self, start: int, middle: int, end: int) -> None:
-        """Move it to the start."""
+        """Choose the pivot of a range and move it to index `start`."""
         last = end - 1
         if end - start > _LONG:
             step = (end - start) // 8
@@ -92,7 +95,7 @@ class _Sorting(Generic[T]):
         self.median(start, middle, last)
 
     def median(self, target: int, one: int, other: int) -> None:
-        """Move the median of three elements to the first of these places."""
+        """Move the median of the elements at three indexes to index `target`."""
         if self.less(target, one):
             self.swap(target, one)
         if self.less(other, target):
@@ -101,7 +104,10 @@ class _Sorting(Generic[T]):
                 self.swap(target, one)
 
     def exchange(self, low: int, high: int, pivot: int) -> tuple[int, int]:
-        """Put what is above the pivot behind the rest; where one ends and the other begins."""
+        """Move elements greater than the pivot to the end of the range.
+
+        Returns the index where the other elements end and the index where the greater ones begin.
+        """
         while True:
             while low < high and not self.less(pivot, low):
                 low += 1
@@ -113,7 +119,7 @@ class _Sorting(Generic[T]):
             low, high = low + 1, high - 1
 
     def gather_equals(self, low: int, high: int, pivot: int) -> int:
-        """Put the pivot's equals behind what is below it; where they begin."""
+        """Move elements equal to the pivot behind the smaller ones, and return where they begin."""
         while True:
             while low < high and not self.less(high - 1, pivot):
                 high -= 1

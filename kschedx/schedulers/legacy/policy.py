@@ -1,4 +1,4 @@
-"""Policy: which predicates and priorities run, and their weights.
+"""The scheduler Policy of 1.11, which selects predicates, priorities and their weights.
 
 Upstream: pkg/scheduler/factory/{factory,plugins}.go, pkg/scheduler/api/validation/validation.go
 (v1.11.10), CreateFromConfig, ValidatePolicy.
@@ -49,26 +49,29 @@ MANDATORY: Final = frozenset({"CheckNodeCondition"})
 """Predicates that run even if a policy leaves them out."""
 
 _WITH_ARGUMENT: Final = frozenset({NodeLabelPresence.name, ServiceAffinity.name})
-"""Predicates that exist only with an argument."""
+"""Predicates that a policy can enable only by giving an argument."""
 _NEVER_RUN: Final = "PodFitsPorts"
-"""An old name that the scheduler accepts, and then overlooks."""
+"""An old predicate name that the scheduler accepts in a policy but never runs."""
 _NAME: Final = re.compile("[a-zA-Z0-9][-a-zA-Z0-9]*[a-zA-Z0-9]", re.ASCII)
 _MAX_HARD_WEIGHT: Final = 100
 _DEFAULT_PREDICATES: Final = tuple(p for p in PREDICATES if p.name in DEFAULT)
 
 
 class Policy(Record):
-    """What one scheduler runs. The default is the DefaultProvider's."""
+    """The predicates, priorities and extenders of a scheduler; by default the DefaultProvider's."""
 
     predicates: tuple[FilterPlugin, ...] = _DEFAULT_PREDICATES
-    """In the order in which a node is checked."""
+    """The predicates, in the order in which they run on a node."""
     priorities: Priorities = DEFAULT_PRIORITIES
     extenders: tuple[Extender, ...] = ()
     always_check_all_predicates: bool = False
 
 
 class _RefusedError(Exception):
-    """Why the scheduler would not start with this policy; the caller adds the file name."""
+    """An error in a Policy that stops the scheduler from starting.
+
+    The caller adds the file name.
+    """
 
     def __init__(self, problem: str, near: Sequence[str] = ()) -> None:
         super().__init__(problem)
@@ -76,9 +79,9 @@ class _RefusedError(Exception):
 
 
 def parse_policy(value: object, source: str = "scheduler policy") -> Policy:
-    """The policy in a parsed YAML or JSON file; `source` is the file's name, for errors.
+    """Build a Policy from parsed YAML or JSON. `source` names the file in errors.
 
-    Raises KschedxError for everything with which the real scheduler would not start.
+    Raises KschedxError for any policy with which the real scheduler would not start.
     """
     if not isinstance(value, Mapping) or value.get("kind") != KIND:
         found = value.get("kind") if isinstance(value, Mapping) else None
@@ -106,9 +109,10 @@ def parse_policy(value: object, source: str = "scheduler policy") -> Policy:
 
 
 def _predicates(written: Sequence[PredicatePolicy] | None) -> tuple[FilterPlugin, ...]:
-    """Those that are named, the last of each name, and those that always run.
+    """Return the predicates that a policy lists plus the mandatory ones, in upstream's order.
 
-    One with an argument runs only under a name that has a place in the order.
+    If a name is repeated, the last entry wins. A predicate with an argument runs only if its name
+    appears in upstream's fixed order.
     """
     if written is None:
         return _DEFAULT_PREDICATES
@@ -139,7 +143,7 @@ def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
 
 
 def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> Priorities:
-    """Those that are named, the last of each name."""
+    """Return the priorities that a policy lists. If a name is repeated, the last entry wins."""
     if not 0 <= hard_weight <= _MAX_HARD_WEIGHT:
         raise _RefusedError(
             f"hardPodAffinitySymmetricWeight {hard_weight} is not within 1 to {_MAX_HARD_WEIGHT}"

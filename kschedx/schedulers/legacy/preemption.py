@@ -1,4 +1,4 @@
-"""Which pods of lower priority would have to go, node by node, and which node is the best.
+"""Preemption in 1.11: the pods to evict on each node, and the choice of the best node.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), Preempt, selectVictimsOnNode,
 pickOneNodeForPreemption.
@@ -29,11 +29,17 @@ CRITERIA: Final[tuple[Criterion, ...]] = (
     *COMMON_CRITERIA,
 )
 _HOPELESS: Final = ("Ready", "NetworkUnavailable")
-"""Conditions of a node for which no eviction is tried. It is for those that name a shortage."""
+"""Node conditions for which preemption skips the node.
+
+Preemption is still tried for the conditions that report a shortage.
+"""
 
 
 def might_help(cause: Cause) -> bool:
-    """Whether 1.11 tries evictions against this cause, even if they cannot help."""
+    """Return whether 1.11 tries preemption on a node rejected for this cause.
+
+    It does so for some causes that no eviction can fix.
+    """
     if isinstance(cause, UnhealthyNode):
         return cause.condition not in _HOPELESS
     return cause.outcome <= Outcome.UNSCHEDULABLE or isinstance(
@@ -42,13 +48,16 @@ def might_help(cause: Cause) -> bool:
 
 
 class Budgets:
-    """Disruption budgets that allow no eviction now. An eviction does not use them up."""
+    """The PodDisruptionBudgets that allow no disruption now.
+
+    In 1.11 a dry run does not count evictions against the other budgets.
+    """
 
     def __init__(self, budgets: Iterable[PodDisruptionBudget]) -> None:
         self._exhausted = by_namespace(b for b in budgets if b.status.disruptions_allowed <= 0)
 
     def violated(self, pod: PodView) -> tuple[str, ...]:
-        """Those that the pod's eviction breaks."""
+        """Return the keys of the budgets that evicting the pod would violate."""
         budgets = self._exhausted.get(pod.namespace)
         if budgets is None or not pod.labels:
             return ()
@@ -62,7 +71,7 @@ class Budgets:
 def preempt(
     predicates: Predicates, cluster: ClusterView, traces: Mapping[str, NodeTrace]
 ) -> Preemption:
-    """The dry run on every node where 1.11 tries evictions."""
+    """Run a preemption dry run on every node where 1.11 would try one, and pick the best."""
     potential = tuple(
         name for name, trace in traces.items() if all(map(might_help, predicates.causes(trace)))
     )
@@ -104,7 +113,10 @@ def preempt(
 
 
 def _awaits_victims(pod: PodView, cluster: ClusterView) -> bool:
-    """Upstream: podEligibleToPreemptOthers."""
+    """Return whether a lower-priority pod is still terminating on the pod's nominated node.
+
+    Upstream: podEligibleToPreemptOthers.
+    """
     held = cluster.nodes.get(pod.pod.status.nominated_node_name)
     return held is not None and any(
         other.terminating and other.priority < pod.priority for other in held.pods
@@ -114,7 +126,11 @@ def _awaits_victims(pod: PodView, cluster: ClusterView) -> bool:
 def dry_run(
     predicates: Predicates, node: NodeView, budgets: Budgets
 ) -> Candidate | NodeTrace | None:
-    """Make room on one node: a candidate, what still rejects the pod, or None without victims."""
+    """Find the pods to evict from one node so that the pod fits there.
+
+    Returns a Candidate if eviction helps, the node's predicate results if it does not, and None if
+    the node has no pods of lower priority.
+    """
     priority = predicates.pod.priority
     lower = [other for other in node.pods if other.priority < priority]
     if not lower:

@@ -1,4 +1,4 @@
-"""LegacyQueue: a deletion wakes every waiting pod, and no pod backs off.
+"""The queue of 1.11, which has no back-off and retries all waiting pods after a deletion.
 
 Upstream: pkg/scheduler/core/scheduling_queue.go, pkg/scheduler/factory/factory.go (v1.11.10).
 Differences: an attempt takes no time, so that no event arrives during one.
@@ -17,9 +17,11 @@ from kschedx.schedulers.shared.priority_queue import PriorityQueue
 
 
 class LegacyQueue(PriorityQueue):
-    """The queue of one simulated scheduler; owned and changed by one run only.
+    """The queue of one simulated kube-scheduler 1.11.
 
-    It orders equal pods by the times in their objects, which have whole seconds.
+    It is mutable and belongs to one simulation.
+
+    Pods of equal priority are ordered by their timestamps, which have whole seconds.
     """
 
     flush_after_seconds: ClassVar[int] = 60
@@ -35,7 +37,11 @@ class LegacyQueue(PriorityQueue):
     def _helped(
         self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
     ) -> Iterable[QueuedPod]:
-        """Upstream: MoveAllToActiveQueue, AssignedPodAdded."""
+        """Return the unschedulable pods that the event requeues.
+
+        A node event or a pod deletion requeues all of them. A new pod requeues those whose required
+        affinity selects it. Upstream: MoveAllToActiveQueue, AssignedPodAdded.
+        """
         if isinstance(event, NodeEvent) or event.change is Change.DELETED:
             return entries
         return (
@@ -45,4 +51,4 @@ class LegacyQueue(PriorityQueue):
         )
 
     def wake_one(self, key: str, now: Seconds) -> None:
-        """Only the pod's status has changed, which is no reason to try it. Upstream: isPodUpdated."""
+        """Do nothing, as 1.11 does not retry a pod whose status changed. Upstream: isPodUpdated."""

@@ -1,4 +1,4 @@
-"""One pod's predicates, prepared once, then run on any node.
+"""Predicates that are prepared once for a pod and can then be run on any node.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode, addNominatedPods.
 Differences: none.
@@ -20,7 +20,7 @@ from kschedx.schedulers.shared.plugin_rules import PluginRules
 
 
 class Predicates(PluginRules):
-    """One pod's predicates against one cluster."""
+    """The predicates of a policy, prepared for one pod and one cluster state."""
 
     narrowed_to = None
     narrowed_by = ()
@@ -28,7 +28,10 @@ class Predicates(PluginRules):
     def __init__(
         self, policy: Policy, pod: PodView, cluster: ClusterView, served: Collection[str]
     ) -> None:
-        """`served`: the scheduler names whose pods this scheduler has in its queue."""
+        """Prepare the predicates.
+
+        `served` holds the scheduler names that this scheduler handles.
+        """
         self.pod = pod
         self.policy = policy
         problem = unusable_claim(pod, cluster.snapshot)
@@ -73,7 +76,7 @@ class Predicates(PluginRules):
 
     @property
     def failure(self) -> Verdict | None:
-        """What ends the cycle with an error on any node that gets as far as this."""
+        """The claim error that would abort the scheduling cycle, or None if there is none."""
         for predicate, state in zip(self.plugins, self.states, strict=True):
             if isinstance(state, Claims):
                 verdict = Verdict(predicate.name, tuple(state.everywhere))
@@ -81,11 +84,14 @@ class Predicates(PluginRules):
         return self.rejection
 
     def reported(self, trace: NodeTrace) -> Iterable[Verdict]:
-        """The rejections that the scheduler itself finds: one, unless its policy asks for all."""
+        """Return the rejections of a node that the real scheduler would report.
+
+        That is only the first, unless the policy sets alwaysCheckAllPredicates.
+        """
         if self.policy.always_check_all_predicates:
             return [v for v in trace.verdicts if v.outcome > Outcome.NOT_CHECKED]
         return () if trace.first is None else (trace.first,)
 
     def causes(self, trace: NodeTrace) -> Iterable[Cause]:
-        """The causes of these."""
+        """Return the causes of the rejections that the real scheduler would report for a node."""
         return [cause for verdict in self.reported(trace) for cause in verdict.causes]

@@ -1,4 +1,4 @@
-"""Scores of the feasible nodes, and the order in which equal ones are taken.
+"""The scoring phase of 1.11, which scores the feasible nodes and picks the best.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), PrioritizeNodes, selectHost.
 Differences: all nodes with the best score win; upstream takes them in turn.
@@ -16,7 +16,7 @@ from kschedx.schedulers.legacy.priorities.registry import Priorities
 def score_nodes(
     priorities: Priorities, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
 ) -> dict[str, NodeScore]:
-    """Every feasible node's scores, by name."""
+    """Score the feasible nodes with the priorities, and return the scores by node name."""
     raw: dict[str, Mapping[str, int]] = {}
     weighted: dict[str, dict[str, int]] = {}
     for name, priority, weight in priorities:
@@ -36,6 +36,6 @@ def score_nodes(
 
 
 def top_scorers(scores: Mapping[str, NodeScore]) -> tuple[str, ...]:
-    """The names with the highest total, sorted."""
+    """Return the sorted names of the nodes with the highest total score."""
     best = max((score.total for score in scores.values()), default=0)
     return tuple(sorted(name for name, score in scores.items() if score.total == best))

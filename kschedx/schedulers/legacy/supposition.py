@@ -1,4 +1,4 @@
-"""The predicates that remain once errors about the pod's claims are resolved.
+"""The predicates that would apply to a pod once the errors about its claims were fixed.
 
 Upstream: none. After such an error the scheduler says nothing about the nodes.
 """
@@ -17,7 +17,10 @@ from kschedx.schedulers.legacy.rules import Predicates
 def suppose_resolved(
     policy: Policy, pod: PodView, cluster: ClusterView, served: Collection[str]
 ) -> Supposition:
-    """Resolve errors until none is left. This checks no node."""
+    """Assume each claim error fixed in turn, and return the predicates that remain.
+
+    No node is evaluated.
+    """
     resolved: list[Resolved] = []
     while True:
         predicates = Predicates(policy, pod, cluster, served)

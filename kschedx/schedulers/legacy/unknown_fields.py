@@ -1,4 +1,4 @@
-"""Fields of a pod that came after 1.11 and decide where newer schedulers put it.
+"""Pod fields that affect scheduling in later versions but are unknown to 1.11.
 
 Upstream: api/core/v1/types.go (v1.35.4, compared with v1.11.10).
 Differences: none.
@@ -25,18 +25,18 @@ _OF_SPEC: Final[Mapping[str, Callable[[PodSpec], object]]] = {
         t.operator in ("Lt", "Gt") for t in spec.tolerations
     ),
 }
-"""Path below spec -> whether the pod sets it to something that matters."""
+"""For each PodSpec field unknown to 1.11, a test for whether it would affect scheduling."""
 
 _OF_TERM: Final[Mapping[str, Callable[[PodAffinityTerm], object]]] = {
     "namespaceSelector": lambda term: term.namespace_selector is not None,
     "matchLabelKeys": lambda term: term.match_label_keys,
     "mismatchLabelKeys": lambda term: term.mismatch_label_keys,
 }
-"""The same for the terms of podAffinity and podAntiAffinity."""
+"""For each field of a pod affinity term that is unknown to 1.11, a test for whether it is set."""
 
 
 def unknown_fields(pod: Pod) -> Iterator[str]:
-    """Their paths, such as "spec.topologySpreadConstraints"."""
+    """Yield the paths of the pod's fields that 1.11 ignores, such as "spec.schedulingGates"."""
     for path, is_set in _OF_SPEC.items():
         if is_set(pod.spec):
             yield f"spec.{path}"

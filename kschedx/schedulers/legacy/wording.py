@@ -1,4 +1,4 @@
-"""The exact texts of kube-scheduler 1.11: one for each cause, and the messages made of them.
+"""The exact messages of kube-scheduler 1.11, for each cause and for an unschedulable pod.
 
 Upstream: pkg/scheduler/algorithm/predicates/error.go, pkg/scheduler/core/generic_scheduler.go
 (v1.11.10), FitError.Error; apimachinery pkg/util/errors/errors.go, CreateAggregateFromMessageCountMap.
@@ -20,7 +20,7 @@ from kschedx.schedulers.legacy.predicates.service_affinity import ServiceElsewhe
 
 NO_NODES: Final = "no nodes available to schedule pods"
 _AFFINITY: Final = "node(s) didn't match pod affinity/anti-affinity"
-"""Stands before each of the texts about inter-pod affinity."""
+"""The general reason that 1.11 reports along with each specific inter-pod affinity reason."""
 _NEIGHBOURS: Final[Mapping[type[Cause], str]] = {
     neighbours.RepelledByPod: "node(s) didn't satisfy existing pods anti-affinity rules",
     neighbours.AffinityLabelMissing: "node(s) didn't match pod affinity rules",
@@ -38,7 +38,7 @@ _CONDITIONS: Final = {
 
 
 def _name(key: str) -> str:
-    """The name in "namespace/name"."""
+    """Return the name part of a "namespace/name" key."""
     return key.partition("/")[2]
 
 
@@ -76,11 +76,11 @@ _ERRORS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
     ),
     claims.VolumeNotFound: lambda cause: f'could not find v1.PersistentVolume "{cause.volume}"',
 }
-"""Causes that end the whole cycle, whatever the other nodes say."""
+"""Messages for the causes that abort the whole cycle, regardless of the other nodes."""
 
 
 def error_in(verdict: Verdict | None) -> str:
-    """The error with which the scheduler ends the cycle; empty for an ordinary rejection."""
+    """Return the error with which a verdict aborts the cycle, or "" for a normal rejection."""
     causes = verdict.causes if verdict is not None else ()
     return next((_text(cause, _ERRORS) for cause in causes if type(cause) in _ERRORS), "")
 
@@ -91,13 +91,13 @@ def _text(cause: Cause, texts: Mapping[type[Cause], str | Callable[[Any], str]])
 
 
 def is_own(reason: str) -> bool:
-    """Whether a reason in a FitError can be from 1.11."""
+    """Return whether a reason in a FitError message is one that 1.11 can produce."""
     fixed = {_AFFINITY, *_NEIGHBOURS.values(), *_CONDITIONS.values(), *_TEXTS.values()}
     return reason in fixed or reason.startswith("Insufficient ")
 
 
 def texts_of(verdict: Verdict) -> list[str]:
-    """The texts of a predicate's causes, each once."""
+    """Return the scheduler's messages for a verdict's causes, without duplicates."""
     texts: list[str] = []
     for cause in verdict.causes:
         if type(cause) in _NEIGHBOURS:
@@ -108,7 +108,7 @@ def texts_of(verdict: Verdict) -> list[str]:
 
 
 def fit_error(node_count: int, per_node: Iterable[Sequence[str]]) -> str:
-    """ "0/3 nodes are available: ..." as the event and the pod's condition show it."""
+    """Build the "0/3 nodes are available: ..." message of the event and the pod's condition."""
     histogram: Counter[str] = Counter()
     for texts in per_node:
         histogram.update(texts)
@@ -117,7 +117,7 @@ def fit_error(node_count: int, per_node: Iterable[Sequence[str]]) -> str:
 
 
 def joined_errors(errors: Iterable[str]) -> str:
-    """Errors of several nodes as one text."""
+    """Join the errors of several nodes into one message, counting repeated ones."""
     counted = [
         f"{text} (repeated {count} times)" if count > 1 else text
         for text, count in sorted(Counter(errors).items())

@@ -1,1 +1,1 @@
-"""Predicates, one per file, named as in 1.11."""
+"""The predicates of kube-scheduler 1.11, one per module, under upstream's names."""

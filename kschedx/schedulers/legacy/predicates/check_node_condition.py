@@ -1,4 +1,4 @@
-"""CheckNodeCondition: only nodes that are ready, have a network and disk space, and are not cordoned.
+"""CheckNodeCondition: a node must be ready, uncordoned, and have network and disk space.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), CheckNodeConditionPredicate.
 Differences: none.
@@ -25,13 +25,13 @@ _COMPLAINTS: Final = {
 
 
 class UnhealthyNode(Cause):
-    """A condition of the node keeps pods off. Since 1.12 a taint does so."""
+    """A node condition, such as not being ready, rejects the pod. Since 1.12 a taint does this."""
 
     code: ClassVar[str] = "unhealthy-node"
     condition: str
-    """Its type, such as "Ready"."""
+    """The type of the node condition, such as "Ready"."""
     status: str
-    """Such as "False" or "Unknown"."""
+    """The status of the node condition, such as "False" or "Unknown"."""
 
     def sentence(self) -> str:
         return f"the node {self._complaint} ({self.detail()})"
@@ -48,11 +48,11 @@ class UnhealthyNode(Cause):
 
 
 REQUIRED: Final = {"Ready": "True", "OutOfDisk": "False", "NetworkUnavailable": "False"}
-"""Condition -> the only status with which a node takes pods."""
+"""The status that each node condition must have for the node to accept pods."""
 
 
 class CheckNodeCondition(NodeFilter):
-    """The rule."""
+    """The predicate that rejects nodes that are not ready, cordoned, or lack network or disk."""
 
     name: ClassVar[str] = "CheckNodeCondition"
 

@@ -1,4 +1,4 @@
-"""CheckNodeMemoryPressure, CheckNodeDiskPressure, CheckNodePIDPressure: nodes short of something.
+"""The predicates CheckNodeMemoryPressure, CheckNodeDiskPressure and CheckNodePIDPressure.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), CheckNodeMemoryPressurePredicate
 and those after it; pkg/apis/core/v1/helper/qos/qos.go, GetPodQOS.
@@ -23,7 +23,10 @@ PID_PRESSURE: Final = "PIDPressure"
 
 
 def is_best_effort(pod: Pod) -> bool:
-    """No container has a request or limit of cpu or memory; init containers do not count."""
+    """Return whether no container has a cpu or memory request or limit.
+
+    Init containers are ignored.
+    """
     return not any(
         nano(amounts.get(name, 0)) > 0
         for container in pod.spec.containers
@@ -33,7 +36,7 @@ def is_best_effort(pod: Pod) -> bool:
 
 
 class CheckNodePressure(NodeFilter):
-    """One of the rules."""
+    """The predicate that rejects nodes under one kind of pressure: memory, disk or PID."""
 
     def __init__(self, condition: str) -> None:
         self.condition = condition

@@ -1,4 +1,4 @@
-"""CheckVolumeBinding: the node can access bound volumes, and unbound claims can get one there.
+"""CheckVolumeBinding: a node must be able to access bound volumes and bind the other claims.
 
 Upstream: pkg/controller/volume/persistentvolume/scheduler_binder.go (v1.11.10), FindPodVolumes.
 Differences: all claims that fail are reported. Classes that bind late provision nothing: the gate
@@ -43,18 +43,18 @@ from kschedx.snapshot.snapshot import Snapshot
 
 @dataclass
 class Claims:
-    """A pod's claims, sorted by what a node must offer them."""
+    """A pod's PersistentVolumeClaims, grouped by what they require of a node."""
 
     everywhere: list[Cause] = field(default_factory=list)
-    """What is wrong on every node."""
+    """Problems with the claims that apply to every node."""
     bound: list[tuple[str, str, tuple[NodeTerm, ...]]] = field(default_factory=list)
-    """Claim, volume, and the nodes that can access it."""
+    """(Claim key, volume name, node affinity terms) for each bound volume with node affinity."""
     waiting: list[tuple[PersistentVolumeClaim, Matches]] = field(default_factory=list)
-    """Smallest first, with the volumes that they could get."""
+    """WaitForFirstConsumer claims, smallest first, each with the volumes that it could get."""
 
 
 class CheckVolumeBinding(ClaimFilter):
-    """The rule."""
+    """The predicate that rejects nodes where the pod's claims cannot get or access a volume."""
 
     name: ClassVar[str] = "CheckVolumeBinding"
 
@@ -100,7 +100,7 @@ class CheckVolumeBinding(ClaimFilter):
 
 
 def _unbound(key: str, claim: PersistentVolumeClaim, snapshot: Snapshot) -> Cause | None:
-    """Why the claim should have a volume already; None if it waits for the pod's node."""
+    """Return the cause for an unbound claim, or None if it waits for its first consumer."""
     name = class_of(claim)
     if not snapshot.read(StorageClass) and (name or claim.takes_default):
         return SnapshotLacks.named("StorageClass", name or "that is the default")

@@ -1,4 +1,4 @@
-"""GeneralPredicates: room, node name, host ports and node selector, all of them at once.
+"""GeneralPredicates: the combined check of resources, node name, host ports and node selector.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), GeneralPredicates.
 Differences: none.
@@ -19,7 +19,7 @@ from kschedx.schedulers.legacy.predicates.pod_fits_resources import PodFitsResou
 
 
 class GeneralPredicates(NodeFilter):
-    """The rule."""
+    """The predicate that checks resources, node name, host ports and node selector together."""
 
     name: ClassVar[str] = "GeneralPredicates"
 

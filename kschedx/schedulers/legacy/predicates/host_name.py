@@ -16,7 +16,7 @@ from kschedx.engine.plugin import NodeFilter, Prepared
 
 
 class HostName(NodeFilter):
-    """The rule."""
+    """The predicate that rejects every node except the one in the pod's spec.nodeName."""
 
     name: ClassVar[str] = "HostName"
 

@@ -31,14 +31,14 @@ Labels = Mapping[str, str]
 
 
 class Companions(Record):
-    """The pods that match all terms of one of the pod's lists at once."""
+    """The pods that match all required affinity terms, or all anti-affinity terms, of a pod."""
 
     pod: PodView
     terms: tuple[AffinityTerm, ...]
     counts: PairCounts[Keys]
-    """By the topology keys of all terms together."""
+    """Counts of the matching pods, by the combined topology domain of all the terms."""
     any: bool
-    """Such a pod runs somewhere, or did so before the dry run."""
+    """Whether a matching pod runs anywhere, or did before a dry run removed it."""
 
     @classmethod
     def of(cls, pod: PodView, terms: tuple[AffinityTerm, ...], cluster: ClusterView) -> Companions:
@@ -56,17 +56,17 @@ class Companions(Record):
         return replace(group, counts=counts, any=bool(found))
 
     def match(self, other: PodView) -> bool:
-        """Whether a pod matches all terms, wherever it runs."""
+        """Return whether `other` matches all the terms, regardless of its node."""
         return all(selects(term, self.pod.namespace, other) for term in self.terms)
 
     def counted(self, pods: Iterable[PodView], node: NodeView) -> list[Match[Keys]]:
-        """Those of the pods on this node that match, if it has all topology keys."""
+        """Return a match for each matching pod, or none if the node lacks a topology key."""
         pair = self.domain(node.labels)
         found = [pod for pod in pods if self.match(pod)] if self.terms and pair else []
         return [Match(pair, pod.key, self.terms[0]) for pod in found if pair]
 
     def domain(self, labels: Labels) -> tuple[Keys, Keys] | None:
-        """The topology keys with a node's values; None if it lacks one."""
+        """Return the terms' topology keys and a node's values for them, or None if it lacks one."""
         keys = tuple(term.topology_key for term in self.terms)
         if not all(key in labels for key in keys):
             return None
@@ -75,7 +75,10 @@ class Companions(Record):
     def changed(
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
     ) -> Companions:
-        """Nominated pods do not count: they have no node name."""
+        """Return a copy after adding pods to the node and removing pods from it.
+
+        Nominated pods are not counted, because they have no node name.
+        """
         came = [pod for pod in added if not pod.is_nominated]
         if not self.terms or not (came or removed):
             return self
@@ -83,24 +86,24 @@ class Companions(Record):
         return replace(self, counts=counts, any=self.any or any(map(self.match, came)))
 
     def on(self, labels: Labels) -> Match[Keys] | None:
-        """One of them in the domains of a node with these labels."""
+        """Return one matching pod in the same domains as a node with these labels, or None."""
         pair = self.domain(labels)
         return self.counts.example(pair) if pair and self.counts.count(pair) > 0 else None
 
 
 class Neighbours(Record):
-    """All pods whose place matters."""
+    """The pods whose location affects a pod's inter-pod affinity and anti-affinity."""
 
     near: Companions
-    """Those of the pod's required affinity."""
+    """The pods that match the pod's required affinity."""
     apart: Companions
-    """Those of its required anti-affinity."""
+    """The pods that match the pod's required anti-affinity."""
     repelling: PairCounts[str]
-    """Pods whose required anti-affinity excludes the pod."""
+    """Counts of the pods whose required anti-affinity matches the pod."""
 
 
 class MatchInterPodAffinity(FilterPlugin):
-    """The rule."""
+    """The predicate that enforces required affinity and anti-affinity between pods."""
 
     name: ClassVar[str] = "MatchInterPodAffinity"
 
@@ -108,7 +111,7 @@ class MatchInterPodAffinity(FilterPlugin):
         return Reads.SPEC
 
     def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Anti-affinity of running pods matters only if one of its terms may select the pod."""
+        """Return whether the pod has affinity terms or others' anti-affinity may select it."""
         return pod.has_affinity or any(
             (not term.namespaces or pod.namespace in term.namespaces)
             and term.selector.matches(pod.labels)
@@ -170,7 +173,7 @@ class MatchInterPodAffinity(FilterPlugin):
 
 
 def _excluding(owner: PodView, pod: PodView) -> tuple[AffinityTerm, ...]:
-    """The terms of a running pod's anti-affinity that exclude the pod."""
+    """Return the required anti-affinity terms of the running pod `owner` that select `pod`."""
     terms = owner.affinity.required_anti
     return tuple(term for term in terms if selects(term, owner.namespace, pod))
 
@@ -178,7 +181,10 @@ def _excluding(owner: PodView, pod: PodView) -> tuple[AffinityTerm, ...]:
 def _repelling(
     owner: PodView, terms: Sequence[AffinityTerm], node: NodeView
 ) -> Iterator[Match[str]]:
-    """Each of these terms, in the node's domain of the owner's last term."""
+    """Yield a match for each anti-affinity term of a running pod.
+
+    As in 1.11, all of them use the topology key of that pod's last term.
+    """
     if terms:
         key = owner.affinity.required_anti[-1].topology_key
         if key in node.labels:

@@ -17,7 +17,7 @@ from kschedx.schedulers.shared.node_affinity import mismatch
 
 
 class MatchNodeSelector(NodeFilter):
-    """The rule."""
+    """The predicate that enforces the pod's nodeSelector and required node affinity."""
 
     name: ClassVar[str] = "MatchNodeSelector"
 

@@ -1,4 +1,4 @@
-"""MaxEBSVolumeCount, MaxGCEPDVolumeCount, MaxAzureDiskVolumeCount: a node can attach only so many.
+"""The predicates that limit how many EBS, GCE PD and Azure disks a node can attach.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), MaxPDVolumeCountChecker.
 Differences: the variable KUBE_MAX_PD_VOLS is not read.
@@ -20,29 +20,32 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class Attached(NamedTuple):
-    """A volume that may count."""
+    """A volume that may count towards a node's attachment limit."""
 
     name: str
-    """Of the disk, or of a claim whose volume is not known."""
+    """The name of the disk, or the key of the claim if its volume is unknown."""
     by_claim: bool
     unread: str = ""
-    """The kind that would tell which volume the claim has, if the snapshot lacks it."""
+    """The kind that the snapshot lacks to identify the claim's volume; otherwise empty."""
 
 
 class NewVolumes(Record):
-    """The pod's own volumes that count."""
+    """The volumes of the pod being scheduled that count towards the attachment limit."""
 
     volumes: frozenset[Attached]
     snapshot: Snapshot
 
 
 class MaxVolumeCount(ClaimFilter):
-    """One of the rules."""
+    """The predicate that limits the number of attached disks of one kind on a node."""
 
     def __init__(
         self, kind: str, limit: int, disk: Callable[[Volume | PersistentVolumeSpec], str | None]
     ) -> None:
-        """`disk`: the name of a disk of this kind; None for other volumes."""
+        """Create the predicate for one kind of disk.
+
+        `disk` returns a volume's disk name, or None if the volume is of another kind.
+        """
         self.name = f"Max{kind}VolumeCount"  # type: ignore[misc]  # one class for three rules
         self.kind = kind
         self.limit = limit
@@ -74,7 +77,7 @@ class MaxVolumeCount(ClaimFilter):
                     yield from self._behind(f"{pod.namespace}/{name}", snapshot)
 
     def _behind(self, key: str, snapshot: Snapshot) -> Iterator[Attached]:
-        """The claim's disk. A claim without a known volume counts as one of every kind."""
+        """Yield the disk behind a claim. A claim with an unknown volume counts for every kind."""
         claim = snapshot.get(PersistentVolumeClaim, key)
         name = claim.spec.volume_name if claim is not None else ""
         volume = snapshot.get(PersistentVolume, name) if name else None

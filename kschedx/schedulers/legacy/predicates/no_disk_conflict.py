@@ -1,4 +1,4 @@
-"""NoDiskConflict: certain disks can be used by one pod on a node only.
+"""NoDiskConflict: some inline disks can be used by only one pod per node.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), NoDiskConflict.
 Differences: all disks in use are reported; upstream stops at the first.
@@ -17,7 +17,7 @@ from kschedx.schedulers.shared.disks import disks_in_use, exclusive_disks
 
 
 class NoDiskConflict(NodeFilter):
-    """The rule."""
+    """The predicate that rejects nodes where another pod uses one of the pod's exclusive disks."""
 
     name: ClassVar[str] = "NoDiskConflict"
 

@@ -19,14 +19,14 @@ from kschedx.engine.plugin import ClaimFilter, Prepared
 from kschedx.schedulers.legacy.claims import claims_of
 
 LABELS: Final = (BETA_ZONE, BETA_REGION)
-"""The only ones that 1.11 knows."""
+"""The zone and region labels of 1.11, which knows only the beta ones."""
 
 Place = tuple[str, str, str, tuple[str, ...]]
-"""Claim, volume, label, and the values of which the node must have one."""
+"""A volume's zone or region label, as (claim, volume, label, values allowed on the node)."""
 
 
 class NoVolumeZoneConflict(ClaimFilter):
-    """The rule."""
+    """The predicate that rejects nodes outside the zone or region of the pod's volumes."""
 
     name: ClassVar[str] = "NoVolumeZoneConflict"
 

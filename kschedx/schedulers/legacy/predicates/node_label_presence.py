@@ -16,7 +16,7 @@ from kschedx.engine.plugin import NodeFilter
 
 
 class LabelNotAsInPolicy(Cause):
-    """The scheduler's policy requires or forbids a label of the node, whatever its value."""
+    """The node lacks a label that the scheduler's policy requires, or has one that it forbids."""
 
     code: ClassVar[str] = "label-not-as-in-policy"
     label: str
@@ -32,7 +32,7 @@ class LabelNotAsInPolicy(Cause):
 
 
 class NodeLabelPresence(Record, NodeFilter):
-    """The rule. Only a policy enables it."""
+    """The predicate that requires or forbids node labels. It runs only if a policy enables it."""
 
     name: ClassVar[str] = "CheckNodeLabelPresence"
     labels: tuple[str, ...] = ()

@@ -16,7 +16,7 @@ from kschedx.schedulers.shared.host_ports import ports_in_use
 
 
 class PodFitsHostPorts(NodeFilter):
-    """The rule."""
+    """The predicate that rejects nodes on which one of the pod's host ports is in use."""
 
     name: ClassVar[str] = "PodFitsHostPorts"
 

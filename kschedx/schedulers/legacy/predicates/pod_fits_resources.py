@@ -1,4 +1,4 @@
-"""PodFitsResources: a free pod slot, and room for the pod's requests.
+"""PodFitsResources: a node must have a free pod slot and enough free resources for the pod.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), PodFitsResources.
 Differences: none.
@@ -17,16 +17,16 @@ from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.engine.plugin import NodeFilter, Prepared
 
 ALWAYS: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
-"""Checked for every pod that requests anything, even if it requests none of these."""
+"""Resources that are checked for any pod with requests, even if it requests only others."""
 
 
 class PodFitsResources(NodeFilter):
-    """The rule."""
+    """The predicate that rejects nodes without a free pod slot or enough free resources."""
 
     name: ClassVar[str] = "PodFitsResources"
 
     def __init__(self, ignored: Collection[str] = ()) -> None:
-        """`ignored`: extended resources that an extender manages."""
+        """Create the predicate. `ignored` names extended resources that an extender manages."""
         self.ignored = frozenset(ignored)
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:

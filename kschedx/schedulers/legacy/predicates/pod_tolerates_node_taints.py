@@ -1,4 +1,4 @@
-"""PodToleratesNodeTaints: a node's taints keep pods off that do not tolerate them.
+"""PodToleratesNodeTaints: a pod must tolerate the taints of its node.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), PodToleratesNodeTaints.
 Differences: all untolerated taints are reported; upstream stops at the first.
@@ -18,7 +18,7 @@ from kschedx.engine.plugin import NodeFilter, Prepared
 
 
 class PodToleratesNodeTaints(NodeFilter):
-    """The rule."""
+    """The predicate that rejects nodes with a taint that the pod does not tolerate."""
 
     name: ClassVar[str] = "PodToleratesNodeTaints"
 

@@ -50,7 +50,7 @@ PREDICATES: Final[tuple[FilterPlugin, ...]] = (
     CheckNodePressure(DISK_PRESSURE),
     MatchInterPodAffinity(),
 )
-"""A policy chooses among these; it cannot change their order."""
+"""All predicates in the order in which they run. A policy can select but not reorder them."""
 
 _ONLY_IN_POLICIES: Final = (
     HostName,
@@ -62,4 +62,4 @@ _ONLY_IN_POLICIES: Final = (
 )
 
 DEFAULT: Final = frozenset(p.name for p in PREDICATES if not isinstance(p, _ONLY_IN_POLICIES))
-"""Those of the DefaultProvider."""
+"""Names of the predicates that the DefaultProvider enables."""

@@ -19,14 +19,14 @@ from kschedx.engine.plugin import FilterPlugin, Prepared
 
 
 class ServiceElsewhere(Cause):
-    """The scheduler's policy keeps a Service's pods on nodes with equal labels."""
+    """The scheduler's policy requires a node with the same labels as the Service's other nodes."""
 
     code: ClassVar[str] = "service-elsewhere"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     labels: tuple[tuple[str, str], ...]
-    """Those that the node must have."""
+    """The labels that the node must have, as (key, value) pairs."""
     partner: str
-    """The pod whose node has them; empty if they come from the pod's nodeSelector alone."""
+    """The pod whose node sets the required labels; empty if they all come from the nodeSelector."""
 
     def sentence(self) -> str:
         wanted = ", ".join(f"{key}={value}" for key, value in self.labels)
@@ -38,16 +38,19 @@ class ServiceElsewhere(Cause):
 
 
 class ServicePods(Record):
-    """What decides about the pod's nodes."""
+    """The inputs from which CheckServiceAffinity derives the labels that a node must have."""
 
     selected: Mapping[str, str]
-    """The policy's labels that the pod's nodeSelector names."""
+    """The policy's labels that the pod's nodeSelector sets, with their values."""
     partners: Sequence[tuple[PodView, NodeView]]
-    """Pods with all labels of this one, and their nodes; none without a Service."""
+    """Pods that have all labels of this pod, each with its node; empty if it has no Service."""
 
 
 class ServiceAffinity(Record, FilterPlugin):
-    """The rule. Only a policy enables it."""
+    """The predicate that keeps a Service's pods on nodes with equal labels.
+
+    It runs only if a policy enables it.
+    """
 
     name: ClassVar[str] = "CheckServiceAffinity"
     labels: tuple[str, ...] = ()

@@ -1,4 +1,4 @@
-"""BalancedResourceAllocation: prefer nodes whose cpu and memory would be used alike.
+"""BalancedResourceAllocation: prefer nodes with similar cpu and memory utilization.
 
 Upstream: pkg/scheduler/algorithm/priorities/balanced_resource_allocation.go (v1.11.10).
 Differences: the gated BalanceAttachedNodeVolumes is not modelled.
@@ -16,7 +16,7 @@ from kschedx.schedulers.legacy.priorities.resource_allocation import (
 
 
 class BalancedResourceAllocation(ResourceAllocationPriority):
-    """The rule."""
+    """The priority that prefers nodes whose cpu and memory would be evenly utilized."""
 
     name: ClassVar[str] = "BalancedResourceAllocation"
 

@@ -1,4 +1,4 @@
-"""EqualPriority: all nodes are the same. It is used where a policy names no priority.
+"""EqualPriority: all nodes get the same score. It is used if a policy names no priority.
 
 Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), EqualPriorityMap.
 Differences: none.
@@ -13,7 +13,7 @@ from kschedx.schedulers.legacy.priorities.priority import Priority
 
 
 class Equal(Priority):
-    """The rule."""
+    """The priority that gives every node the same score."""
 
     name: ClassVar[str] = "EqualPriority"
 

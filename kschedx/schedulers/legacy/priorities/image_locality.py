@@ -18,7 +18,7 @@ _MOST_BYTES: Final = 1000 * 1024 * 1024
 
 
 class ImageLocality(Priority):
-    """The rule."""
+    """The priority that prefers nodes which already have the pod's images."""
 
     name: ClassVar[str] = "ImageLocalityPriority"
 

@@ -1,4 +1,4 @@
-"""InterPodAffinityPriority: prefer nodes near the pods that the pod likes, or that like it.
+"""InterPodAffinityPriority: score nodes by the affinity terms of the pod and of running pods.
 
 Upstream: pkg/scheduler/algorithm/priorities/interpod_affinity.go (v1.11.10).
 Differences: terms with an invalid selector count for nothing; upstream ends the cycle with an error.
@@ -16,17 +16,17 @@ from kschedx.schedulers.legacy.affinity import namespaces_of
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
 
 Domains = Mapping[str, Mapping[str, int]]
-"""Topology key -> its value -> the sum of the weights of all terms that match there."""
+"""The summed weights of the matching terms, by topology key and then by domain."""
 
 DEFAULT_HARD_WEIGHT: Final = 1
 
 
 class InterPodAffinity(Record, Priority):
-    """The rule."""
+    """The priority that scores nodes by pod affinity and anti-affinity."""
 
     name: ClassVar[str] = "InterPodAffinityPriority"
     hard_weight: int = DEFAULT_HARD_WEIGHT
-    """Of a required affinity term of a running pod: hardPodAffinitySymmetricWeight."""
+    """The weight of a running pod's required affinity term (hardPodAffinitySymmetricWeight)."""
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
@@ -39,7 +39,7 @@ class InterPodAffinity(Record, Priority):
         return domains
 
     def _matches(self, pod: PodView, cluster: ClusterView) -> Iterator[tuple[NodeView, str, int]]:
-        """Every term that matches: the running pod's node, topology key, weight."""
+        """Yield (node of the running pod, topology key, weight) for each term that matches."""
         for term, weight in _preferences(pod.affinity):
             for namespace in sorted(namespaces_of(term, pod.namespace)):
                 for name, pods in cluster.pods_in_namespace(namespace).items():
@@ -69,7 +69,10 @@ class InterPodAffinity(Record, Priority):
         )
 
     def normalize(self, state: Domains, scores: Mapping[str, int]) -> Mapping[str, int]:
-        """With upstream's floating point. The extremes are 0 at least and 0 at most."""
+        """Scale the scores to the range 0 to 10 with upstream's floating point arithmetic.
+
+        The range of raw scores that is scaled always includes 0.
+        """
         lowest, highest = min(0, *scores.values()), max(0, *scores.values())
         if lowest == highest:
             return dict.fromkeys(scores, 0)

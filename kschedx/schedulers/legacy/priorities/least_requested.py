@@ -16,7 +16,7 @@ from kschedx.schedulers.legacy.priorities.resource_allocation import (
 
 
 class LeastRequested(ResourceAllocationPriority):
-    """The rule."""
+    """The priority that prefers nodes with the most free cpu and memory."""
 
     name: ClassVar[str] = "LeastRequestedPriority"
 

@@ -16,7 +16,7 @@ from kschedx.schedulers.legacy.priorities.resource_allocation import (
 
 
 class MostRequested(ResourceAllocationPriority):
-    """The rule."""
+    """The priority that prefers nodes with the least free cpu and memory."""
 
     name: ClassVar[str] = "MostRequestedPriority"
 

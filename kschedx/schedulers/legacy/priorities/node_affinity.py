@@ -18,14 +18,17 @@ WeightedTerms = Sequence[tuple[int, NodeTerm]]
 
 
 class NodeAffinity(Priority):
-    """The rule."""
+    """The priority that scores nodes by the pod's preferred node affinity."""
 
     name: ClassVar[str] = "NodeAffinityPriority"
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> WeightedTerms:
-        """Raises CycleError for a term that cannot be parsed."""
+        """Return the pod's preferred terms with their weights.
+
+        Raises CycleError for a term that cannot be parsed.
+        """
         affinity = pod.pod.spec.affinity
         rules = affinity.node_affinity if affinity is not None else None
         terms = []

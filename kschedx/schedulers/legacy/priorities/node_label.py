@@ -14,7 +14,7 @@ from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
 
 
 class NodeLabel(Record, Priority):
-    """The rule: labelPreference in a policy, which also names it."""
+    """The priority for a policy's labelPreference, which prefers nodes with or without a label."""
 
     name: ClassVar[str] = "NodeLabelPriority"
     label: str

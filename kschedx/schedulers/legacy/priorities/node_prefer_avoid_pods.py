@@ -15,13 +15,13 @@ from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
 
 ANNOTATION: Final = "scheduler.alpha.kubernetes.io/preferAvoidPods"
 Signature = tuple[str, str] | tuple[()]
-"""Kind and uid of the pod's controller; empty if that is of another kind than _KINDS."""
+"""The kind and UID of the pod's controller; empty if its kind is not in _KINDS."""
 
 _KINDS: Final = ("ReplicationController", "ReplicaSet")
 
 
 class NodePreferAvoidPods(Priority):
-    """The rule."""
+    """The priority that avoids nodes whose preferAvoidPods annotation names the pod's owner."""
 
     name: ClassVar[str] = "NodePreferAvoidPodsPriority"
 
@@ -37,7 +37,7 @@ class NodePreferAvoidPods(Priority):
 
 
 def _avoided(annotation: str) -> list[tuple[str, str]]:
-    """(kind, uid) of the controllers; none if the annotation cannot be read."""
+    """Return (kind, UID) of each controller in a preferAvoidPods annotation; [] if invalid."""
     try:
         entries: Any = json.loads(annotation)["preferAvoidPods"]
         controllers = [entry["podSignature"]["podController"] for entry in entries]

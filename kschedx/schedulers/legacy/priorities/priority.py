@@ -1,4 +1,4 @@
-"""What all priorities share.
+"""The base class of all priorities.
 
 Upstream: pkg/scheduler/api/types.go (v1.11.10), MaxPriority.
 Differences: none.
@@ -15,7 +15,7 @@ MAX_PRIORITY: Final = 10
 
 
 class Priority(ScorePlugin):
-    """A rule that rates nodes from 0 to 10. None looks at a pod's name."""
+    """A priority function, which scores nodes from 0 to 10 and never depends on the pod's name."""
 
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC

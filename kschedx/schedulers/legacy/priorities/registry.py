@@ -28,10 +28,10 @@ from kschedx.schedulers.legacy.priorities.taint_toleration import TaintToleratio
 
 
 class WeightedPriority(NamedTuple):
-    """A priority as a policy uses it. Upstream: PriorityConfig."""
+    """A priority with the name and weight that a policy gives it. Upstream: PriorityConfig."""
 
     name: str
-    """A policy chooses the name of a priority that has arguments."""
+    """The priority's name. For a priority with arguments, the policy chooses it."""
     priority: Priority
     weight: int = 1
 
@@ -52,9 +52,9 @@ DEFAULT_PRIORITIES: Final[Priorities] = (
     WeightedPriority(_AVOID.name, _AVOID, 10000),
     *_registered(NodeAffinity(), TaintToleration()),
 )
-"""The default provider's."""
+"""The priorities that the DefaultProvider enables."""
 
 OFF: Final[Priorities] = _registered(
     ServiceSpreading(), Equal(), ImageLocality(), MostRequested(), RequestedToCapacityRatio()
 )
-"""Registered, but not in the default provider."""
+"""The priorities that a policy can enable, but that are off by default."""

@@ -1,4 +1,4 @@
-"""RequestedToCapacityRatioPriority: rate nodes by their utilization, as the policy says.
+"""RequestedToCapacityRatioPriority: score nodes by utilization, using the policy's shape.
 
 Upstream: pkg/scheduler/algorithm/priorities/requested_to_capacity_ratio.go (v1.11.10).
 Differences: none.
@@ -20,7 +20,10 @@ _FREE_IS_BEST: Final = UtilizationShape(((0, MAX_PRIORITY), (MAX_UTILIZATION, 0)
 
 
 class RequestedToCapacityRatio(Record, ResourceAllocationPriority):
-    """The rule. By default it prefers empty nodes."""
+    """The priority that maps utilization to a configured score.
+
+    By default it prefers empty nodes.
+    """
 
     name: ClassVar[str] = "RequestedToCapacityRatioPriority"
     shape: UtilizationShape = _FREE_IS_BEST

@@ -1,4 +1,4 @@
-"""Priorities by how much cpu and memory of a node would be requested.
+"""The base class of priorities that score a node by its requested cpu and memory.
 
 Upstream: pkg/scheduler/algorithm/priorities/resource_allocation.go (v1.11.10).
 Differences: the gated BalanceAttachedNodeVolumes is not modelled.
@@ -15,19 +15,22 @@ from kschedx.schedulers.legacy.priorities.priority import Priority
 
 
 class Usage(NamedTuple):
-    """One resource of a node, with the pod on it. Containers without a request count as well."""
+    """The usage of one resource on a node, including the pod being scheduled.
+
+    Containers without a request count with a default amount.
+    """
 
     requested: int
     capacity: int
 
     @property
     def over(self) -> bool:
-        """There is no capacity, or more is requested than there is."""
+        """Whether the capacity is 0 or is exceeded by the requests."""
         return self.capacity == 0 or self.requested > self.capacity
 
 
 class ResourceAllocationPriority(Priority):
-    """A priority that looks at nothing but the usage of cpu and memory."""
+    """A priority that scores a node only by its cpu and memory usage."""
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
@@ -43,5 +46,5 @@ class ResourceAllocationPriority(Priority):
         return self.rate(cpu, memory)
 
     def rate(self, cpu: Usage, memory: Usage) -> int:
-        """The score from 0 to 10."""
+        """Return the node's score, from 0 to 10, for this cpu and memory usage."""
         raise NotImplementedError

@@ -19,23 +19,23 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
 
 _ZONE_SHARE: Final = 2 / 3
-"""How much of the score a node's zone decides."""
+"""The fraction of a node's score that depends on its zone."""
 
 _Controller = ReplicationController | ReplicaSet | StatefulSet
 _CONTROLLERS: Final[Sequence[type[_Controller]]] = (ReplicationController, ReplicaSet, StatefulSet)
 
 
 class Spread(Record):
-    """The pods to be spread, and where the feasible nodes are."""
+    """The selectors of the pods to spread, and the zones of the feasible nodes."""
 
     namespace: str
     selectors: Sequence[Selector]
     zones: Mapping[str, tuple[str, str]]
-    """Node -> its region and zone. A node with neither is left out."""
+    """The (region, zone) of each node, by name. Nodes with neither label are left out."""
 
 
 class SelectorSpread(Priority):
-    """The rule."""
+    """The priority that spreads the pods of a Service or controller over nodes and zones."""
 
     name: ClassVar[str] = "SelectorSpreadPriority"
 
@@ -50,7 +50,7 @@ class SelectorSpread(Priority):
         return Spread(pod.namespace, tuple(_selectors(pod, cluster)), zones)
 
     def score(self, state: Spread, node: NodeView) -> int:
-        """How many of the pods are on the node."""
+        """Count the node's pods that belong to the same Services or controllers as the new pod."""
         if not state.selectors:
             return 0
         return sum(
@@ -76,7 +76,7 @@ class SelectorSpread(Priority):
 
 
 def _selectors(pod: PodView, cluster: ClusterView) -> Iterator[Selector]:
-    """Those of Services and controllers that select the pod, whoever has created it."""
+    """Yield the selectors of all Services and controllers that match the pod, owners or not."""
     for service in services_of(pod, cluster.snapshot):
         yield from_labels(service.spec.selector)
     for kind in _CONTROLLERS:
@@ -97,5 +97,5 @@ def _selector_of(controller: _Controller) -> Selector:
 
 
 def _rating(count: int, most: int) -> float:
-    """With upstream's floating point."""
+    """Return 10 for a count of 0, down to 0 for `most`, in upstream's floating point."""
     return MAX_PRIORITY * ((most - count) / most) if most else float(MAX_PRIORITY)

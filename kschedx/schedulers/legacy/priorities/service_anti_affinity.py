@@ -18,16 +18,16 @@ from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
 
 
 class Groups(Record):
-    """The pods to be spread, and the groups of the feasible nodes."""
+    """The selector of the pods to spread, and the group that each feasible node belongs to."""
 
     namespace: str
     selector: Selector
     groups: Mapping[str, str]
-    """Node -> the value of its label. Nodes without the label are left out."""
+    """The value of the policy's label on each node. Nodes without the label are left out."""
 
 
 class ServiceAntiAffinity(Record, Priority):
-    """The rule: serviceAntiAffinity in a policy, which also names it."""
+    """The serviceAntiAffinity priority, which spreads a Service's pods by a node label."""
 
     name: ClassVar[str] = "ServiceAntiAffinityPriority"
     label: str
@@ -41,7 +41,7 @@ class ServiceAntiAffinity(Record, Priority):
         return Groups(pod.namespace, selector, groups)
 
     def score(self, state: Groups, node: NodeView) -> int:
-        """How many of the pods are on the node."""
+        """Count the node's pods that belong to the same Service as the new pod."""
         return sum(
             pod.namespace == state.namespace
             and not pod.terminating
@@ -61,5 +61,5 @@ class ServiceAntiAffinity(Record, Priority):
 
 
 def _rating(count: int, total: int) -> int:
-    """With upstream's floating point."""
+    """Return 10 for a count of 0, down to 0 for `total`, in upstream's floating point."""
     return int(MAX_PRIORITY * ((total - count) / total)) if total else MAX_PRIORITY

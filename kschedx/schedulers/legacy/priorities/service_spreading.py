@@ -12,6 +12,6 @@ from kschedx.schedulers.legacy.priorities.selector_spread import SelectorSpread
 
 
 class ServiceSpreading(SelectorSpread):
-    """The rule."""
+    """The SelectorSpread priority under its old name, ServiceSpreadingPriority."""
 
     name: ClassVar[str] = "ServiceSpreadingPriority"

@@ -1,4 +1,4 @@
-"""TaintTolerationPriority: prefer nodes without PreferNoSchedule taints that the pod lacks.
+"""TaintTolerationPriority: prefer nodes with few untolerated PreferNoSchedule taints.
 
 Upstream: pkg/scheduler/algorithm/priorities/taint_toleration.go (v1.11.10).
 Differences: none.
@@ -18,7 +18,7 @@ from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
 
 
 class TaintToleration(Priority):
-    """The rule."""
+    """The priority that prefers nodes with few untolerated PreferNoSchedule taints."""
 
     name: ClassVar[str] = "TaintTolerationPriority"
 
