@@ -1,1 +1,1 @@
-"""The Volcano batch scheduler, as of v1.15."""
+"""A model of the Volcano batch scheduler, version 1.15."""

@@ -1,4 +1,4 @@
-"""Agenda: the queues that an action goes through, each with its jobs."""
+"""The work list of an action: the queues to process, with their jobs and tasks."""
 
 from __future__ import annotations
 
@@ -9,20 +9,20 @@ from kschedx.schedulers.volcano.session import Session
 
 
 class Agenda:
-    """Queues, jobs and tasks in the session's order."""
+    """The queues, jobs and tasks that an action has to process, in the order set by the plugins."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
         self.queues: Heap[Queue] = Heap(session.queue_before)
         self.jobs: dict[str, Heap[Job]] = {}
-        """By queue name."""
+        """The jobs to process, by queue name."""
         self.tasks: dict[str, Heap[Task]] = {}
-        """By job key."""
+        """The tasks to process, by job key."""
         self._added = 0
         self._taken = 0
 
     def add_queue(self, name: str) -> None:
-        """The queue gets its turn, with or without jobs."""
+        """Add a queue to the agenda, even if it has no jobs."""
         if name not in self.jobs:
             self.jobs[name] = Heap(self._session.job_before)
             self.queues.push(self._session.queues[name])
@@ -33,12 +33,12 @@ class Agenda:
         self._added += 1
 
     def next_job(self, queue: str) -> Job:
-        """The queue's first job; it leaves the agenda."""
+        """Remove and return the queue's first job."""
         self._session.on_progress("PodGroups", self._taken, self._added)
         self._taken += 1
         return self.jobs[queue].pop()
 
     def add_tasks(self, job: Job, tasks: list[Task]) -> None:
-        """The job gets its turn with these tasks."""
+        """Add a job to the agenda, together with the tasks to process."""
         self.tasks[job.key] = Heap(self._session.task_before, tasks)
         self.add_job(job)

@@ -1,4 +1,4 @@
-"""What a session writes to the cluster when it closes: phases, conditions, events.
+"""The phases, conditions and events that a session writes to the cluster when it closes.
 
 Upstream: pkg/scheduler/framework/session.go (closeSession, jobStatus), job_updater.go,
 cache/cache.go (RecordJobStatusEvent), api/job_info.go (FitError, TaskSchedulingReason),
@@ -36,26 +36,26 @@ class PodReport(Record):
     reason: str
     message: str
     nominated: str = ""
-    """Also written to status.nominatedNodeName."""
+    """The node that is also written to the pod's status.nominatedNodeName, if any."""
 
 
 class Closing(Record):
-    """Everything that the session writes, apart from binds and evictions."""
+    """Everything that a session writes to the cluster, apart from bindings and evictions."""
 
     groups: Mapping[str, PodGroupStatus] = field(default_factory=dict)
     """The status of every PodGroup in the session."""
     pods: Mapping[str, PodReport] = field(default_factory=dict)
-    """Only what has changed."""
+    """The PodScheduled conditions that have changed, by pod key."""
     queues: Mapping[str, Resources] = field(default_factory=dict)
-    """What the pods of each queue hold."""
+    """The resources allocated to the pods of each queue, by queue name."""
     events: tuple[tuple[str, str, str, str], ...] = ()
-    """(object, type, reason, message), those of the session included."""
+    """All events of the session, as (object, type, reason, message)."""
     messages: Mapping[str, str] = field(default_factory=dict)
-    """What is said of each job, by its key."""
+    """Volcano's status message for each job, by job key."""
 
 
 def close(session: Session) -> Closing:
-    """Look at every job once more."""
+    """Close the session, and return the statuses, conditions and events that it writes."""
     groups: dict[str, PodGroupStatus] = {}
     pods: dict[str, PodReport] = {}
     events = list(session.events)
@@ -88,7 +88,7 @@ def close(session: Session) -> Closing:
 
 
 def fit_error(session: Session, job: Job) -> str:
-    """Why the job waits, in upstream's words."""
+    """Return Volcano's message about whether a job is ready and why its tasks are pending."""
     counts = [f"{len(tasks)} {status.value}" for status, tasks in job.by_status.items() if tasks]
     counts.append(f"{job.min_available} minAvailable")
     ready = "pod group is ready" if job.ready else "pod group is not ready"
@@ -103,7 +103,10 @@ def fit_error(session: Session, job: Job) -> str:
 
 
 def _reason(session: Session, task: Task) -> PodReport:
-    """Without a message where only that of the job applies."""
+    """Return the reason and message for one task.
+
+    The message is empty if only the job's message applies.
+    """
     now = task.last or Placement(task.status, task.node, task.evicted)
     if now.status is Status.ALLOCATED:
         place = f"Pod {task.key} can possibly be assigned to {now.node}"
@@ -187,7 +190,7 @@ def _phase(job: Job, *, unschedulable: bool) -> str:
 
 
 def _written(status: PodGroupStatus) -> PodGroupStatus:
-    """The status without times, which do not count as a change."""
+    """Return a PodGroup status without timestamps, which do not count as a change."""
     conditions = tuple(
         PodGroupCondition(type=own.type, status=own.status, reason=own.reason, message=own.message)
         for own in status.conditions

@@ -1,4 +1,4 @@
-"""The configuration of the Volcano scheduler: actions, tiers of plugins, their switches and arguments.
+"""Parsing of Volcano's configuration: actions, plugin tiers, switches and arguments.
 
 Upstream: pkg/scheduler/util.go, conf/scheduler_conf.go, framework/arguments.go (v1.15).
 Differences: a value of the wrong type is an error for switches, and for arguments as upstream has it:
@@ -22,7 +22,7 @@ from kschedx.snapshot.volcano_configuration import configured_text
 
 
 class Switch(enum.Enum):
-    """What a plugin may do, by the key that turns it off."""
+    """A capability of a plugin. The value is the configuration key that turns it on or off."""
 
     JOB_ORDER = "enableJobOrder"
     JOB_READY = "enableJobReady"
@@ -38,7 +38,7 @@ class Switch(enum.Enum):
     TARGET_JOB = "enableTargetJob"
     RESERVED_NODES = "enableReservedNodes"
     JOB_ENQUEUED = "enableJobEnqueued"
-    """JobEnqueueable as well."""
+    """The switch for both the JobEnqueued and the JobEnqueueable callback."""
     VICTIM = "enabledVictim"
     JOB_STARVING = "enableJobStarving"
     OVERUSED = "enabledOverused"
@@ -53,7 +53,7 @@ class Switch(enum.Enum):
 
 
 GANG: Final = "gang"
-"""gangpreempt and gangreclaim do what preempt and reclaim do, for whole gangs."""
+"""The prefix of the actions gangpreempt and gangreclaim, which evict for whole gangs."""
 _OFF: Final = frozenset((Switch.CLUSTER_ORDER, Switch.HIERARCHY))
 """Switches that are off unless the configuration turns them on."""
 
@@ -68,11 +68,14 @@ _HARMLESS: Final = frozenset(
         "task-topology",
     )
 )
-"""Plugins that only rank nodes, protect pods that run, or look at jobs with a topology."""
+"""Unmodelled plugins that are assumed not to keep a pod pending.
+
+They only rank nodes, protect running pods, or apply to jobs with a topology.
+"""
 
 
 class Arguments(Mapping[str, Any]):
-    """Arguments by name. One of the wrong type counts as not given."""
+    """The arguments of a plugin or action, by name. A value of the wrong type counts as unset."""
 
     def __init__(self, values: Mapping[str, Any] | None = None) -> None:
         self._values = dict(values or {})
@@ -108,18 +111,18 @@ class Arguments(Mapping[str, Any]):
 
 
 def _boolean(value: object) -> bool | None:
-    """None for anything that YAML 1.1 does not read as a boolean."""
+    """Return the value as a boolean, or None if YAML 1.1 would not read it as one."""
     if isinstance(value, str):
         return BOOLEAN_WORDS.get(value)
     return value if isinstance(value, bool) else None
 
 
 class PluginOption(Record):
-    """One plugin of a tier."""
+    """The configuration of one plugin in a tier."""
 
     name: str
     switches: Mapping[Switch, bool] = field(default_factory=dict)
-    """Only those that the configuration sets."""
+    """The switches that the configuration sets explicitly."""
     arguments: Arguments = field(default_factory=Arguments)
 
     def enabled(self, switch: Switch) -> bool:
@@ -134,7 +137,7 @@ def _tier(names: str) -> Tier:
 
 
 class Configuration(Record):
-    """The default is the one that Volcano has built in."""
+    """The configuration of the Volcano scheduler. The defaults are Volcano's built-in ones."""
 
     actions: tuple[str, ...] = ("enqueue", "allocate", "backfill")
     tiers: tuple[Tier, ...] = (
@@ -142,14 +145,14 @@ class Configuration(Record):
         _tier("overcommit drf predicates proportion nodeorder"),
     )
     arguments: Mapping[str, Arguments] = field(default_factory=dict)
-    """Action -> its arguments."""
+    """The arguments of each action, by action name."""
     assumed: str = ""
-    """Why the settings are a guess; empty if they are not."""
+    """The reason why the default configuration was assumed; empty if the real one is known."""
     ignored: tuple[str, ...] = ()
     """Keys that the real scheduler ignores, such as "tiers[0].plugins[1].enableJobOder"."""
 
     def plugin(self, name: str) -> PluginOption | None:
-        """The first plugin of this name."""
+        """Return the first configured plugin with this name, or None."""
         return next((p for tier in self.tiers for p in tier if p.name == name), None)
 
     def arguments_of(self, action: str) -> Arguments:
@@ -157,7 +160,7 @@ class Configuration(Record):
 
     @property
     def texts(self) -> frozenset[str]:
-        """Every text in the arguments, names of resources among them."""
+        """All strings in the plugin and action arguments, which can include resource names."""
         plugins = (plugin.arguments for tier in self.tiers for plugin in tier)
         texts = [t for a in (*plugins, *self.arguments.values()) for i in a.items() for t in i]
         parts = (
@@ -167,23 +170,23 @@ class Configuration(Record):
 
     @property
     def may_refuse(self) -> tuple[str, ...]:
-        """Those of `not_replayed` that may keep pods waiting which get a node here."""
+        """Unmodelled actions and plugins that may keep a pod pending that the model places."""
         return tuple(name for name in self.not_replayed if name not in _HARMLESS)
 
     @property
     def not_replayed(self) -> tuple[str, ...]:
-        """Actions and plugins that affect verdicts and that kschedx does not replay."""
+        """The configured actions and plugins that affect decisions but are not modelled."""
         plugins = (p.name for tier in self.tiers for p in tier if p.name not in PLUGINS)
         return tuple(dict.fromkeys((*self.gang_evictions, *plugins)))
 
     @property
     def gang_evictions(self) -> tuple[str, ...]:
-        """Gangpreempt and gangreclaim, which are not replayed, if they are configured."""
+        """The configured gangpreempt and gangreclaim actions, which are not modelled."""
         return tuple(action for action in self.actions if action.startswith(GANG))
 
 
 class _UnreadableError(Exception):
-    """What is wrong with a configuration; the caller adds the file name."""
+    """An error in the scheduler configuration. The caller adds the file name."""
 
     def __init__(self, what: str, hint: str | None = None) -> None:
         super().__init__(what)
@@ -191,9 +194,10 @@ class _UnreadableError(Exception):
 
 
 def parse_configuration(value: object, source: str = "scheduler configuration") -> Configuration:
-    """The configuration in parsed YAML: the file itself, or the ConfigMap around it.
+    """Build a Configuration from parsed YAML, either the file itself or its ConfigMap.
 
-    `source` names it in errors. Raises KschedxError for what the real scheduler refuses too.
+    `source` names the file in errors. Raises KschedxError if the real scheduler would reject it
+    too.
     """
     try:
         if isinstance(value, Mapping) and value.get("kind") == "ConfigMap":
@@ -207,20 +211,23 @@ def parse_configuration(value: object, source: str = "scheduler configuration") 
 
 
 def parse_text(text: str, source: str = "scheduler configuration") -> Configuration:
-    """The configuration in YAML text; the default if there is none. Raises KschedxError."""
+    """Parse a configuration from YAML text. Empty text gives the default. Raises KschedxError."""
     values = [document.value for document in documents(text, source) if document.value is not None]
     return parse_configuration(values[0], source) if values else Configuration()
 
 
 def is_configuration(value: object) -> bool:
-    """Whether this is a configuration of Volcano and not one of kube-scheduler."""
+    """Return whether a parsed file is a configuration for Volcano, not for kube-scheduler."""
     return isinstance(value, Mapping) and (
         value.get("kind") == "ConfigMap" or bool({"actions", "tiers"} & value.keys())
     )
 
 
 def settings_of(config_map: ConfigMap | None) -> Configuration:
-    """The settings in a snapshot, or the default and why it is assumed."""
+    """Return the configuration in Volcano's ConfigMap.
+
+    If that is missing or invalid, return the default, with the reason in `assumed`.
+    """
     if config_map is None:
         return Configuration(assumed=f"ConfigMap {CONFIG_MAP} was not read")
     try:
@@ -275,7 +282,7 @@ def _actions(value: object) -> tuple[str, ...]:
 
 
 def _plugin(value: object, place: str, ignored: list[str]) -> PluginOption:
-    """Adds the keys without effect to `ignored`."""
+    """Parse one plugin entry, and append the keys that have no effect to `ignored`."""
     item = _mapping(value, place)
     by_key = {switch.value: switch for switch in Switch}
     switches = {}

@@ -1,4 +1,4 @@
-"""One cycle: open a session, run the actions, close it.
+"""A Volcano scheduling cycle, which runs the actions in a session and then closes it.
 
 Upstream: pkg/scheduler/scheduler.go runOnce (v1.15).
 Differences: gangpreempt and gangreclaim are not modelled.
@@ -29,7 +29,7 @@ ACTIONS: Final[dict[str, Callable[[Session], None]]] = {
 
 
 def run(session: Session) -> Closing:
-    """Run the configured actions in their order."""
+    """Run the configured actions in order, then close the session."""
     for name in session.configuration.actions:
         action = ACTIONS.get(name)
         if action is not None:

@@ -1,4 +1,4 @@
-"""FitErrors: why no node takes a task.
+"""The reasons why a task fits no node, and Volcano's message for them.
 
 Upstream: pkg/scheduler/api/unschedule_info.go (v1.15).
 Differences: none.
@@ -15,19 +15,19 @@ from kschedx.schedulers.volcano.wording import reasons
 
 
 class FitErrors(Record):
-    """What rejects one task."""
+    """The reasons why one task fits no node."""
 
     traces: Mapping[str, NodeTrace] = field(default_factory=dict)
-    """By node."""
+    """The predicate results of each node, by node name."""
     head: str = ""
-    """Replaces the first words of the text."""
+    """Text that replaces "0/N nodes are unavailable" at the start of the message."""
 
     every: str = ""
-    """What rejects the task on every node alike."""
+    """The reason that applies to all nodes, if there is one."""
 
     @classmethod
     def everywhere(cls, nodes: Iterable[str], verdict: Verdict, text: str) -> FitErrors:
-        """The task is rejected before any node is looked at."""
+        """Create the errors for a task that is rejected before any node is evaluated."""
         return cls({name: NodeTrace(name, (verdict,)) for name in nodes}, every=text)
 
     def text(self) -> str:

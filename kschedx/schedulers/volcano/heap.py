@@ -1,4 +1,4 @@
-"""Heap: a priority queue whose order may change while items are in it.
+"""A priority queue like Go's, whose items may change their order while they are in it.
 
 Upstream: pkg/scheduler/util/priority_queue.go on Go's container/heap.
 Differences: none. Python's heapq compares in another order, which shows once keys have changed.
@@ -13,7 +13,10 @@ T = TypeVar("T")
 
 
 class Heap(Generic[T]):
-    """The smallest item comes first, as far as the comparison holds still."""
+    """A binary heap that pops the smallest item first.
+
+    It is not reordered when the sort keys of its items change.
+    """
 
     def __init__(self, less: Callable[[T, T], bool], items: Iterable[T] = ()) -> None:
         self._less = less
@@ -36,7 +39,7 @@ class Heap(Generic[T]):
             place = parent
 
     def pop(self) -> T:
-        """Raises IndexError if nothing is left."""
+        """Remove and return the first item. Raises IndexError if the heap is empty."""
         items, less = self._items, self._less
         end = len(items) - 1
         items[0], items[end] = items[end], items[0]

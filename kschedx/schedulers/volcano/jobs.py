@@ -1,4 +1,4 @@
-"""Task and Job: a pod and its PodGroup during one session.
+"""Tasks and jobs, which represent pods and their PodGroups during one session.
 
 Upstream: pkg/scheduler/api/job_info.go, pod_info.go, types.go (v1.15).
 Differences: sub-jobs are not modelled.
@@ -26,7 +26,7 @@ _TRUE: Final = frozenset(("1", "t", "T", "true", "TRUE", "True"))
 
 
 class Status(enum.Enum):
-    """Of a task. Upstream: TaskStatus."""
+    """The status of a task. Upstream: TaskStatus."""
 
     PENDING = "Pending"
     ALLOCATED = "Allocated"
@@ -43,14 +43,14 @@ class Status(enum.Enum):
 
 
 HOLDING: Final = frozenset((Status.BOUND, Status.BINDING, Status.RUNNING, Status.ALLOCATED))
-"""They count as used. Upstream: AllocatedStatus."""
+"""The statuses in which a task's resources count as allocated. Upstream: AllocatedStatus."""
 SCHEDULED: Final = (Status.RUNNING, Status.BOUND, Status.FAILED, Status.SUCCEEDED)
 COMPLETED: Final = (Status.FAILED, Status.SUCCEEDED)
 EVICTABLE: Final = frozenset((Status.BOUND, Status.RUNNING))
 
 
 class Placement(Record):
-    """What a statement had planned for a task before it was undone. Upstream: TransactionContext."""
+    """A task's placement in a statement that was later undone. Upstream: TransactionContext."""
 
     status: Status
     node: str
@@ -58,7 +58,7 @@ class Placement(Record):
 
 
 class Task:
-    """A pod."""
+    """A pod and its scheduling state during one Volcano session."""
 
     __slots__ = (
         "best_effort",
@@ -100,7 +100,7 @@ class Task:
         self.status = _status(view)
         self.node = spec.node_name
         self.evicted = False
-        """Others were evicted for its place."""
+        """Whether other pods were evicted to free resources for this task."""
         self.last: Placement | None = None
         self.index = _index(view.name)
 
@@ -138,13 +138,13 @@ def _status(view: PodView) -> Status:
 
 
 def _index(name: str) -> int | None:
-    """The number at the end of "job-task-3"."""
+    """Return the number at the end of a pod name such as "job-task-3", or None."""
     parts = name.split("-")
     return int(parts[-1]) if len(parts) >= 3 and parts[-1].isdecimal() else None
 
 
 def group_of(view: PodView) -> str:
-    """The key of the pod's PodGroup; empty if it names none."""
+    """Return the key of the pod's PodGroup, or "" if it names none."""
     name = view.pod.metadata.annotations.get(GROUP_ANNOTATION, "")
     return f"{view.namespace}/{name}" if name else ""
 
@@ -168,7 +168,7 @@ class Job:
             None if spec.min_resources is None else Resources.of(spec.min_resources)
         )
         self.tasks: dict[str, Task] = {}
-        """By uid."""
+        """The job's tasks, by UID."""
         self.by_status: dict[Status, dict[str, Task]] = {status: {} for status in Status}
         self.allocated = Resources()
         self.pending_best_effort = 0
@@ -189,7 +189,7 @@ class Job:
             self.pending_best_effort += 1
 
     def update(self, task: Task, status: Status) -> None:
-        """The task has another status now."""
+        """Set a task's status and update the job's totals."""
         del self.by_status[task.status][task.uid]
         if task.status in HOLDING:
             self.allocated.sub(task.request)
@@ -206,7 +206,7 @@ class Job:
 
     @property
     def ready_count(self) -> int:
-        """Tasks that have a node for good, or have succeeded."""
+        """The number of tasks that are allocated, binding, bound, running or succeeded."""
         return self.count(_READY)
 
     @property
@@ -237,11 +237,11 @@ class Job:
 
     @property
     def elastic(self) -> Resources:
-        """What it has beyond its minimum."""
+        """The resources allocated to the job beyond its minResources."""
         return self.allocated.exceeding(self.min_resources or Resources())
 
     def ungated(self, wanted: Resources) -> Resources:
-        """The resources without what gated pods ask for. Upstream: DeductSchGatedResources."""
+        """Return `wanted` minus the requests of gated pods. Upstream: DeductSchGatedResources."""
         rest = wanted.copy()
         for task in self.tasks.values():
             if task.gated and not task.only_queue_gate:
@@ -255,9 +255,9 @@ class Job:
     def lacking_role(
         self, statuses: Iterable[Status], *, best_effort_too: bool = False
     ) -> str | None:
-        """A role with fewer such tasks than its minimum; None if all have enough.
+        """Return a role that has fewer tasks in these statuses than its minimum, or None.
 
-        Nobody asks if the whole group needs fewer pods than all roles together.
+        Roles are not checked if the group's minMember is below the sum of the roles' minimums.
         """
         if not self.role_min or self.min_available < self.role_total:
             return None

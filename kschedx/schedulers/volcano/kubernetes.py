@@ -1,4 +1,4 @@
-"""The release of Kubernetes whose plugins Volcano has built in."""
+"""The Kubernetes release whose scheduler plugins are built into Volcano."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""LiveCluster: the cluster as kube-scheduler's plugins see it during one session.
+"""The cluster as kube-scheduler's plugins see it during one Volcano session.
 
 Upstream: pkg/scheduler/plugins/util/k8s/snapshot.go, pkg/scheduler/api/node_info.go (v1.15).
 Differences: none.
@@ -10,7 +10,7 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 
 
 class LiveCluster(ClusterView):
-    """Changes in place as the session goes on. The given cluster stays as it is."""
+    """A mutable copy of a cluster view, updated as the session places and evicts pods."""
 
     def __init__(self, cluster: ClusterView) -> None:
         by_namespace = {
@@ -32,16 +32,16 @@ class LiveCluster(ClusterView):
         own.pop("required_anti_affinities", None)
 
     def place(self, pod: PodView, node: str) -> None:
-        """The pod is on the node now."""
+        """Add the pod to the node."""
         self._change(self.nodes[node].with_pod(pod), pod)
 
     def restore(self, pod: PodView, node: str) -> None:
-        """The pod is on the node again, if it had left."""
+        """Add the pod back to the node, unless it is already there."""
         if all(other.key != pod.key for other in self.nodes[node].pods):
             self.place(pod, node)
 
     def remove(self, pod: PodView, node: str) -> None:
-        """The pod has left the node, if it was there."""
+        """Remove the pod from the node, if it is there."""
         self._change(self.nodes[node].without((pod,)), pod)
 
     def _change(self, view: NodeView, pod: PodView) -> None:

@@ -1,4 +1,4 @@
-"""Memory: what was found out about a node holds until the pods on it change."""
+"""A cache of per-node results, each valid until the pods on its node change."""
 
 from __future__ import annotations
 
@@ -11,23 +11,24 @@ T = TypeVar("T")
 
 
 class Memory:
-    """Answers about nodes during one session."""
+    """A cache of per-node results during one session."""
 
     def __init__(self, nodes: Mapping[str, Node]) -> None:
         self._nodes = nodes
         self._changes: list[Node] = []
-        """Every node whose pods have changed, in order."""
+        """A log of the nodes whose pods have changed, in order."""
         self._known: dict[Hashable, tuple[int, dict[str, Any]]] = {}
-        """Question -> the number of changes that the answers take into account, and the answers."""
+        """For each cache key, the length of `_changes` at its last update and the results."""
 
     def changed(self, node: Node) -> None:
-        """The pods on the node are others now."""
+        """Invalidate the cached results for a node whose pods have changed."""
         self._changes.append(node)
 
     def of_each_node(self, question: Hashable, ask: Callable[[Node], T]) -> Mapping[str, T]:
-        """The answers by node name. Only nodes that have changed are asked about again.
+        """Return `ask(node)` by node name, computing it again only for nodes that changed.
 
-        Whoever asks an equal question must get the same answer about the same pods on a node.
+        `question` is the cache key. Calls with equal keys must give the same result for a node with
+        the same pods.
         """
         now = len(self._changes)
         then, answers = self._known.get(question, (now, None))

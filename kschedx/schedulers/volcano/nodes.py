@@ -1,4 +1,4 @@
-"""Node: what a node has left during one session.
+"""The resource accounting of a node during one session.
 
 Upstream: pkg/scheduler/api/node_info.go (v1.15).
 Differences: oversubscription is not modelled.
@@ -27,7 +27,7 @@ class Node:
 
     def __init__(self, view: NodeView) -> None:
         self.view = view
-        """When the session opened."""
+        """The node and its pods as they were when the session opened."""
         self.name = view.name
         self.allocatable = Resources.of(view.node.status.allocatable)
         self.idle = self.allocatable.copy()
@@ -64,13 +64,13 @@ class Node:
 
     @property
     def future_idle(self) -> Resources:
-        """What is free once all that leave are gone and all that wait for them have come."""
+        """The resources that are free once releasing tasks are gone and pipelined ones run."""
         free = self.idle.plus(self.releasing)
         free.sub(self.pipelined)
         return free
 
     def lacks(self, request: Resources) -> list[str]:
-        """The resources that the request lacks here, also once those that leave are gone."""
+        """Return the resources of which the request needs more than `future_idle` has."""
         idle, leaving, coming = self.idle, self.releasing, self.pipelined
         found = []
         if request.cpu >= idle.cpu + leaving.cpu - coming.cpu + TOLERANCE:

@@ -1,4 +1,4 @@
-"""What a session has decided, as the rest of kschedx reads it."""
+"""Conversion of a session's results into the Batch that the rest of kschedx reads."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _PENDING = "Pending"
 
 
 def queue_states(session: Session) -> dict[str, QueueState]:
-    """The queues as the session found them. To be asked before it runs."""
+    """Return the initial state of each queue. Call this before the session's actions run."""
     capacity = session.plugin("capacity")
     plugin = capacity or session.plugin("proportion")
     accounts: dict[str, QueueAccount] = getattr(plugin, "accounts", {})
@@ -77,7 +77,7 @@ def _queue_state(
 
 
 def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) -> Batch:
-    """The whole outcome. `queues`: what `queue_states` has returned."""
+    """Build the Batch for a closed session. `queues` is the result of `queue_states`."""
     groups = {job.key: _group(job, session, closing) for job in session.jobs.values()}
     queues_read = session.cluster.snapshot.read(Queue)
     for key, group in session.ignored.items():
@@ -117,7 +117,7 @@ def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) 
 
 
 def _by_groups(session: Session) -> Iterator[str]:
-    """What the groups and queues use and is not replayed."""
+    """Yield the unmodelled features that the session's PodGroups and queues use."""
     specs = [job.group.spec for job in session.jobs.values()]
     if any(spec.network_topology is not None for spec in specs):
         yield "network topologies (HyperNodes)"
@@ -153,7 +153,7 @@ def _group(job: Job, session: Session, closing: Closing) -> Group:
 
 
 def _tried(job: Job, session: Session) -> bool:
-    """Whether allocate has looked at any of its tasks."""
+    """Return whether the allocate action has tried any of the job's tasks."""
     return bool(session.fit_errors.get(job.key)) or any(
         uid in session.held_back or task.last is not None for uid, task in job.tasks.items()
     )
@@ -175,7 +175,7 @@ def _member(task: Task, job: Job, session: Session) -> Member:
 
 
 def _causes(task: Task, status: Status, job: Job, session: Session) -> Iterator[Cause]:
-    """Why a task without a node for good does not start, apart from single nodes."""
+    """Yield why an unbound task does not start, apart from rejections by individual nodes."""
     if task.node and task.status in HOLDING and task.status is not Status.ALLOCATED:
         return
     if task.status in (Status.SUCCEEDED, Status.FAILED, Status.RELEASING):
@@ -201,7 +201,7 @@ def _causes(task: Task, status: Status, job: Job, session: Session) -> Iterator[
 
 
 def _of_cluster(cause: Cause, session: Session) -> Cause:
-    """A queue that deserves all that there is does not stand in the pod's way: the cluster does."""
+    """Replace a BeyondDeserved cause with ClusterFull if the queue deserves the whole cluster."""
     if isinstance(cause, BeyondDeserved) and all(
         each.limit >= unit_amount(each.resource, session.total.get(each.resource))
         for each in cause.shortages

@@ -1,4 +1,4 @@
-"""Which nodes take a task, and which of them is best.
+"""Filtering of the nodes that a task fits, and selection of the best one.
 
 Upstream: pkg/scheduler/util/predicate_helper.go, scheduler_helper.go (v1.15).
 Differences: all nodes are checked. Of several best nodes the first wins, where upstream draws one.
@@ -18,11 +18,14 @@ from kschedx.schedulers.volcano.resources import unit_amount
 from kschedx.schedulers.volcano.session import Session
 
 Test = Callable[[Session, Task, Node], tuple[Verdict, ...]]
-"""What rejects a task on a node."""
+"""A function that returns the verdicts which reject a task on a node; empty if it fits."""
 
 
 class Search:
-    """Looks for nodes. What rejects one task of a role counts for the role's other tasks."""
+    """A search for the nodes that tasks fit.
+
+    A node that rejects one task counts as rejected for all tasks of the job with the same role.
+    """
 
     def __init__(self, session: Session, test: Test) -> None:
         self._session = session
@@ -32,7 +35,7 @@ class Search:
     def fitting(
         self, task: Task, nodes: Sequence[Node]
     ) -> tuple[list[Node], Mapping[str, NodeTrace]]:
-        """The nodes that take the task, and what rejects it on the others."""
+        """Return the nodes that the task fits, and the rejections on the other nodes."""
         role = (task.job.key, task.role) if task.role and task.job is not None else None
         known = self._known.get(role, {}) if role is not None else {}
         rejected = {**self._rejected(task, nodes, known), **known}
@@ -59,7 +62,7 @@ class Search:
 
 
 def with_resources(session: Session, task: Task, node: Node) -> tuple[Verdict, ...]:
-    """Room first: where it lacks, nothing else is checked."""
+    """Check the node's free resources for the task, and run the predicates if they suffice."""
     lacking = node.lacks(task.request)
     if not lacking:
         return session.predicate(task, node)
@@ -71,18 +74,18 @@ def with_resources(session: Session, task: Task, node: Node) -> tuple[Verdict, .
 
 
 def without_resources(session: Session, task: Task, node: Node) -> tuple[Verdict, ...]:
-    """For tasks that request nothing."""
+    """Run the predicates without checking resources, for tasks that request none."""
     return session.predicate(task, node)
 
 
 def where_evictions_help(session: Session, task: Task, node: Node) -> tuple[Verdict, ...]:
-    """Rejections that an eviction may end do not count."""
+    """Run the predicates, but reject the node only if no eviction could make the task fit."""
     verdicts = session.predicate(task, node)
     return verdicts if unresolvable(verdicts) else ()
 
 
 def with_room_now(session: Session, task: Task, nodes: Sequence[Node]) -> list[Node]:
-    """Those of the nodes where the task need not wait for others to leave."""
+    """Return the nodes whose idle resources fit the task without waiting for pods to end."""
     request = task.request
     question = with_room_now, request.key
     fits = session.memory.of_each_node(question, lambda node: request.within(node.idle))
@@ -90,19 +93,19 @@ def with_room_now(session: Session, task: Task, nodes: Sequence[Node]) -> list[N
 
 
 def room_later(session: Session, task: Task) -> Mapping[str, bool]:
-    """By node name: whether the task has room once those that leave are gone."""
+    """Return, by node name, whether the task fits once terminating pods are gone."""
     request = task.request
     question = room_later, request.key
     return session.memory.of_each_node(question, lambda node: request.within(node.future_idle))
 
 
 def unresolvable(verdicts: Iterable[Verdict]) -> bool:
-    """Whether no eviction helps."""
+    """Return whether any verdict is a rejection that eviction cannot resolve."""
     return any(verdict.outcome is Outcome.UNRESOLVABLE for verdict in verdicts)
 
 
 def best(session: Session, task: Task, nodes: Sequence[Node]) -> Node | None:
-    """The node with the highest score; None if scoring fails."""
+    """Return the node with the highest score for the task, or None if scoring fails."""
     session.ties.pop(task.uid, None)
     if len(nodes) == 1:
         return nodes[0]
@@ -120,7 +123,7 @@ def best(session: Session, task: Task, nodes: Sequence[Node]) -> Node | None:
 def by_score(
     session: Session, task: Task, nodes: Sequence[Node], wanted: Callable[[Node], bool]
 ) -> list[Node]:
-    """The wanted ones of the nodes, those with the highest score first."""
+    """Return the nodes that pass `wanted`, sorted by descending score."""
     try:
         scores = session.scores(task, nodes)
     except CycleError:

@@ -1,4 +1,4 @@
-"""Plugin: the callbacks that a plugin of Volcano may register.
+"""The base class of Volcano plugins, with the callbacks that they can register.
 
 Upstream: pkg/scheduler/framework/interface.go, session_plugins.go, api/types.go (v1.15).
 Differences: a plugin registers a callback by defining its method, and yields causes.
@@ -19,7 +19,7 @@ from kschedx.schedulers.volcano.world import World
 
 
 class Plugin:
-    """One plugin during one session."""
+    """A Volcano plugin. Each session creates its own instances."""
 
     name: ClassVar[str]
 
@@ -42,41 +42,41 @@ class Plugin:
     # Jobs
 
     def job_valid(self, job: Job) -> Cause | None:
-        """Why the job cannot run at all."""
+        """Return why the job is invalid and cannot run, or None if it is valid."""
         raise NotImplementedError
 
     def job_enqueueable(self, job: Job) -> Cause | bool:
-        """A cause rejects the job, True admits it, False leaves it to others."""
+        """Return a cause to reject the job, True to admit it, or False to abstain."""
         raise NotImplementedError
 
     def job_enqueued(self, job: Job) -> None:
-        """The job was admitted."""
+        """Update the plugin's state after a job was admitted to its queue."""
         raise NotImplementedError
 
     def job_ready(self, job: Job) -> bool:
-        """Enough tasks have a node."""
+        """Return whether enough of the job's tasks have a node for it to start."""
         raise NotImplementedError
 
     def job_pipelined(self, job: Job) -> bool | None:
-        """Enough tasks have a node or wait for one to be freed; None leaves it to others."""
+        """Return whether enough tasks have a node or are pipelined to one, or None to abstain."""
         raise NotImplementedError
 
     def job_starving(self, job: Job) -> bool:
-        """The job may take room from others."""
+        """Return whether the job needs more resources and may evict other pods to get them."""
         raise NotImplementedError
 
     # Queues
 
     def overused(self, queue: Queue) -> bool:
-        """The queue has all that it deserves."""
+        """Return whether the queue already has its whole deserved share."""
         raise NotImplementedError
 
     def allocatable(self, queue: Queue, task: Task) -> Cause | None:
-        """Why the queue may not take the task now."""
+        """Return why the queue cannot allocate the task now, or None if it can."""
         raise NotImplementedError
 
     def preemptive(self, queue: Queue, task: Task) -> Cause | None:
-        """Why the queue may not take room from other queues for the task."""
+        """Return why the queue may not reclaim from other queues for the task, or None."""
         raise NotImplementedError
 
     # Victims: those of the candidates that may be evicted; None abstains.
@@ -90,36 +90,43 @@ class Plugin:
     # Nodes
 
     def pre_predicate(self, task: Task) -> Verdict | None:
-        """What rejects the task on every node; prepares `predicate`."""
+        """Prepare `predicate` for a task.
+
+        Returns a verdict if the task is rejected on every node, otherwise None.
+        """
         raise NotImplementedError
 
     def predicate(self, task: Task, node: Node) -> tuple[Verdict, ...]:
-        """What rejects the task on the node, resources aside."""
+        """Return the verdicts that reject the task on the node, not counting resources."""
         raise NotImplementedError
 
     def node_order(self, task: Task, node: Node) -> float:
-        """The score of a node by itself."""
+        """Return the node's score for the task, independent of the other nodes."""
         raise NotImplementedError
 
     def shape(self, task: Task) -> Hashable | None:
-        """Tasks of one shape that request the same get the same `predicate` and `node_order`.
+        """Return a key for caching the results of `predicate` and `node_order` for a task.
 
-        That is, on a node with the same pods. None: it depends on more than the node.
+        Tasks with equal keys and requests get the same results on a node with the same pods. None
+        means that the results depend on more than the node.
         """
         return None
 
     def batch_node_order(self, task: Task, nodes: Sequence[Node]) -> Mapping[str, float]:
-        """The scores of nodes that are compared with each other; CycleError if it fails."""
+        """Return scores that compare the nodes with each other. Raises CycleError on failure."""
         raise NotImplementedError
 
     # Events
 
     def allocated(self, task: Task) -> bool:
-        """The task has got a node. False: the plugin fails, and the task has to leave again."""
+        """Update the plugin's state after a task was placed on a node.
+
+        Returns False if the plugin fails, in which case the placement must be undone.
+        """
         raise NotImplementedError
 
     def deallocated(self, task: Task) -> None:
-        """The task has lost its node."""
+        """Update the plugin's state after a task was removed from its node."""
         raise NotImplementedError
 
 
@@ -145,9 +152,9 @@ SWITCHES: Final[Mapping[str, Switch | None]] = {
     "allocated": None,
     "deallocated": None,
 }
-"""Callback -> the switch that turns it off; None: it is always on."""
+"""The switch that enables each callback; None for a callback that is always enabled."""
 
 
 def registers(plugin: Plugin, callback: str) -> bool:
-    """Whether the plugin defines this callback."""
+    """Return whether the plugin defines this callback."""
     return getattr(type(plugin), callback) is not getattr(Plugin, callback)

@@ -1,4 +1,4 @@
-"""QueueAccount: what a queue has, wants and may take, as proportion and capacity count it.
+"""The resource accounting of queues, shared by the proportion and capacity plugins.
 
 Upstream: pkg/scheduler/plugins/proportion/proportion.go, capacity/capacity.go (v1.15).
 Differences: queues below other queues are not modelled.
@@ -18,10 +18,10 @@ from kschedx.schedulers.volcano.world import OPEN, World
 
 
 class QueueAccount:
-    """One queue."""
+    """The allocated, requested and deserved resources and the limits of one queue."""
 
     def __init__(self, queue: Queue, jobs: Sequence[Job], others_left: Resources) -> None:
-        """`others_left`: the cluster without what queues are guaranteed."""
+        """Sum up the queue's jobs. `others_left` is the cluster's total minus all guarantees."""
         self.queue = queue
         self.has_jobs = bool(jobs)
         self.guarantee = Resources.of(queue.spec.guarantee.resource)
@@ -50,7 +50,7 @@ class QueueAccount:
                 self.inqueue.add(job.ungated(job.min_resources.exceeding(job.allocated)))
 
     def admits(self, job: Job) -> Cause | bool:
-        """Upstream: JobEnqueueable."""
+        """Return True if the queue admits the job, else the cause. Upstream: JobEnqueueable."""
         if self.queue.status.state != OPEN:
             return QueueNotOpen(self.queue.name, self.queue.status.state)
         asked = job.min_resources
@@ -65,7 +65,7 @@ class QueueAccount:
 
 
 def accounts(world: World) -> dict[str, QueueAccount]:
-    """By queue name."""
+    """Return the resource account of each queue, by queue name."""
     guaranteed = Resources()
     for queue in world.queues.values():
         guaranteed.add(Resources.of(queue.spec.guarantee.resource))
@@ -79,7 +79,7 @@ def accounts(world: World) -> dict[str, QueueAccount]:
 def shortages(
     names: Iterable[str], asked: Resources, taken: Resources, limit: Resources
 ) -> tuple[Shortage, ...]:
-    """The numbers behind the names of resources that do not suffice."""
+    """Return the requested, used and maximum amount for each insufficient resource in `names`."""
     return tuple(
         Shortage(name, *(unit_amount(name, own.get(name)) for own in (asked, taken, limit)))
         for name in names

@@ -1,4 +1,4 @@
-"""Resources: amounts as Volcano adds and compares them.
+"""Resource amounts, added and compared the way Volcano does.
 
 Upstream: pkg/scheduler/api/resource_info.go (v1.15).
 Differences: none.
@@ -21,12 +21,12 @@ from kschedx.api.quantity import (
 from kschedx.cluster.accounting import Amounts
 
 TOLERANCE: Final = 0.1
-"""Smaller differences do not count. Upstream: minResource."""
+"""The difference below which two amounts count as equal. Upstream: minResource."""
 _HUGEPAGES: Final = "hugepages-"
 
 
 def counted(resource: str) -> bool:
-    """Whether Volcano keeps track of a resource besides cpu, memory and pods."""
+    """Return whether Volcano tracks a resource other than cpu, memory and pods."""
     return (
         resource == EPHEMERAL_STORAGE
         or resource.startswith(_HUGEPAGES)
@@ -35,7 +35,10 @@ def counted(resource: str) -> bool:
 
 
 class Resources:
-    """Cpu in milli, memory in bytes, pods as a number, everything else in thousandths."""
+    """Amounts of resources, in Volcano's units.
+
+    CPU is in millicores, memory in bytes, pods are a count, and everything else is in thousandths.
+    """
 
     __slots__ = ("cpu", "memory", "scalars")
 
@@ -48,7 +51,7 @@ class Resources:
 
     @classmethod
     def of(cls, quantities: Mapping[str, Quantity]) -> Resources:
-        """A list of quantities, as in a node's allocatable."""
+        """Convert a Kubernetes resource list, such as a node's allocatable."""
         found = cls()
         for name, quantity in quantities.items():
             if name == CPU:
@@ -63,7 +66,7 @@ class Resources:
 
     @classmethod
     def requested(cls, thousandths: Amounts) -> Resources:
-        """What one pod requests, from sums in thousandths."""
+        """Convert one pod's total requests, given in thousandths, and add one pod slot."""
         scalars = {name: float(value) for name, value in thousandths.items() if counted(name)}
         memory = -(-thousandths.get(MEMORY, 0) // 1000)
         return cls(float(thousandths.get(CPU, 0)), float(memory), {PODS: 1.0, **scalars})
@@ -75,7 +78,7 @@ class Resources:
         return Resources(self.cpu, self.memory, dict(self.scalars))
 
     def items(self) -> Iterable[tuple[str, float]]:
-        """Every resource that is mentioned, cpu and memory first."""
+        """Return all (resource name, amount) pairs, cpu and memory first."""
         return ((CPU, self.cpu), (MEMORY, self.memory), *self.scalars.items())
 
     def get(self, name: str) -> float:
@@ -91,7 +94,7 @@ class Resources:
             scalars[name] = scalars.get(name, 0.0) + value
 
     def sub(self, other: Resources) -> None:
-        """May leave amounts below 0."""
+        """Subtract `other` in place. Amounts can become negative."""
         self.cpu -= other.cpu
         self.memory -= other.memory
         scalars = self.scalars
@@ -114,7 +117,7 @@ class Resources:
         return Resources(self.cpu * factor, self.memory * factor, scalars)
 
     def exceeding(self, other: Resources) -> Resources:
-        """What is more than in the other; nothing below 0."""
+        """Return the amounts by which these resources exceed `other`, or 0 where they do not."""
         return Resources(
             max(self.cpu - other.cpu, 0.0),
             max(self.memory - other.memory, 0.0),
@@ -122,22 +125,22 @@ class Resources:
         )
 
     def without_zeros(self) -> Resources:
-        """The same amounts; scalars of 0 are not mentioned."""
+        """Return a copy without the scalar resources whose amount is 0."""
         return Resources(self.cpu, self.memory, {n: v for n, v in self.scalars.items() if v})
 
     def within(self, other: Resources) -> bool:
-        """Every amount is at most that of the other; what the other lacks counts as 0."""
+        """Return whether no amount exceeds that in `other`. A missing resource counts as 0."""
         if not (self.cpu < other.cpu + TOLERANCE and self.memory < other.memory + TOLERANCE):
             return False
         have = other.scalars
         return all(value < have.get(name, 0.0) + TOLERANCE for name, value in self.scalars.items())
 
     def beyond(self, other: Resources) -> list[str]:
-        """The resources for which `within` fails, in upstream's order."""
+        """Return the names of the resources that exceed `other`, in upstream's order."""
         return [name for name, value in self.items() if not value < other.get(name) + TOLERANCE]
 
     def lacking(self, limit: Resources, request: Resources) -> list[str]:
-        """Requested resources of which this is more than the limit. Pods do not count.
+        """Return the resources in `request` whose amount here exceeds `limit`, except pods.
 
         Upstream: LessEqualWithDimensionAndResourcesName.
         """
@@ -150,7 +153,7 @@ class Resources:
         return found
 
     def capped(self, limit: Resources, *, missing_is_zero: bool) -> None:
-        """No amount stays above the limit's."""
+        """Lower each amount to at most that in `limit`, in place."""
         self.cpu = min(self.cpu, limit.cpu)
         self.memory = min(self.memory, limit.memory)
         for name, value in self.scalars.items():
@@ -163,7 +166,7 @@ class Resources:
                 self.scalars.setdefault(name, 0.0)
 
     def raised(self, other: Resources) -> None:
-        """No amount stays below the other's."""
+        """Raise each amount to at least that in `other`, in place."""
         self.cpu = max(self.cpu, other.cpu)
         self.memory = max(self.memory, other.memory)
         for name, value in other.scalars.items():
@@ -171,27 +174,27 @@ class Resources:
 
     @property
     def key(self) -> tuple[tuple[str, float], ...]:
-        """Equal for the same amounts."""
+        """A hashable key that is equal for equal amounts."""
         return tuple(self.items())
 
     @property
     def names(self) -> list[str]:
-        """The resources with an amount."""
+        """Names of the resources whose amount is above zero."""
         return [name for name, value in self.items() if value >= TOLERANCE]
 
     @property
     def empty(self) -> bool:
-        """No amount of anything; pods do not count."""
+        """Whether all amounts are zero, not counting pods."""
         return not any(value >= TOLERANCE for name, value in self.items() if name != PODS)
 
     def same(self, other: Resources) -> bool:
-        """Exactly the same amounts."""
+        """Return whether all amounts equal those in `other` exactly, without tolerance."""
         return (
             self.cpu == other.cpu and self.memory == other.memory and self.scalars == other.scalars
         )
 
     def amounts(self) -> dict[str, int]:
-        """As the rest of kschedx counts: cpu in milli, everything else in whole units."""
+        """Return the amounts in kschedx's units: cpu in millicores, the rest in whole units."""
         known = {
             name: unit_amount(name, value)
             for name, value in self.items()
@@ -201,20 +204,20 @@ class Resources:
 
 
 def unit_amount(name: str, value: float) -> int:
-    """Cpu in milli, everything else in whole units."""
+    """Convert a Volcano amount to kschedx's units: cpu in millicores, the rest in whole units."""
     if name in (CPU, MEMORY, PODS):
         return round(value)
     return -(-round(value) // 1000)
 
 
 def share(part: float, whole_amount: float) -> float:
-    """How much of an amount is taken; of nothing, anything is all."""
+    """Return `part / whole_amount`. If the whole is 0, return 1, or 0 if the part is 0 too."""
     if whole_amount == 0:
         return 0.0 if part == 0 else 1.0
     return part / whole_amount
 
 
 def largest_share(taken: Resources, of: Resources, names: Iterable[str] | None = None) -> float:
-    """The share of the resource of which most is taken."""
+    """Return the dominant share, which is the largest ratio of `taken` to `of` in any resource."""
     shares = [share(taken.get(name), of.get(name)) for name in (names or of.names)]
     return max(shares, default=0.0)

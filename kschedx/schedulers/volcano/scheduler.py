@@ -1,4 +1,4 @@
-"""The Volcano scheduler: one session decides about all queues, groups and their pods."""
+"""The Volcano scheduler, which decides about all queues, PodGroups and pods in one session."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class _Decided(Record):
-    """What one session has decided about one cluster."""
+    """The results of one session, with the cluster state that it ran on."""
 
     cluster: ClusterView
     closing: Closing
@@ -39,7 +39,7 @@ class _Decided(Record):
 
 
 class VolcanoScheduler(Scheduler):
-    """Volcano with one configuration. It remembers its last session, which many questions share."""
+    """The Volcano scheduler with one configuration. It caches the results of its last session."""
 
     abilities: ClassVar[frozenset[Ability]] = frozenset((Ability.BATCH,))
     name = "Volcano 1.15"
@@ -61,7 +61,10 @@ class VolcanoScheduler(Scheduler):
         return self._last
 
     def batch(self, cluster: ClusterView, on_progress: OnProgress = no_progress) -> Batch:
-        """Raises KschedxError where Volcano itself fails."""
+        """Run a session and return its results.
+
+        Raises KschedxError if Volcano itself would fail.
+        """
         try:
             return self._decide(cluster, on_progress).batch
         except CycleError as error:
@@ -82,7 +85,7 @@ class VolcanoScheduler(Scheduler):
         every_rule: bool = True,
         dry_runs: bool = True,
     ) -> Mapping[str, Attempt]:
-        """One session over the whole cluster, with these pods in it."""
+        """Run one session on the cluster with these pods added, and return their attempts."""
         for pod in pods:
             known = cluster.waiting.get(pod.key)
             if known is None or known.pod is not pod.pod:

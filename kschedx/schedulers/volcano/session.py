@@ -1,4 +1,4 @@
-"""Session: one cycle's world with its plugins, and how their answers are combined.
+"""A scheduling session, which calls the configured plugins and combines their results.
 
 Upstream: pkg/scheduler/framework/session_plugins.go (v1.15).
 Differences: none for the plugins that are replayed.
@@ -52,7 +52,7 @@ PLUGINS: Final[dict[str, type[Plugin]]] = {
 
 
 class Session(World):
-    """One cycle."""
+    """One Volcano scheduling cycle, with its jobs, nodes, queues and plugins."""
 
     def __init__(
         self,
@@ -64,20 +64,20 @@ class Session(World):
         self.configuration = configuration
         self.on_progress = on_progress
         self.fit_errors: dict[str, dict[str, FitErrors]] = {}
-        """Job key -> task uid -> why no node takes the task."""
+        """The reasons why a task fits no node, by job key and then by task UID."""
         self.refused: dict[str, Cause] = {}
-        """Job key -> why it was not enqueued."""
+        """The reason why a job was not enqueued, by job key."""
         self.held_back: dict[str, Cause] = {}
-        """Task uid -> why its queue may not take it now."""
+        """The reason why a task's queue could not allocate it, by task UID."""
         self.overused_queues: set[str] = set()
-        """Queues whose jobs allocate left out."""
+        """Names of the queues that the allocate action skipped because they were overused."""
         self.ties: dict[str, tuple[str, ...]] = {}
-        """Task uid -> the nodes of which the real scheduler would draw one."""
+        """The equally good nodes among which the real scheduler picks at random, by task UID."""
         self.found_victims = False
-        """Some task could take room from others: where, and from whom, is random in part."""
+        """Whether victims were found for any task. Their choice is partly random in Volcano."""
         self.binds: dict[str, str] = {}
         self.evictions: list[tuple[Task, str, Task | None]] = []
-        """(victim, reason, for whom)."""
+        """The committed evictions, as (victim, reason, task that it was evicted for)."""
         self.tiers: list[list[Plugin]] = []
         callbacks: dict[str, list[list[Any]]] = {name: [] for name in SWITCHES}
         for tier in configuration.tiers:
@@ -98,7 +98,7 @@ class Session(World):
 
     @property
     def by_chance(self) -> bool:
-        """The real scheduler may have decided otherwise."""
+        """Whether random choices could make the real scheduler decide differently."""
         return self.found_victims or bool(self.ties)
 
     def plugin(self, name: str) -> Plugin | None:
@@ -151,7 +151,7 @@ class Session(World):
         return next((c for ask in self._all["job_valid"] if (c := ask(job)) is not None), None)
 
     def skips(self, job: Job) -> bool:
-        """Actions other than enqueue do not look at the job."""
+        """Return whether actions after enqueue skip the job, as not enqueued or not valid."""
         return job.not_enqueued or self.job_valid(job) is not None
 
     def job_enqueueable(self, job: Job) -> Cause | None:
@@ -204,7 +204,10 @@ class Session(World):
     # Victims
 
     def victims(self, callback: str, evictor: Task, candidates: Sequence[Task]) -> list[Task]:
-        """`callback`: preemptable or reclaimable. The first tier that names any decides."""
+        """Return the candidates that the plugins allow to be evicted.
+
+        `callback` is "preemptable" or "reclaimable". The first tier that allows any victim decides.
+        """
         for tier in self._tiers[callback]:
             found: list[Task] = []
             for ask in tier:
@@ -236,7 +239,7 @@ class Session(World):
         return ()
 
     def scores(self, task: Task, nodes: Sequence[Node]) -> dict[str, float]:
-        """By node name; the highest wins."""
+        """Return each node's score for the task, by node name. Higher is better."""
 
         def alone(node: Node) -> float:
             return sum((ask(task, node) for ask in self._all["node_order"]), 0.0)
@@ -254,15 +257,16 @@ class Session(World):
         return scores
 
     def shape(self, callback: str, task: Task) -> Hashable | None:
-        """Equal for tasks that get the same answers on a node with the same pods.
+        """Return a cache key that is equal for tasks which get the same results on a node.
 
-        `callback`: predicate or node_order. None: the answers depend on more than the node.
+        `callback` is "predicate" or "node_order". None means that the results depend on more than
+        the node and its pods.
         """
         shapes = [ask.__self__.shape(task) for ask in self._all[callback]]
         return None if None in shapes else (task.request.key, *shapes)
 
     def resolvable_nodes(self, task: Task) -> list[Node]:
-        """Nodes without a known rejection of the task that no eviction can end."""
+        """Return all nodes except those known to reject the task even after evictions."""
         errors = self.fit_errors.get(task.job.key, {}) if task.job is not None else {}
         known = errors.get(task.uid)
         if known is None:
@@ -289,7 +293,7 @@ class Session(World):
     # Events
 
     def tell_allocated(self, task: Task) -> bool:
-        """False if a plugin fails."""
+        """Notify the plugins that a task was placed. Returns False if any of them fails."""
         answers = [tell(task) for tell in self._all["allocated"]]
         return all(answers)
 

@@ -1,4 +1,4 @@
-"""Statement: steps that take effect in the session at once, and can be undone together.
+"""Statements, which apply steps to the session at once and can undo them together.
 
 Upstream: pkg/scheduler/framework/statement.go (v1.15).
 Differences: binding and evicting never fail.
@@ -20,7 +20,7 @@ class _Step(enum.Enum):
 
 
 def set_status(session: Session, task: Task, status: Status, node: str | None = None) -> None:
-    """The task has another status, and another node if one is given ("": none)."""
+    """Set a task's status and, if `node` is given, its node. Pass "" to unassign the task."""
     old = session.nodes.get(task.node)
     if old is not None:
         old.remove(task)
@@ -38,14 +38,14 @@ def set_status(session: Session, task: Task, status: Status, node: str | None = 
 
 
 def release(session: Session, task: Task) -> None:
-    """The task has no place any longer."""
+    """Remove the task from its node and make it pending again."""
     session.tell_deallocated(task)
     set_status(session, task, Status.PENDING, "")
     task.evicted = False
 
 
 class Statement:
-    """The steps of one transaction."""
+    """A transaction of evictions and placements, which is either committed or discarded."""
 
     def __init__(self, session: Session) -> None:
         self.session = session
@@ -57,11 +57,14 @@ class Statement:
         self._steps.append((_Step.EVICT, task, reason, for_task))
 
     def pipeline(self, task: Task, node: Node, *, evicted: bool) -> bool:
-        """Hold the node's room for the task once it is free. False if a plugin fails."""
+        """Reserve resources that are being released for the task.
+
+        Returns False if a plugin fails.
+        """
         return self._place(task, node, Status.PIPELINED, _Step.PIPELINE, evicted=evicted)
 
     def allocate(self, task: Task, node: Node) -> bool:
-        """Give the task room on the node. False if a plugin fails."""
+        """Allocate idle resources of the node to the task. Returns False if a plugin fails."""
         return self._place(task, node, Status.ALLOCATED, _Step.ALLOCATE, evicted=False)
 
     def _place(self, task: Task, node: Node, status: Status, step: _Step, *, evicted: bool) -> bool:
@@ -74,12 +77,12 @@ class Statement:
         return False
 
     def merge(self, other: Statement) -> None:
-        """Take over the steps of the other."""
+        """Move the steps of `other` into this statement."""
         self._steps += other._steps
         other._steps = []
 
     def commit(self) -> None:
-        """Send everything to the cluster."""
+        """Make the statement's evictions and bindings final in the session."""
         for step, task, reason, for_task in self._steps:
             task.last = None
             if step is _Step.EVICT:
@@ -90,7 +93,7 @@ class Statement:
         self._steps = []
 
     def discard(self) -> None:
-        """Undo everything, the last step first."""
+        """Undo all steps of the statement, in reverse order."""
         for step, task, _, _ in reversed(self._steps):
             task.last = Placement(task.status, task.node, task.evicted)
             if step is _Step.EVICT:

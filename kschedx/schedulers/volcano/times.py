@@ -1,4 +1,4 @@
-"""Times as Kubernetes writes them, and durations as Go does, in seconds."""
+"""Conversion of Kubernetes timestamps and Go durations to seconds."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _PART: Final = re.compile(r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(ns|us|µs|ms|s|m|h)")
 
 
 def go_duration(text: str) -> float | None:
-    """ "1h30m" is 5400. None for a text that is no duration, or not above 0."""
+    """Convert a Go duration such as "1h30m" to seconds. Returns None if it is invalid or 0."""
     parts = _PART.findall(text)
     if not parts or "".join(number + unit for number, unit in parts) != text:
         return None
@@ -27,7 +27,7 @@ def go_duration(text: str) -> float | None:
 
 
 def seconds_of(moment: str | None) -> float | None:
-    """A time such as "2026-01-01T00:00:00Z"; None if it is not known."""
+    """Convert a timestamp such as "2026-01-01T00:00:00Z" to seconds, or None if invalid."""
     try:
         return datetime.fromisoformat(moment).timestamp() if moment else None
     except ValueError:

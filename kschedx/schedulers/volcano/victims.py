@@ -1,7 +1,7 @@
-"""Who could make room for a waiting group, and what protects the others.
+"""The pods that could be evicted for a waiting PodGroup, and what protects the others.
 
-The same rules as in the actions preempt and reclaim decide; here each pod that stays gets the first
-rule that protects it.
+The rules are those of the preempt and reclaim actions. Each pod that cannot be evicted is reported
+with the first rule that protects it.
 """
 
 from __future__ import annotations
@@ -30,7 +30,10 @@ from kschedx.schedulers.volcano.session import Session
 
 
 def victims_for(session: Session, job: Job) -> Iterator[Victim]:
-    """The pods on nodes where the group's next pod may run. `session`: before any action."""
+    """Yield the possible victims on the nodes where the job's next pod could run.
+
+    Each comes with the rule that protects it, if any. `session` must not have run any action yet.
+    """
     task = next((own for own in job.pending() if not own.gated and not own.best_effort), None)
     if task is None or session.pre_predicate(task) is not None:
         return
@@ -73,7 +76,7 @@ def _may_evict(session: Session, task: Task, victim: Task, action: str) -> bool:
 def _protection(
     session: Session, task: Task, victim: Task, action: str, candidates: Sequence[Task]
 ) -> Cause:
-    """The first rule that protects the victim."""
+    """Return the cause for the first rule that protects the victim from eviction."""
     own, job = victim.job, task.job
     assert own is not None
     assert job is not None
@@ -97,7 +100,7 @@ def _protection(
 
 
 def _asked(session: Session, callback: str) -> Iterator[Plugin]:
-    """The plugins that decide about victims, in their order."""
+    """Yield the plugins that have this victim callback enabled, in configured order."""
     switch = SWITCHES[callback]
     for plugin in (own for tier in session.tiers for own in tier):
         option = session.configuration.plugin(plugin.name)

@@ -1,4 +1,4 @@
-"""Volcano's exact texts: one for each cause, and the sentences in events and conditions.
+"""Volcano's exact messages for each cause, as they appear in events and conditions.
 
 Upstream: pkg/scheduler/api/unschedule_info.go, job_info.go, plugins/proportion, plugins/overcommit
 (v1.15).
@@ -16,7 +16,7 @@ from kschedx.schedulers.volcano.kubernetes import KUBERNETES
 
 
 def reasons(trace: NodeTrace) -> list[str]:
-    """What rejects a task on one node."""
+    """Return Volcano's messages for the rejections of a task on one node."""
     return [text for verdict in trace.verdicts for text in _texts(verdict)]
 
 
@@ -27,13 +27,13 @@ def _texts(verdict: Verdict) -> list[str]:
 
 
 def pre_predicate_failed(verdict: Verdict) -> str:
-    """What rejects a task on every node at once."""
+    """Return Volcano's message for a task that a pre-predicate rejects on all nodes."""
     texts = ", ".join(texts_of(verdict, KUBERNETES))
     return f"plugin {verdict.plugin} pre-predicates failed {texts}"
 
 
 def not_enqueued(cause: Cause) -> str:
-    """The event about a job that is not admitted; empty if there is none."""
+    """Return the event message for a job that is not admitted, or "" if there is no event."""
     if isinstance(cause, ClusterOvercommitted):
         names = ", ".join(f"overused {own.resource}" for own in cause.shortages)
         return f"resource in cluster is overused: {names}"

@@ -1,4 +1,4 @@
-"""World: everything that one session changes: jobs, nodes, queues.
+"""The jobs, nodes and queues that one session reads and changes.
 
 Upstream: pkg/scheduler/cache/cache.go Snapshot, framework/session.go openSession (v1.15).
 Differences: none.
@@ -24,7 +24,7 @@ OPEN: Final = "Open"
 
 
 class World:
-    """What plugins may look at. Private to one session."""
+    """The cluster state that plugins can read. Each session has its own mutable copy."""
 
     def __init__(self, cluster: ClusterView) -> None:
         self.cluster = cluster
@@ -36,13 +36,13 @@ class World:
             self.total.add(node.allocatable)
         self.jobs: dict[str, Job] = {}
         self.ignored: dict[str, PodGroup] = {}
-        """PodGroups whose queue does not exist, by key."""
+        """PodGroups whose queue does not exist, by "namespace/name"."""
         self.events: list[tuple[str, str, str, str]] = []
-        """(object, type, reason, message)."""
+        """The events recorded so far, as (object, type, reason, message)."""
         self.memory = Memory(self.nodes)
         self._read_groups()
         self.tasks = {}
-        """By pod key."""
+        """All tasks of the session, by pod key."""
         for view in pods_of(cluster):
             task = Task(view)
             if task.status is Status.PENDING and view.pod.spec.scheduler_name != VOLCANO:
@@ -68,12 +68,12 @@ class World:
             self.jobs[key] = Job(group, queue, priority)
 
     def victims_in_order(self, evictor: Task, victims: Sequence[Task]) -> Heap[Task]:
-        """The pods to evict first come first."""
+        """Return the victims as a heap that pops them in eviction order."""
         raise NotImplementedError
 
 
 def pods_of(cluster: ClusterView) -> Iterable[PodView]:
-    """Every pod, finished ones and those of missing nodes included, in the snapshot's order."""
+    """Yield all pods in snapshot order, including finished ones and those on missing nodes."""
     known = cluster.pod_views()
     for key, pod in cluster.snapshot.all(Pod).items():
         view = known.pop(key, None)

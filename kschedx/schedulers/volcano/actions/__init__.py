@@ -1,1 +1,1 @@
-"""Volcano's actions: one module each."""
+"""Volcano's actions, one per module."""

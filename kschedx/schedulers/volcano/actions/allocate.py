@@ -1,4 +1,4 @@
-"""allocate: give the jobs' tasks their nodes, whole gangs at a time.
+"""The allocate action, which assigns the tasks of a job to nodes, a whole gang at a time.
 
 Upstream: pkg/scheduler/actions/allocate/allocate.go (v1.15).
 Differences: network topologies and sub-jobs are not modelled.
@@ -18,7 +18,7 @@ from kschedx.schedulers.volcano.wording import pre_predicate_failed
 
 
 def allocate(session: Session) -> None:
-    """The queues take turns, one job each time."""
+    """Run the allocate action, taking one job at a time from the queue that comes first."""
     agenda = _agenda(session)
     while agenda.queues:
         queue = agenda.queues.pop()
@@ -55,7 +55,10 @@ def _agenda(session: Session) -> Agenda:
 
 
 def _allocate_tasks(session: Session, job: Job, tasks: Heap[Task]) -> Statement | None:
-    """Place tasks until the job is ready. None: it cannot start, and nothing is kept."""
+    """Place a job's tasks until it is ready, and return the uncommitted statement.
+
+    If the job cannot start, undo the placements and return None.
+    """
     if not session.nodes:
         return None
     statement = Statement(session)
@@ -112,7 +115,11 @@ def _find_nodes(
 
 
 def _place(session: Session, statement: Statement, task: Task, nodes: list[Node]) -> None:
-    """Nodes with room now come before those where pods are leaving."""
+    """Place the task on the best of the nodes.
+
+    Nodes with idle resources are preferred. Otherwise the task is pipelined to a node whose pods
+    are terminating.
+    """
     free = with_room_now(session, task, nodes)
     node = best(session, task, free or nodes)
     if node is None:
@@ -124,7 +131,7 @@ def _place(session: Session, statement: Statement, task: Task, nodes: list[Node]
 
 
 def _need_continue(job: Job, errors: dict[str, FitErrors]) -> bool:
-    """Whether the job can still start without the tasks that fit nowhere."""
+    """Return whether the job can still start without the tasks that fit no node."""
     if job.min_available >= len(job.tasks):
         return False
     failed = {job.tasks[uid].role for uid in errors}

@@ -1,4 +1,4 @@
-"""backfill: give nodes to tasks that request nothing.
+"""The backfill action, which assigns tasks without resource requests to nodes.
 
 Upstream: pkg/scheduler/actions/backfill/backfill.go (v1.15).
 Differences: none.
@@ -19,7 +19,7 @@ from kschedx.schedulers.volcano.wording import pre_predicate_failed
 
 
 def backfill(session: Session) -> None:
-    """Neither the queue's share nor the node's resources matter."""
+    """Run the backfill action, which ignores both queue shares and node resources."""
     search = Search(session, without_resources)
     for task in list(_tasks(session)):
         job = task.job

@@ -1,4 +1,4 @@
-"""enqueue: admit jobs to their queues.
+"""The enqueue action, which admits jobs to their queues.
 
 Upstream: pkg/scheduler/actions/enqueue/enqueue.go (v1.15).
 Differences: none.
@@ -12,7 +12,7 @@ from kschedx.schedulers.volcano.wording import not_enqueued
 
 
 def enqueue(session: Session) -> None:
-    """A job that is refused does not hold up those behind it."""
+    """Run the enqueue action. A job that is not admitted does not block the jobs behind it."""
     agenda = Agenda(session)
     for job in session.jobs.values():
         agenda.add_queue(job.queue)

@@ -1,4 +1,4 @@
-"""preempt: jobs below their minimum take room from other jobs of their queue.
+"""The preempt action, in which starving jobs evict pods of jobs in the same queue.
 
 Upstream: pkg/scheduler/actions/preempt/preempt.go (v1.15).
 Differences: network topologies and sub-jobs are not modelled.
@@ -28,7 +28,10 @@ REASON: Final = "preempt"
 
 
 def preempt(session: Session) -> None:
-    """Nobody gets a node yet: the room is free once the victims are gone."""
+    """Run the preempt action.
+
+    Preemptors are only pipelined, and are bound after their victims have terminated.
+    """
     agenda = Agenda(session)
     starving: dict[str, list[Job]] = {}
     for job in session.jobs.values():
@@ -73,7 +76,7 @@ def _waiting(job: Job) -> list[Task]:
 
 
 def may_evict(preemptor: Task, victim: Task, *, within_job: bool) -> bool:
-    """Whether the victim is a candidate at all, before any plugin is asked."""
+    """Return whether `victim` is eligible for preemption, before any plugin is consulted."""
     job, own = victim.job, preemptor.job
     if job is None or own is None or victim.status not in EVICTABLE or not victim.preemptable:
         return False
@@ -104,7 +107,11 @@ def _preempt(
 
 
 def _worth_a_look(session: Session, task: Task) -> Callable[[Node], bool]:
-    """Elsewhere there is nobody to evict, and either no room or the queue may not take it."""
+    """Return a test for the nodes on which preemption could place the task.
+
+    A node passes if it has evictable pods of the task's queue, or if the task will fit there and
+    its queue can allocate it.
+    """
     own = task.job.queue if task.job is not None else ""
     queues = session.memory.of_each_node(_queues_on, _queues_on)
     if session.allocatable(session.queues[own], task) is not None:
@@ -114,7 +121,7 @@ def _worth_a_look(session: Session, task: Task) -> Callable[[Node], bool]:
 
 
 def _queues_on(node: Node) -> frozenset[str]:
-    """The queues of the pods that may be evicted, as far as the pods themselves are concerned."""
+    """Return the queues that have bound or running pods on the node."""
     tasks = node.tasks.values()
     return frozenset(
         own.job.queue for own in tasks if own.job is not None and own.status in EVICTABLE
@@ -158,7 +165,7 @@ def _preempt_on(
 
 
 def _waits_for_nominated(session: Session, task: Task) -> bool:
-    """Others were evicted for the task before: it need not preempt again."""
+    """Return whether the task should wait for its nominated node instead of preempting again."""
     name = task.view.pod.status.nominated_node_name
     if not name:
         return False

@@ -1,4 +1,4 @@
-"""preempt with enableTopologyAwarePreemption: try out on each node who could stay, as Kubernetes does.
+"""Preemption with enableTopologyAwarePreemption, which does dry runs like kube-scheduler.
 
 Upstream: pkg/scheduler/actions/preempt/preempt.go, topologyAwarePreempt (v1.15).
 Differences: the search begins with the first node, where upstream begins with any.
@@ -25,7 +25,10 @@ def preempt_by_dry_run(
     candidates: Callable[[Node], list[Task]],
     reason: str,
 ) -> bool:
-    """Free the node where it does the least harm. `candidates`: who may be evicted there."""
+    """Evict pods on the node where that is least disruptive, and pipeline the task there.
+
+    `candidates` returns the tasks that may be evicted from a node. Returns whether it succeeded.
+    """
     session = statement.session
     wanted = _wanted(len(nodes), session.configuration.arguments_of("preempt"))
     found: list[tuple[Node, list[Task]]] = []
@@ -53,7 +56,7 @@ def _wanted(nodes: int, arguments: Arguments) -> int:
 def _victims_on(
     session: Session, task: Task, node: Node, victims: Sequence[Task], reason: str
 ) -> list[Task] | None:
-    """Those that have to go; None if the task does not fit even without all of them."""
+    """Return the victims that must be evicted, or None if evicting all of them is not enough."""
     away = {}
     for victim in victims:
         away[victim.uid] = Statement(session)
@@ -93,12 +96,15 @@ def _fits(session: Session, task: Task, node: Node) -> bool:
 
 
 def _importance(task: Task) -> tuple[int, str]:
-    """The most important first."""
+    """Return a sort key that puts higher priority first, then earlier start time."""
     return -task.view.priority, task.view.pod.status.start_time or ""
 
 
 def _harm(victims: Sequence[Task]) -> tuple[object, ...]:
-    """The least harm first. Later starts are better: their text is inverted to compare."""
+    """Return a sort key that puts the least disruptive set of victims first.
+
+    Victims that started later are preferred, so the characters of the start time are negated.
+    """
     if not victims:
         return (float("-inf"), 0, 0, ())
     highest = max(victim.view.priority for victim in victims)

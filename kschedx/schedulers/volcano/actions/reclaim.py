@@ -1,4 +1,4 @@
-"""reclaim: jobs below their minimum take room from queues that have more than their share.
+"""The reclaim action, in which starving jobs evict pods of queues that exceed their share.
 
 Upstream: pkg/scheduler/actions/reclaim/reclaim.go (v1.15).
 Differences: network topologies and sub-jobs are not modelled.
@@ -20,7 +20,10 @@ REASON: Final = "reclaim"
 
 
 def reclaim(session: Session) -> None:
-    """Nobody gets a node yet: the room is free once the victims are gone."""
+    """Run the reclaim action.
+
+    Reclaiming tasks are only pipelined, and are bound after their victims have terminated.
+    """
     agenda = Agenda(session)
     for job in session.jobs.values():
         if session.skips(job):
@@ -56,7 +59,7 @@ def _reclaim(session: Session, search: Search, job: Job, tasks: Heap[Task]) -> N
 
 
 def may_evict(session: Session, reclaimer: Task, victim: Task) -> bool:
-    """Whether the victim is a candidate at all, before any plugin is asked."""
+    """Return whether `victim` is eligible for reclaim, before any plugin is consulted."""
     job, own = victim.job, reclaimer.job
     return (
         job is not None

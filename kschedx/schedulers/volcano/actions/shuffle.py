@@ -1,4 +1,4 @@
-"""shuffle: evict pods that would be better off elsewhere.
+"""The shuffle action, which evicts pods that plugins want to move to other nodes.
 
 Upstream: pkg/scheduler/actions/shuffle/shuffle.go (v1.15).
 Differences: none. Only plugins that are not replayed (tdm, rescheduling) name such pods.
@@ -10,4 +10,4 @@ from kschedx.schedulers.volcano.session import Session
 
 
 def shuffle(session: Session) -> None:
-    """No replayed plugin names a victim."""
+    """Do nothing, because no modelled plugin selects victims for the shuffle action."""

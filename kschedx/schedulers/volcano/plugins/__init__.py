@@ -1,1 +1,1 @@
-"""Volcano's plugins: one module each."""
+"""Volcano's plugins, one per module."""

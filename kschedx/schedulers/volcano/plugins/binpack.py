@@ -1,4 +1,4 @@
-"""binpack: prefer nodes that the task fills up.
+"""binpack: prefer the nodes that would be fullest after placing the task.
 
 Upstream: pkg/scheduler/plugins/binpack/binpack.go (v1.15).
 Differences: none.
@@ -19,7 +19,7 @@ from kschedx.schedulers.volcano.world import World
 
 
 class Binpack(Plugin):
-    """The rule."""
+    """The plugin that prefers the nodes that would be fullest after placing the task."""
 
     name: ClassVar[str] = "binpack"
 

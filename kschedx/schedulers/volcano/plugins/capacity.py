@@ -1,4 +1,4 @@
-"""capacity: queues have what they deserve by name, and may borrow up to their capability.
+"""capacity: each queue states its deserved resources, and may borrow up to its capability.
 
 Upstream: pkg/scheduler/plugins/capacity/capacity.go (v1.15).
 Differences: queues below other queues are not modelled.
@@ -22,7 +22,7 @@ from kschedx.schedulers.volcano.world import OPEN, World
 
 
 class Capacity(Plugin):
-    """The rule."""
+    """The plugin that enforces each queue's stated deserved, guarantee and capability amounts."""
 
     name: ClassVar[str] = "capacity"
 
@@ -68,7 +68,7 @@ class Capacity(Plugin):
         return BeyondDeserved(queue.name, numbers)
 
     def reclaimable(self, reclaimer: Task, candidates: Sequence[Task]) -> list[Task]:
-        """Those that help, of queues that have more than they deserve of what is taken."""
+        """Return the candidates that free a needed resource of a queue that exceeds its share."""
         left: dict[str, Resources] = {}
         wanted = {name for name in reclaimer.request.names if name != PODS}
         victims = []
@@ -108,7 +108,11 @@ class Capacity(Plugin):
 
 
 def _may_take(have: Resources, deserved: Resources, request: Resources) -> bool:
-    """The queue deserves none of what the victim holds, or has more of some of it."""
+    """Return whether a victim with this request can be reclaimed from its queue.
+
+    It can if the queue deserves none of the victim's resources, or has more than it deserves of one
+    of them.
+    """
     if set(request.names).isdisjoint(deserved.names):
         return True
     named = [name for name, value in request.items() if value > 0 and name != PODS]

@@ -1,4 +1,4 @@
-"""conformance: pods that the cluster needs are never evicted.
+"""conformance: pods in kube-system and pods with a system priority class are never evicted.
 
 Upstream: pkg/scheduler/plugins/conformance/conformance.go (v1.15).
 Differences: none.
@@ -17,7 +17,7 @@ _SYSTEM: Final = "kube-system"
 
 
 class Conformance(Plugin):
-    """The rule."""
+    """The plugin that protects system pods from preemption and reclaim."""
 
     name: ClassVar[str] = "conformance"
 

@@ -1,4 +1,4 @@
-"""drf: jobs that have less of the cluster come first. Dominant resource fairness.
+"""drf: dominant resource fairness, which puts jobs with a smaller share of the cluster first.
 
 Upstream: pkg/scheduler/plugins/drf/drf.go (v1.15).
 Differences: the hierarchical mode is not modelled.
@@ -19,7 +19,7 @@ _EQUAL: Final = 0.000001
 
 
 class Drf(Plugin):
-    """The rule."""
+    """The plugin that orders jobs and picks victims by their dominant resource share."""
 
     name: ClassVar[str] = "drf"
 
@@ -36,7 +36,7 @@ class Drf(Plugin):
         return self._shares[left.key] - self._shares[right.key]
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task]:
-        """Those whose jobs still have no smaller share once they are gone."""
+        """Return the candidates whose job would keep at least the share of the preemptor's job."""
         if preemptor.job is None:
             return []
         own = self._share(self._allocated[preemptor.job.key].plus(preemptor.request))

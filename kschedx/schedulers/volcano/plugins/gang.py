@@ -1,4 +1,4 @@
-"""gang: a job runs with at least its minimum of pods, or not at all.
+"""gang: a job runs with at least its minimum number of pods, or not at all.
 
 Upstream: pkg/scheduler/plugins/gang/gang.go (v1.15).
 Differences: sub-jobs are not modelled.
@@ -19,7 +19,7 @@ _PLANNED: Final = (*_DONE, Status.PIPELINED)
 
 
 class Gang(Plugin):
-    """The rule."""
+    """The plugin that starts a job only if its minimum number of pods can run."""
 
     name: ClassVar[str] = "gang"
 
@@ -45,7 +45,7 @@ class Gang(Plugin):
         return job.starving
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task]:
-        """Every job keeps its minimum."""
+        """Return the candidates that can be evicted without taking a job below its minimum."""
         left: dict[str, int] = {}
         victims = []
         for victim in candidates:

@@ -1,4 +1,4 @@
-"""nodeorder: kube-scheduler's scores, with weights of Volcano's own.
+"""nodeorder: kube-scheduler's score plugins, with Volcano's own weights.
 
 Upstream: pkg/scheduler/plugins/nodeorder/nodeorder.go (v1.15), with the scores of Kubernetes 1.36.
 Differences: none.
@@ -30,7 +30,7 @@ from kschedx.schedulers.volcano.world import World
 
 _GPU: Final = ScoredResource("nvidia.com/gpu")
 _Scores = tuple[tuple[str, int, ScorePlugin], ...]
-"""(argument, default weight, score)."""
+"""Score plugins as (name of the weight argument, default weight, plugin)."""
 _OF_NODE: Final[_Scores] = (
     ("imagelocality.weight", 1, ImageLocality(KUBERNETES)),
     ("leastrequested.weight", 1, NodeResourcesFit(KUBERNETES)),
@@ -41,18 +41,18 @@ _OF_NODE: Final[_Scores] = (
         NodeResourcesBalancedAllocation(KUBERNETES, (*CPU_AND_MEMORY, _GPU)),
     ),
 )
-"""They look at nothing but the task and the node."""
+"""Score plugins whose result depends only on the task and the node."""
 _COMPARED: Final[_Scores] = (
     ("nodeaffinity.weight", 2, NodeAffinity.from_args({}, KUBERNETES)),
     ("podaffinity.weight", 2, InterPodAffinity(KUBERNETES)),
     ("tainttoleration.weight", 3, TaintToleration(KUBERNETES)),
     ("podtopologyspread.weight", 2, PodTopologySpread(KUBERNETES)),
 )
-"""They depend on other nodes as well."""
+"""Score plugins whose result for a node also depends on the other nodes."""
 
 
 class NodeOrder(Plugin):
-    """The rule."""
+    """The plugin that scores nodes with kube-scheduler's score plugins."""
 
     name: ClassVar[str] = "nodeorder"
 
@@ -66,11 +66,11 @@ class NodeOrder(Plugin):
         self._of_node = weighed(_OF_NODE)
         self._compared = weighed(_COMPARED)
         self._states: dict[str, tuple[Any, ...]] = {}
-        """Task uid -> the state of each score of a single node."""
+        """The prepared state of each per-node score plugin, by task UID."""
         self._images: dict[Hashable, Any] = {}
-        """Images of a pod -> the state of ImageLocality, which takes long to prepare."""
+        """Cached ImageLocality states by a pod's images, as they are slow to prepare."""
         self._of_all = 0.0
-        """What every node gets."""
+        """The taint score that every node gets if no node has a PreferNoSchedule taint."""
         if not any(
             taint.effect == PREFER_NO_SCHEDULE
             for node in world.nodes.values()
@@ -92,7 +92,7 @@ class NodeOrder(Plugin):
         return states
 
     def _images_of(self, task: Task, plugin: ImageLocality) -> Any:
-        """The same object for the same images."""
+        """Return the ImageLocality state for a task. Tasks with equal images share one object."""
         names = images_of(task.view.pod)
         if names not in self._images:
             self._images[names] = plugin.prepare_score(task.view, self.world.kube, ())

@@ -1,4 +1,4 @@
-"""overcommit: no more jobs are admitted than the cluster has room for, times a factor.
+"""overcommit: jobs are admitted only up to the cluster's capacity times a factor.
 
 Upstream: pkg/scheduler/plugins/overcommit/overcommit.go (v1.15).
 Differences: none.
@@ -21,7 +21,7 @@ _DEFAULT_FACTOR: Final = 1.2
 
 
 class Overcommit(Plugin):
-    """The rule."""
+    """The plugin that admits jobs only up to the cluster's capacity times the overcommit factor."""
 
     name: ClassVar[str] = "overcommit"
 

@@ -34,7 +34,7 @@ _STABLE: Final[tuple[tuple[Any, str], ...]] = (
     (NodeAffinity, "predicate.NodeAffinityEnable"),
     (TaintToleration, "predicate.TaintTolerationEnable"),
 )
-"""Filters that only look at the node, with the arguments that switch them off. They come first."""
+"""Filters that depend only on the node and run first, each with its enabling argument."""
 _OTHERS: Final[tuple[tuple[Any, str], ...]] = (
     (NodePorts, "predicate.NodePortsEnable"),
     (InterPodAffinity, "predicate.PodAffinityEnable"),
@@ -46,7 +46,7 @@ _OTHERS: Final[tuple[tuple[Any, str], ...]] = (
 
 
 class Predicates(Plugin):
-    """The rule."""
+    """The plugin that rejects nodes with kube-scheduler's filter plugins."""
 
     name: ClassVar[str] = "predicates"
 
@@ -69,7 +69,7 @@ class Predicates(Plugin):
             if isinstance(plugin, NodeFilter)
         }
         self._states: dict[str, dict[str, Any]] = {}
-        """Task uid -> the state of each filter that applies, by name."""
+        """The prepared state of each applicable filter, by task UID and then by filter name."""
 
     def pre_predicate(self, task: Task) -> Verdict | None:
         states = self._states[task.uid] = {}
@@ -117,7 +117,10 @@ class Predicates(Plugin):
         return tuple(found)
 
     def batch_node_order(self, task: Task, nodes: Sequence[Node]) -> Mapping[str, float]:
-        """Upstream scores volumes here, which fails for a task that was never prepared."""
+        """Return no scores, but raise CycleError if `pre_predicate` never ran for the task.
+
+        Upstream scores volumes here, which fails for such a task.
+        """
         if self._reserves and task.uid not in self._states:
             raise CycleError("scoring volumes: not found")
         return {}

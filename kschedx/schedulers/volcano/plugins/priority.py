@@ -1,4 +1,4 @@
-"""priority: important jobs and tasks first; they may evict less important ones.
+"""priority: jobs and tasks with higher priority come first and may evict those with lower.
 
 Upstream: pkg/scheduler/plugins/priority/priority.go (v1.15).
 Differences: none.
@@ -14,7 +14,7 @@ from kschedx.schedulers.volcano.plugin import Plugin
 
 
 class Priority(Plugin):
-    """The rule."""
+    """The plugin that orders jobs and tasks, and picks victims, by priority."""
 
     name: ClassVar[str] = "priority"
 

@@ -1,4 +1,4 @@
-"""proportion: queues share the cluster by weight; what one does not need goes to the others.
+"""proportion: queues share the cluster by weight, and unused shares go to the other queues.
 
 Upstream: pkg/scheduler/plugins/proportion/proportion.go (v1.15).
 Differences: none.
@@ -21,7 +21,7 @@ from kschedx.schedulers.volcano.world import OPEN, World
 
 
 class Proportion(Plugin):
-    """The rule."""
+    """The plugin that divides the cluster among the queues by weight."""
 
     name: ClassVar[str] = "proportion"
 
@@ -31,7 +31,11 @@ class Proportion(Plugin):
         self._fill(world.total)
 
     def _fill(self, total: Resources) -> None:
-        """Divide the cluster, round after round, until all are content or nothing is left."""
+        """Compute each queue's deserved share.
+
+        The remaining resources are divided by weight in rounds, until all queues are satisfied or
+        nothing is left.
+        """
         remaining = total.copy()
         hungry = [account for account in self.accounts.values() if account.has_jobs]
         while weights := sum(account.queue.spec.weight for account in hungry):
@@ -79,7 +83,7 @@ class Proportion(Plugin):
         return self.allocatable(queue, task)
 
     def reclaimable(self, reclaimer: Task, candidates: Sequence[Task]) -> list[Task]:
-        """Those of queues that have more than they deserve."""
+        """Return the candidates whose queues have more than their deserved share."""
         left: dict[str, Resources] = {}
         victims = []
         for victim in candidates:

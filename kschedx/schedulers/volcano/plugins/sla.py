@@ -16,11 +16,11 @@ from kschedx.schedulers.volcano.times import go_duration, seconds_of
 from kschedx.schedulers.volcano.world import World
 
 WAITING_TIME: Final = "sla-waiting-time"
-"""An argument, and an annotation of PodGroups."""
+"""The name of the plugin argument and PodGroup annotation for the maximum waiting time."""
 
 
 class Sla(Plugin):
-    """The rule."""
+    """The plugin that orders jobs by deadline and admits those that have waited too long."""
 
     name: ClassVar[str] = "sla"
 
@@ -30,7 +30,7 @@ class Sla(Plugin):
         self._now = seconds_of(world.cluster.snapshot.taken_at)
 
     def _due(self, job: Job) -> float | None:
-        """When the job has waited long enough; None without a limit."""
+        """Return the time at which the job's waiting time runs out, or None if it has no limit."""
         own = go_duration(job.group.metadata.annotations.get(WAITING_TIME, ""))
         limit = own if own is not None else self._common
         return None if limit is None else (seconds_of(job.created) or 0.0) + limit
