@@ -1,1 +1,1 @@
-"""Schedulers: each turns a pod and a cluster into an Attempt."""
+"""Scheduler models. Each tries to place a pod in a cluster and returns an Attempt."""

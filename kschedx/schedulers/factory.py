@@ -1,4 +1,4 @@
-"""The factory: the only place that makes schedulers."""
+"""The scheduler factory, which is the only module that creates schedulers."""
 
 from __future__ import annotations
 
@@ -16,31 +16,31 @@ from kschedx.schedulers.kube.cycle import KubeScheduler
 
 
 class Request(Record):
-    """Which scheduler the user asks for. By default the snapshot decides."""
+    """The user's choice of scheduler. By default the scheduler follows from the snapshot."""
 
     engine: str | None = None
-    """A key of ENGINES."""
+    """Name of the scheduler engine, which is a key of ENGINES."""
     version: str | None = None
-    """Of Kubernetes, such as "1.35" or "1.35.4"."""
+    """The Kubernetes version, such as "1.35" or "1.35.4"."""
     gates: Mapping[str, bool] = field(default_factory=dict)
     configuration: Any = None
-    """The scheduler's configuration as plain values; None for the default."""
+    """The scheduler's configuration as parsed YAML or JSON; None for the default."""
     configuration_file: str = ""
-    """Named in errors."""
+    """Name of the configuration file, for error messages."""
     volcano_settings: ConfigMap | None = None
-    """The settings of Volcano in the snapshot: they apply if the user names no others."""
+    """Volcano's ConfigMap from the snapshot, used if the user gives no configuration."""
     other_names: tuple[OtherName, ...] = ()
-    """The names in the snapshot under which kube-scheduler runs, too."""
+    """Other schedulerNames in the snapshot that are served by a kube-scheduler."""
 
 
 class Engine(Record):
-    """A kind of scheduler that kschedx replays."""
+    """A kind of scheduler that kschedx can model, such as kube-scheduler or Volcano."""
 
     make: Callable[[Release, Request], Scheduler]
     scheduler_names: frozenset[str] = frozenset()
-    """Pods with these schedulerNames go to it unless the user names another engine."""
+    """The schedulerNames that select this engine, unless the user names an engine."""
     follows_cluster: bool = True
-    """Its version is the cluster's."""
+    """Whether the scheduler has the same version as the cluster."""
 
 
 def _kube(release: Release, request: Request) -> Scheduler:
@@ -64,7 +64,7 @@ def _volcano(release: Release, request: Request) -> Scheduler:
 
 
 def _legacy(release: Release, request: Request) -> Scheduler:
-    """Its version is always 1.11; the release is the API server's."""
+    """Create kube-scheduler 1.11. `release` is the API server's version and is not used."""
     # Not at the top: few runs need it.
     from kschedx.schedulers.legacy.cycle import LegacyScheduler
     from kschedx.schedulers.legacy.policy import Policy, parse_policy
@@ -84,7 +84,7 @@ ENGINES: Final[dict[str, Engine]] = {
 
 
 def _request_for(name: str, request: Request) -> Request:
-    """The request to an engine that the pods call for: a configuration belongs to one of them."""
+    """Return the request for engine `name`, without a configuration meant for another engine."""
     if request.configuration is None:
         return request
     from kschedx.schedulers.volcano.configuration import is_configuration
@@ -94,7 +94,7 @@ def _request_for(name: str, request: Request) -> Request:
 
 
 class _OtherSchedulers(Mapping[str, Scheduler]):
-    """schedulerName -> the scheduler that it calls for, made when the first pod does so."""
+    """Non-default schedulers by schedulerName, each created on first use."""
 
     def __init__(self, release: Release, request: Request) -> None:
         self._engines = {
@@ -122,7 +122,7 @@ class _OtherSchedulers(Mapping[str, Scheduler]):
 
 
 def release_of(request: Request, stated: str | None) -> Release:
-    """The release that the user names, else the one that the snapshot states, else the default.
+    """Return the release given by the user, else the one in the snapshot, else the default.
 
     Raises KschedxError for a version or a feature gate that is not known.
     """
@@ -132,7 +132,7 @@ def release_of(request: Request, stated: str | None) -> Release:
 def make_schedulers(
     request: Request, release: Release
 ) -> tuple[Scheduler, Mapping[str, Scheduler]]:
-    """Make the default scheduler, and by schedulerName the others that pods can call for.
+    """Create the default scheduler and a mapping from schedulerName to the other schedulers.
 
     Raises KschedxError for a configuration that cannot be used.
     """
@@ -144,7 +144,10 @@ def make_schedulers(
 
 
 def engine_of(request: Request) -> Engine:
-    """The engine that the user names, else the default. Raises KschedxError for an unknown one."""
+    """Return the engine that the user names, or the default.
+
+    Raises KschedxError for an unknown engine.
+    """
     if request.engine is not None and request.engine not in ENGINES:
         raise UsageError(
             "unknown-scheduler",

@@ -1,4 +1,4 @@
-"""A KubeSchedulerConfiguration: profiles, plugin sets, arguments, extenders.
+"""Parsing of a KubeSchedulerConfiguration with its profiles, plugins and extenders.
 
 Upstream: kube-scheduler config/v1/types.go, types_pluginargs.go; component-base
 config/v1alpha1/types.go; api core/v1/types.go (v0.34.4 to v0.37.2).
@@ -24,7 +24,7 @@ DEFAULT_SCHEDULER: Final = "default-scheduler"
 
 
 class PluginSet(Record):
-    """The plugins that one extension point enables, with weights (0: not set), and disables."""
+    """The plugins enabled and disabled at one extension point. A weight of 0 means not set."""
 
     enabled: tuple[tuple[str, int], ...] = ()
     disabled: tuple[str, ...] = ()
@@ -36,7 +36,7 @@ class ProfileSpec(Record):
     scheduler_name: str = DEFAULT_SCHEDULER
     points: Mapping[str, PluginSet] = field(default_factory=dict)
     args: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
-    """Plugin name -> its pluginConfig arguments."""
+    """The pluginConfig arguments, by plugin name."""
     percentage_of_nodes_to_score: int | None = None
 
     def point(self, name: str) -> PluginSet:
@@ -44,12 +44,12 @@ class ProfileSpec(Record):
 
 
 class OtherName(Record):
-    """A schedulerName without a profile here, behind which kube-scheduler runs."""
+    """A schedulerName that is served by a kube-scheduler whose configuration is not known."""
 
     name: str
     known: KubeBased
     runs: bool
-    """The cluster shows that it does."""
+    """Whether the snapshot shows that this scheduler really runs in the cluster."""
 
 
 class Configuration(Record):
@@ -60,7 +60,7 @@ class Configuration(Record):
 
     @property
     def texts(self) -> frozenset[str]:
-        """Every text in the profiles, node labels among them."""
+        """All scheduler names and strings in plugin arguments, which can include node labels."""
         texts = {profile.scheduler_name for profile in self.profiles}
         return frozenset(texts.union(*(_texts(profile.args) for profile in self.profiles)))
 
@@ -77,7 +77,11 @@ def _texts(value: Any) -> Iterator[str]:
 
 
 Shape: TypeAlias = "Mapping[str, Shape] | tuple[Shape] | None"
-"""Fields by name, a list (a tuple with the shape of its items), or any value (None)."""
+"""The schema of a configuration value.
+
+A mapping lists the allowed fields, a tuple stands for a list and holds the schema of its items, and
+None allows any value.
+"""
 
 
 def _values(names: str) -> dict[str, Shape]:
@@ -153,19 +157,19 @@ _ARGS: Final[Mapping[str, Shape]] = {
     | {"defaultConstraints": (_SPREAD_CONSTRAINT,), "defaultingType": None},
     "VolumeBinding": _OBJECT | {"bindTimeoutSeconds": None, "shape": _UTILIZATION},
 }
-"""Plugin -> its arguments. Upstream accepts any arguments for other plugins."""
+"""The schema of each plugin's arguments. Upstream accepts any arguments for other plugins."""
 
 
 class UnknownField(Record):
-    """A field that the real scheduler rejects."""
+    """An unknown configuration field, which the real scheduler rejects."""
 
     path: str
     near: tuple[str, ...]
-    """Existing fields with similar names, the most similar first."""
+    """Valid fields with similar names, the most similar first."""
 
 
 def unknown_fields(configuration: Mapping[str, Any]) -> Iterator[UnknownField]:
-    """All unknown fields of a configuration, in its order."""
+    """Yield the unknown fields of a configuration, in the order in which they appear."""
     return _unknown(configuration, _CONFIGURATION, "")
 
 
@@ -185,7 +189,7 @@ def _unknown(value: object, shape: Shape, place: str) -> Iterator[UnknownField]:
 
 
 class _UnreadableError(Exception):
-    """What is wrong with a configuration; the caller adds the file name."""
+    """An error in the scheduler configuration. The caller adds the file name."""
 
     def __init__(
         self, place: str, what: str, near: Sequence[str] = (), *, hint: str = _EXPECTED
@@ -281,7 +285,7 @@ def _extender(value: object, place: str) -> Extender:
 
 
 def parse_configuration(value: object, source: str = "scheduler configuration") -> Configuration:
-    """The configuration in a parsed YAML or JSON file; `source` is the file's name, for errors.
+    """Build a Configuration from parsed YAML or JSON. `source` names the file in errors.
 
     Raises KschedxError, with the place, for invalid values and unknown fields.
     """
@@ -324,7 +328,7 @@ def _configuration(value: object) -> Configuration:
 
 
 def _refuse_unknown(item: Mapping[str, Any]) -> None:
-    """A misspelled field would otherwise have no effect."""
+    """Raise an error for unknown fields, so that a misspelled field is not silently ignored."""
     unknown = list(unknown_fields(item))
     if unknown:
         paths = ", ".join(field.path for field in unknown)

@@ -1,4 +1,4 @@
-"""In-tree volumes that have migrated to a CSI driver: which driver, which handle, which nodes.
+"""CSI migration of in-tree volumes: their CSI driver, volume handle and node affinity.
 
 Upstream: csi-translation-lib translate.go, plugins/*.go (v0.35.4); which plugins count as
 migrated: plugins/nodevolumelimits/utils.go, plugins/volumebinding/binder.go (v1.35.4).
@@ -19,13 +19,13 @@ from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeSpec
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, REGION, SEVERAL, ZONE
 
 MIGRATED_PLUGINS: Final = "storage.alpha.kubernetes.io/migrated-plugins"
-"""CSINode annotation: the in-tree plugins that have migrated on this node."""
+"""The CSINode annotation that lists the in-tree plugins migrated on the node."""
 _UNSPECIFIED: Final = "UNSPECIFIED"
 _EBS_VOLUME: Final = re.compile(r"vol-[^/]*")
 
 
 class TranslationError(ValueError):
-    """An in-tree volume that upstream cannot express as a CSI volume; the text is upstream's."""
+    """An in-tree volume cannot be translated to a CSI volume. The message is upstream's."""
 
 
 class InTreePlugin(Record):
@@ -34,7 +34,7 @@ class InTreePlugin(Record):
     name: str
     driver: str
     topology_key: str = ""
-    """The driver's own label for a zone; empty where volumes keep their node affinity."""
+    """The CSI driver's zone label; empty if migration keeps a volume's node affinity as it is."""
 
 
 EBS: Final = InTreePlugin(
@@ -51,11 +51,11 @@ PORTWORX: Final = InTreePlugin("kubernetes.io/portworx-volume", "pxd.portworx.co
 
 BY_NAME: Final = {plugin.name: plugin for plugin in (EBS, GCE_PD, CINDER, AZURE_DISK, PORTWORX)}
 NEVER_MIGRATED: Final = frozenset({"kubernetes.io/azure-file", "kubernetes.io/vsphere-volume"})
-"""They can be translated, but the scheduler never counts them as CSI volumes."""
+"""In-tree plugins whose volumes can be translated, but that the scheduler never counts as CSI."""
 
 
 def migrated_on(plugin: InTreePlugin, node: CSINode | None, release: Release) -> bool:
-    """Whether the plugin has migrated on this node.
+    """Return whether the in-tree plugin has migrated to its CSI driver on this node.
 
     Upstream: volumebinding isCSIMigrationOnForPlugin, isPluginMigratedToCSIOnNode.
     """
@@ -65,7 +65,7 @@ def migrated_on(plugin: InTreePlugin, node: CSINode | None, release: Release) ->
 
 
 def counts_as_csi(plugin: InTreePlugin, node: CSINode | None, release: Release) -> bool:
-    """Whether volume limits count this plugin's volumes for its CSI driver on this node.
+    """Return whether the plugin's volumes count towards its CSI driver's limit on this node.
 
     Upstream: nodevolumelimits isCSIMigrationOn.
     """
@@ -75,7 +75,7 @@ def counts_as_csi(plugin: InTreePlugin, node: CSINode | None, release: Release) 
 
 
 def plugin_of(source: PersistentVolumeSpec | Volume) -> InTreePlugin | None:
-    """The in-tree plugin of a persistent volume or of a volume in a pod; None for other kinds."""
+    """Return the in-tree plugin of a PersistentVolume or inline volume, or None if it has none."""
     sources = (
         (EBS, source.aws_elastic_block_store),
         (GCE_PD, source.gce_persistent_disk),
@@ -87,7 +87,10 @@ def plugin_of(source: PersistentVolumeSpec | Volume) -> InTreePlugin | None:
 
 
 def _ebs_handle(volume_id: str) -> str:
-    """Upstream: KubernetesVolumeIDToEBSVolumeID: "aws://zone/vol-1" is vol-1."""
+    """Return the CSI handle for an EBS volume ID, such as "vol-1" for "aws://zone/vol-1".
+
+    Upstream: KubernetesVolumeIDToEBSVolumeID.
+    """
     prefix = "aws://"
     if not volume_id.startswith(prefix):
         return volume_id
@@ -102,7 +105,10 @@ def _ebs_handle(volume_id: str) -> str:
 
 
 def _gce_region(zones: list[str]) -> str:
-    """Upstream: gceGetRegionFromZones: "us-east1-b" lies in us-east1."""
+    """Return the GCE region that the zones lie in, such as "us-east1" for "us-east1-b".
+
+    Upstream: gceGetRegionFromZones.
+    """
     regions = set()
     for zone in zones:
         parts = zone.split("-")
@@ -135,7 +141,7 @@ def _azure_handle(disk_uri: str, kind: str | None) -> str:
 
 
 def handle_of(source: PersistentVolumeSpec | Volume, labels: Mapping[str, str]) -> str:
-    """The CSI driver's handle of an in-tree volume with these labels; empty for other kinds.
+    """Return the CSI volume handle of an in-tree volume, or "" for any other volume.
 
     Raises TranslationError where upstream cannot translate the volume.
     """
@@ -170,7 +176,7 @@ def _has_values(terms: tuple[NodeSelectorTerm, ...], key: str) -> bool:
 
 
 def _zone_key(volume: PersistentVolume, terms: tuple[NodeSelectorTerm, ...]) -> str:
-    """The zone label that the volume uses, in its node affinity or else in its labels.
+    """Return the zone label that the volume uses, in its node affinity or else in its labels.
 
     Upstream: getTopologyLabel.
     """
@@ -185,7 +191,7 @@ def _zone_key(volume: PersistentVolume, terms: tuple[NodeSelectorTerm, ...]) -> 
 def driver_affinity(
     volume: PersistentVolume, plugin: InTreePlugin
 ) -> tuple[NodeSelectorTerm, ...] | None:
-    """The node affinity of the migrated volume; None for none.
+    """Return the node affinity that the volume has after migration, or None if it has none.
 
     Zones become the driver's own topology label. Upstream: translateTopologyFromInTreeToCSI.
     """

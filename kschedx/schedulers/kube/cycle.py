@@ -1,4 +1,4 @@
-"""KubeScheduler: one scheduling cycle for one pod.
+"""The scheduling cycle of kube-scheduler for a single pod.
 
 Upstream: pkg/scheduler/schedule_one.go (v1.35.4), schedulePod, findNodesThatFitPod.
 Differences: all nodes are checked; if several nodes have the best score, all are reported.
@@ -40,7 +40,7 @@ COMPARED: Final = range(34, 39)
 
 
 class KubeScheduler(PodByPodScheduler):
-    """kube-scheduler of one release and configuration. Keeps nothing between attempts."""
+    """kube-scheduler in one release and configuration. It keeps no state between attempts."""
 
     abilities = frozenset(Ability) - {Ability.BATCH}
     retry = "by default within 10 s of an event that may help the pod, otherwise within 5 minutes"
@@ -51,7 +51,9 @@ class KubeScheduler(PodByPodScheduler):
         configuration: Configuration | None = None,
         other_names: Iterable[OtherName] = (),
     ) -> None:
-        """A profile of the configuration outranks `other_names`.
+        """Build the profiles.
+
+        A configured profile overrides one of the same name in `other_names`.
 
         Raises KschedxError for invalid plugin arguments.
         """
@@ -74,11 +76,11 @@ class KubeScheduler(PodByPodScheduler):
         self.configured_texts = configuration.texts
 
     def profile_for(self, pod: PodView) -> Profile | None:
-        """The profile with the pod's schedulerName."""
+        """Return the profile for the pod's schedulerName, or None if there is none."""
         return self.profiles.get(pod.pod.spec.scheduler_name)
 
     def held(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
-        """Upstream: PreEnqueue."""
+        """Return why the pod is kept out of the queue, or None. Upstream: PreEnqueue."""
         profile = self.profile_for(pod)
         if profile is None:
             served = tuple(sorted(self.profiles))
@@ -113,7 +115,10 @@ class KubeScheduler(PodByPodScheduler):
         return Filters(profile, pod, cluster, self.profiles)
 
     def suppose_resolved(self, pod: PodView, cluster: ClusterView) -> Supposition:
-        """Raises KeyError if no profile serves the pod."""
+        """Return the filters that would apply once the pod's PreFilter rejections were fixed.
+
+        Raises KeyError if no profile serves the pod.
+        """
         return suppose_resolved(
             self.profiles[pod.pod.spec.scheduler_name], pod, cluster, self.profiles
         )
@@ -208,7 +213,10 @@ class KubeScheduler(PodByPodScheduler):
     def _with_other_nodes(
         self, attempt: Attempt, filters: Filters, cluster: ClusterView, *, every_rule: bool
     ) -> Attempt:
-        """Adds traces and scores for reports. The real scheduler skips them, so errors do not count."""
+        """Add filter results and scores for all nodes when the pod fits its nominated node.
+
+        They are only for reports. The real scheduler skips these nodes, so errors are ignored.
+        """
         traces = {
             name: filters.trace_or_failure(filters.states, node, every=every_rule)
             for name, node in cluster.nodes.items()
@@ -220,7 +228,7 @@ class KubeScheduler(PodByPodScheduler):
         return attempt
 
     def _scored(self, attempt: Attempt, profile: Profile, cluster: ClusterView) -> Attempt:
-        """Score the feasible nodes. A nominated node that fits wins without a score."""
+        """Score the feasible nodes. A nominated node that fits wins regardless of the scores."""
         feasible = attempt.feasible
         sought = nodes_sought(len(attempt.traces), profile.percentage_of_nodes_to_score)
         if sought < len(feasible):
@@ -242,7 +250,7 @@ class KubeScheduler(PodByPodScheduler):
         per_node: Iterable[Sequence[str]] = (),
         narrowed_by: tuple[str, ...] = (),
     ) -> Attempt:
-        """The scheduler's message for a pod that fits no node, with what preemption adds."""
+        """Add the scheduler's message and the preemption result for a pod that fits no node."""
         if result is not None:
             result = replace(result, message=tail(filters, result, attempt.node_count))
             if result.failures:

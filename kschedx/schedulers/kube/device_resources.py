@@ -18,12 +18,15 @@ from kschedx.cluster.views import ClusterView
 
 
 def is_served(resource: str) -> bool:
-    """Whether a DeviceClass can serve a resource of this name."""
+    """Return whether a DeviceClass can provide a resource of this name."""
     return is_extended(resource) or resource.startswith(IMPLICIT_PREFIX)
 
 
 def serving_classes(cluster: ClusterView) -> Mapping[str, DeviceClass]:
-    """Resource -> the class that serves it: the newest one, of those the first by name."""
+    """Return the DeviceClass that provides each resource.
+
+    If several do, the newest wins, then the first by name.
+    """
     found: dict[str, DeviceClass] = {}
     classes = cluster.snapshot.all(DeviceClass).values()
     by_name = sorted(classes, key=lambda item: item.name, reverse=True)
@@ -35,12 +38,12 @@ def serving_classes(cluster: ClusterView) -> Mapping[str, DeviceClass]:
 
 
 class DeviceResources(Record):
-    """The requested resources that devices may provide."""
+    """The resources in a pod's requests that DRA devices may provide."""
 
     backed: frozenset[str] = frozenset()
-    """A DeviceClass provides them on nodes that do not report them."""
+    """Resources that a DeviceClass provides on nodes that do not report them."""
     unknown: frozenset[str] = frozenset()
-    """A DeviceClass may provide them, but the snapshot has none."""
+    """Resources that a DeviceClass might provide, when the snapshot has no DeviceClasses."""
 
 
 NO_DEVICES: Final = DeviceResources()
@@ -49,7 +52,7 @@ NO_DEVICES: Final = DeviceResources()
 def device_resources(
     requests: Iterable[tuple[str, int]], cluster: ClusterView, release: Release
 ) -> DeviceResources:
-    """Which of these requested resources devices may provide. O(nodes) at most."""
+    """Return the requested resources that DRA devices may provide, in O(nodes) at worst."""
     if not release.enabled("DRAExtendedResource"):
         return NO_DEVICES
     names = {name for name, amount in requests if amount > 0 and is_served(name)}

@@ -1,4 +1,4 @@
-"""One pod's filters: prepared once, then run on any node.
+"""The PreFilter phase, which prepares a pod's filters once so that they can run on any node.
 
 Upstream: pkg/scheduler/framework/runtime/framework.go (v1.35.4), RunPreFilterPlugins.
 Differences: none.
@@ -23,19 +23,19 @@ from kschedx.schedulers.shared.plugin_rules import PluginRules
 
 
 class Preparation(Record):
-    """The result of all PreFilters."""
+    """The combined result of all PreFilter plugins."""
 
     rejection: Verdict | None
-    """Excludes every node at once."""
+    """The PreFilter verdict that rejects the pod on all nodes, if there is one."""
     narrowed_to: frozenset[str] | None
     narrowed_by: tuple[str, ...]
     not_checked: tuple[Verdict, ...]
-    """Rules that could not be decided, on any node."""
+    """Verdicts of the plugins that could not be evaluated for any node."""
     prepared: dict[str, Prepared]
 
 
 def prepare(profile: Profile, pod: PodView, cluster: ClusterView) -> Preparation:
-    """Run all PreFilters in order. Raises CycleError as they do."""
+    """Run all PreFilter plugins in order. Raises CycleError if one of them fails."""
     prepared: dict[str, Prepared] = {}
     narrowed: frozenset[str] | None = None
     narrowed_by: list[str] = []
@@ -73,7 +73,7 @@ def prepare(profile: Profile, pod: PodView, cluster: ClusterView) -> Preparation
 
 
 class _Unprepared(FilterPlugin):
-    """A filter whose PreFilter the profile disables: it fails on the first node."""
+    """A stand-in for a filter whose PreFilter is disabled. It raises upstream's error when run."""
 
     def __init__(self, name: str) -> None:
         self.name = name  # type: ignore[misc]  # stands in for the plugin of that name
@@ -83,7 +83,7 @@ class _Unprepared(FilterPlugin):
 
 
 class Filters(PluginRules):
-    """One pod's filters against one cluster."""
+    """The filter plugins of a profile, prepared for one pod and one cluster state."""
 
     def __init__(
         self,
@@ -92,15 +92,15 @@ class Filters(PluginRules):
         cluster: ClusterView,
         served: Collection[str],
     ) -> None:
-        """`served`: the scheduler names that this scheduler has profiles for.
+        """Run the PreFilter plugins for the pod. Raises CycleError if one of them fails.
 
-        Raises CycleError as the PreFilters do.
+        `served` holds the scheduler names that this scheduler has profiles for.
         """
         preparation = prepare(profile, pod, cluster)
         self.pod = pod
         self.profile = profile
         self.devices_prepared = DYNAMIC_RESOURCES in preparation.prepared
-        """DynamicResources' PreFilter has run: its PostFilter depends on that."""
+        """Whether the PreFilter of DynamicResources has run, which its PostFilter needs."""
         self.rejection = preparation.rejection
         self.narrowed_to = preparation.narrowed_to
         self.narrowed_by = preparation.narrowed_by
@@ -119,7 +119,7 @@ class Filters(PluginRules):
         self.configured = tuple(plugin.name for plugin in profile.filter)
         self._use(rules, adjusting=[plugin.name for plugin in profile.pre_filter])
         self.devices = next((s for s in self.states if isinstance(s, PodDevices)), None)
-        """What the pod needs of devices; None if it needs none."""
+        """The pod's DRA claims and the available devices; None if it needs no devices."""
         self._served = served
         self.nominated = self._held_places(cluster)
 
@@ -142,7 +142,7 @@ class Filters(PluginRules):
         return found
 
     def again(self, pod: PodView, cluster: ClusterView) -> Filters:
-        """The same filters for an equal pod. Only nominations may have changed."""
+        """Copy the filters for an identical pod, in a cluster where only nominations changed."""
         equal = copy.copy(self)
         equal.pod = pod
         equal.nominated = equal._held_places(cluster)

@@ -1,8 +1,7 @@
-"""Memory: decisions are reused until something that they depend on changes.
+"""A cache of scheduling decisions, each reused until something that it depends on changes.
 
-Node views and nominated pods are values: the same objects give the same answer.
-
-Tests check that the answers equal those of KubeScheduler.session.
+Node views and nominated pods are immutable, so the same objects give the same answer. Tests check
+that the answers equal those of KubeScheduler.session.
 """
 
 from __future__ import annotations
@@ -29,17 +28,17 @@ from kschedx.schedulers.kube.scoring import score_nodes, top_scorers
 from kschedx.snapshot.snapshot import Snapshot
 
 Nominated = Mapping[str, Sequence[PodView]]
-"""Node -> the pods that are nominated to it."""
+"""Nominated pods by node name."""
 _Rejection = tuple[str, frozenset[str], Outcome]
-"""The plugin, the subjects of its causes, and its outcome."""
+"""A node's rejection as (plugin name, subjects of the causes, outcome)."""
 _FITS: Final[_Rejection] = "", frozenset(), Outcome.FITS
 _SLICE: Final = 32
 _MOST_VIEWS: Final = 2048
-"""Views of pods or nodes that are remembered besides those of the cluster as it is now."""
+"""Maximum number of cached pod or node views, beyond those of the current cluster."""
 
 
 class _State(Record):
-    """All that a decision depends on, besides the pod."""
+    """The parts of the cluster state that a scheduling decision depends on."""
 
     nodes: list[NodeView]
     snapshot: Snapshot
@@ -56,16 +55,16 @@ class _State(Record):
 
 
 _Changes = tuple[Sequence[NodeView], Sequence[NodeView]]
-"""The views of nodes that have changed: the old ones and the new ones."""
+"""The nodes that have changed, as (old views, new views)."""
 
 
 class _Differences:
-    """Between two states of the nodes. After each change all waiting pods ask for the same."""
+    """A cache of the differences between node lists, which all waiting pods need after a change."""
 
     def __init__(self) -> None:
         self._new: Sequence[NodeView] = ()
         self._found: dict[int, tuple[Sequence[NodeView], _Changes]] = {}
-        """By id of the old state, which is kept so that no other one gets its id."""
+        """Differences by id() of the old list. The list is kept so that its id is not reused."""
 
     def between(self, old: Sequence[NodeView], new: Sequence[NodeView]) -> _Changes:
         if self._new is not new:
@@ -83,7 +82,10 @@ class _Differences:
 
 
 def _different(old: Sequence[NodeView], new: Sequence[NodeView]) -> list[int]:
-    """The indexes at which they differ. Few do, and slices compare faster than single items."""
+    """Return the indexes at which two node lists differ.
+
+    Few nodes differ, and comparing slices is faster than comparing single items.
+    """
     return [
         at
         for start in range(0, len(old), _SLICE)
@@ -94,7 +96,7 @@ def _different(old: Sequence[NodeView], new: Sequence[NodeView]) -> list[int]:
 
 
 class _Rejections:
-    """What excludes a pod from each node, with totals. Shared by pods with the same spec."""
+    """The cached filter result of each node, with totals. Pods with the same spec share it."""
 
     def __init__(self, filters: Filters) -> None:
         self.filters = filters
@@ -102,17 +104,17 @@ class _Rejections:
         self.nodes: Sequence[NodeView] = ()
         self.fits: set[str] = set()
         self.unsure: set[str] = set()
-        """Those of them on which a rule could not be checked."""
+        """Names of the nodes in `fits` on which some rule could not be checked."""
         self._by_node: dict[str, _Rejection] = {}
         self._by_view: dict[NodeView, _Rejection] = {}
-        """Without nominated pods. Other runs meet the same views again."""
+        """Results for node views without nominated pods. Other simulations reuse the views."""
         self._totals: Counter[_Rejection] = Counter()
         self._refusal: Decision | None = None
 
     def update(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView], changes: _Changes
     ) -> int:
-        """Check the nodes that have changed, and return their number. Raises CycleError."""
+        """Filter the changed nodes again and return how many there were. Raises CycleError."""
         old, changed = changes
         before = self.filters.nominated
         if before or cluster.nominated:
@@ -162,7 +164,7 @@ class _Rejections:
                 self.unsure.add(name)
 
     def refusal(self) -> Decision:
-        """The decision if no node fits, without preemption."""
+        """Return the decision for a pod that fits no node, before preemption."""
         if self._refusal is None:
             plugins: set[str] = set()
             causes: dict[str, int] = {}
@@ -174,27 +176,27 @@ class _Rejections:
         return self._refusal
 
     def outcomes(self) -> dict[str, Outcome]:
-        """Of the excluded nodes."""
+        """Return the filter outcome of each rejected node, by node name."""
         return {name: known[2] for name, known in self._by_node.items()}
 
 
 class _DryRuns:
-    """Which pods a pod would evict on each node."""
+    """A cache of preemption dry runs, which find the pods that a pod would evict on each node."""
 
     def __init__(self) -> None:
         self._known: dict[str, tuple[NodeView, Sequence[PodView], _DryRun]] = {}
         self._budgets: Mapping[str, PodDisruptionBudget] = {}
         self.count = 0
-        """Dry runs made so far."""
+        """Number of dry runs computed so far, not counting cache hits."""
 
     def begin(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
-        """The cluster's budgets are these now."""
+        """Set the current PodDisruptionBudgets, and clear the cache if they have changed."""
         if budgets != self._budgets:
             self._known.clear()
             self._budgets = budgets
 
     def make(self, filters: Filters, node: NodeView, budgets: Budgets) -> _DryRun:
-        """As preemption.dry_run."""
+        """Return the result of `dry_run` for the node, from the cache if it is still valid."""
         held = filters.nominated.get(node.name, ())
         known = self._known.get(node.name)
         if known is not None and known[0] is node and known[1] == held:
@@ -209,18 +211,18 @@ _DryRun = Candidate | NodeTrace | None
 
 
 class _Shape:
-    """What is known of the pods that always get the same answer."""
+    """The cache entry for a group of pods that are so alike that they get the same decision."""
 
     def __init__(self) -> None:
         self.state: _State | None = None
         self.decision = Decision()
-        """In that state."""
+        """The cached decision, which is valid for `state`."""
         self.spec = ""
-        """The key of their rejections; empty if they need a full cycle in that state."""
+        """The key of the pods' cached filter results; empty if they need a full cycle."""
 
 
 class Memory(Decisions):
-    """kube-scheduler's decisions during any number of runs on views of one snapshot."""
+    """A cache of kube-scheduler's decisions, shared by all simulations on one snapshot."""
 
     def __init__(
         self, scheduler: Scheduler, filters: Callable[[PodView, ClusterView], Filters]
@@ -261,7 +263,7 @@ class Memory(Decisions):
         return shape.decision
 
     def _follow(self, cluster: ClusterView) -> None:
-        """Make this the current state."""
+        """Record `cluster` as the current cluster state."""
         nodes, lowest = self._state.nodes, self._state.lowest_priority
         if self._cluster is None or self._cluster.nodes is not cluster.nodes:
             nodes = list(cluster.nodes.values())
@@ -296,7 +298,10 @@ class Memory(Decisions):
         )
 
     def _updated(self, pod: PodView, cluster: ClusterView, spec: str) -> _Rejections | None:
-        """None if the pod's filters depend on more than its spec, the node and nominations."""
+        """Update and return the cached filter results for a pod spec.
+
+        Returns None if the filters depend on more than the spec, the node and the nominations.
+        """
         try:
             if spec not in self._rejections:
                 filters = self._prepare(pod, cluster)
@@ -321,7 +326,7 @@ class Memory(Decisions):
         return replace(known.refusal(), preemption=result, doubt=result.error or result.doubt)
 
     def _placed(self, pod: PodView, cluster: ClusterView, known: _Rejections) -> Decision | None:
-        """Where some nodes fit. None: this needs a full cycle."""
+        """Return the decision for a pod that fits some nodes, or None if it needs a full cycle."""
         if len(known.fits) == 1:
             return Decision(tuple(known.fits), node_count=len(cluster.nodes))
         profile = known.filters.profile

@@ -1,4 +1,4 @@
-"""Which waiting pods a change of a node wakes: the rejecting plugins' queueing hints for nodes.
+"""Queueing hints for node events, which decide whether an unschedulable pod is retried.
 
 Upstream: plugins/*/ EventsToRegister and isSchedulableAfterNodeChange (v1.30.14 to v1.37.2),
 framework/events.go NodeSchedulingPropertiesChange, eventhandlers.go preCheckForNode.
@@ -28,13 +28,16 @@ _ONLY_NEW: Final = frozenset(
         "VolumeZone",
     }
 )
-"""Plugins that react to new nodes, and to changes that a simulation does not make."""
+"""Plugins that requeue pods only for a new node.
+
+They also react to other changes, but no simulation makes those.
+"""
 
 
 def wakes_after_node_change(
     rejected_by: Iterable[str], event: NodeEvent, waiting: PodView, release: Release
 ) -> str | None:
-    """The first of the rejecting plugins that asks for a retry; None: the pod keeps waiting."""
+    """Return the first rejecting plugin that requeues the pod after a node event, or None."""
     if not release.enabled("SchedulerQueueingHints"):
         # Every plugin has registered for nodes. The node itself is checked first.
         may_fit = event.new is None or (
@@ -76,7 +79,7 @@ def _required(pod: PodView, node: Node) -> bool:
 
 
 def _has_room(pod: PodView, node: Node) -> bool:
-    """Whether the pod would fit if the node were empty."""
+    """Return whether the pod would fit if the node were empty."""
     room = NodeView(node).allocatable
     return all(room.get(name, 0) >= amount for name, amount in pod.requests.items() if amount)
 
@@ -89,7 +92,10 @@ def _has_grown(pod: PodView, old: Node, new: Node) -> bool:
 
 
 def _spread_concerned(event: NodeEvent, waiting: PodView) -> bool:
-    """A node with the topology keys has come, gone or changed its taints."""
+    """Return whether a node event affects the pod's topology spread constraints.
+
+    It does if a node with all their topology keys appears, disappears or changes its taints.
+    """
     keys = {
         constraint.topology_key
         for constraint in waiting.pod.spec.topology_spread_constraints

@@ -1,4 +1,4 @@
-"""What all replayed plugins have in common."""
+"""The base class of all modelled kube-scheduler plugins."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from kschedx.api.release import Release
 
 
 class KubePlugin(Record):
-    """A plugin of one release of kube-scheduler. Further fields are its arguments."""
+    """A plugin of one kube-scheduler release. Subclasses add the plugin's arguments as fields."""
 
     name: ClassVar[str]
     release: Release
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
-        """The plugin with its pluginConfig arguments.
+        """Create the plugin from its pluginConfig arguments.
 
-        Raises KschedxError for arguments that the scheduler would refuse.
+        Raises KschedxError for arguments that the scheduler would reject.
         """
         return cls(release)

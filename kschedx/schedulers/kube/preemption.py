@@ -1,4 +1,4 @@
-"""Which pods of lower priority would have to go, node by node, and which node is the best.
+"""Preemption: the lower-priority pods to evict on each node, and the choice of the best node.
 
 Upstream: framework/plugins/defaultpreemption/default_preemption.go, framework/preemption/
 preemption.go, pkg/scheduler/util/utils.go (v1.35.4; framework/preemption/util.go of v1.37.2).
@@ -36,7 +36,7 @@ NO_VICTIMS: Final = "No preemption victims found for incoming pod"
 
 @lru_cache(maxsize=65536)
 def _seconds(timestamp: str | None) -> float:
-    """A start time in seconds; a pod that has not started counts as starting now."""
+    """Convert a start time to seconds. A pod that has not started counts as the latest."""
     if timestamp is None:
         return math.inf
     try:
@@ -50,10 +50,10 @@ def _importance(pod: PodView) -> tuple[int, float]:
 
 
 def by_importance(pods: Iterable[PodView], release: Release) -> list[PodView]:
-    """The most important pod first: higher priority, then longer running.
+    """Sort pods by importance: higher priority first, then earlier start time.
 
-    Upstream: MoreImportantPod. Equals go by UID from 1.38 on. Before, their order depends on the
-    scheduler's own past; here they go by name.
+    Upstream: MoreImportantPod. From 1.38 on, ties are broken by UID. In earlier versions their
+    order depends on the scheduler's history, so they are sorted by name here.
     """
     by_uid = release.since(38)
     return sorted(
@@ -62,23 +62,23 @@ def by_importance(pods: Iterable[PodView], release: Release) -> list[PodView]:
 
 
 def _equals(victims: Iterable[PodView], spared: Iterable[PodView]) -> tuple[PodView, ...]:
-    """The spared pods that only their names set apart from a victim."""
+    """Return the spared pods that have the same priority and start time as a victim."""
     evicted = set(map(_importance, victims))
     return tuple(pod for pod in spared if _importance(pod) in evicted)
 
 
 class Budgets:
-    """Disruption budgets as the dry run counts them."""
+    """PodDisruptionBudgets, counted the way a preemption dry run counts them."""
 
     def __init__(self, budgets: Iterable[PodDisruptionBudget], release: Release) -> None:
         self.first_violation_only = release.since(37)
-        """1.37: budgets after the first violated one are not charged."""
+        """Whether an eviction stops counting at the first budget it violates (from 1.37 on)."""
         self.labels_needed = not release.since(38)
-        """Until 1.37 budgets with an empty selector, and pods without labels, do not count."""
+        """Whether empty selectors and pods without labels match nothing (until 1.37)."""
         self._by_namespace = by_namespace(budgets)
 
     def violated(self, pods: Sequence[PodView]) -> dict[str, tuple[str, ...]]:
-        """Pod key -> the budgets that its eviction breaks, if all are evicted in this order.
+        """Return, by pod key, the budgets violated when the pods are evicted in this order.
 
         Upstream: filterPodsWithPDBViolation.
         """
@@ -115,10 +115,10 @@ def _terminating_by_preemption(pod: PodView) -> bool:
 
 
 def ineligible(pod: PodView, cluster: ClusterView, nominated_outcome: Outcome) -> str:
-    """Why the pod may not preempt others, in upstream's words; empty if it may.
+    """Return upstream's reason why the pod may not preempt others, or "" if it may.
 
-    `nominated_outcome` is what the filters say of the node in status.nominatedNodeName.
-    Upstream: PodEligibleToPreemptOthers.
+    `nominated_outcome` is the filter outcome for the node in status.nominatedNodeName. Upstream:
+    PodEligibleToPreemptOthers.
     """
     if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
         return NEVER
@@ -133,8 +133,10 @@ def ineligible(pod: PodView, cluster: ClusterView, nominated_outcome: Outcome) -
 
 
 def dry_run(filters: Filters, node: NodeView, budgets: Budgets) -> Candidate | NodeTrace | None:
-    """Make room on one node: a candidate, what still rejects the pod, or None without victims.
+    """Find the pods to evict from one node so that the pod fits there.
 
+    Returns a Candidate if eviction helps, the node's filter results if it does not, and None if the
+    node has no pods of lower priority.
     Upstream: SelectVictimsOnNode.
     """
     pod = filters.pod
@@ -176,7 +178,7 @@ DryRun = Callable[[Filters, NodeView, Budgets], Candidate | NodeTrace | None]
 
 
 def _latest_start(candidate: Candidate) -> float:
-    """When the longest running of the most important victims started."""
+    """Return the earliest start time among the victims with the highest priority."""
     highest = max(victim.priority for victim in candidate.victims)
     return min(
         _seconds(v.pod.status.start_time) for v in candidate.victims if v.priority == highest
@@ -184,7 +186,7 @@ def _latest_start(candidate: Candidate) -> float:
 
 
 CRITERIA: Final = (*COMMON_CRITERIA, ("latest start of its most important victims", _latest_start))
-"""Upstream's, in order. Upstream: pickOneNodeForPreemption."""
+"""The criteria for choosing a node for preemption, in order. Upstream: pickOneNodeForPreemption."""
 
 
 def preempt(
@@ -193,9 +195,9 @@ def preempt(
     outcomes: Mapping[str, Outcome],
     make: DryRun = dry_run,
 ) -> Preemption:
-    """The dry run on every node where eviction could help.
+    """Run a preemption dry run on every node where eviction could help, and pick the best.
 
-    `outcomes`: what the filters say, by node; `make`: how a dry run is made.
+    `outcomes` holds the filter outcome of each node. `make` is the function that does a dry run.
     """
     pod = filters.pod
     profile = filters.profile
@@ -247,7 +249,7 @@ def preempt(
 
 
 def candidates_sought(profile: Profile, potential: int) -> int:
-    """How many candidates end the real scheduler's search.
+    """Return the number of candidate nodes after which the real scheduler stops searching.
 
     Upstream: plugins/defaultpreemption/default_preemption.go (v1.35.4), calculateNumCandidates.
     """
@@ -275,7 +277,10 @@ def _preemption_text(preemption: Preemption, node_count: int, release: Release) 
 
 
 def tail(filters: Filters, preemption: Preemption, node_count: int) -> str:
-    """What PostFilter adds to the scheduler's sentence. Upstream: RunPostFilterPlugins."""
+    """Return the text that PostFilter plugins append to the scheduler's message.
+
+    Upstream: RunPostFilterPlugins.
+    """
     release = filters.profile.release
     reasons: list[str] = []
     for plugin in filters.profile.post_filter:

@@ -1,4 +1,4 @@
-"""Profile: which plugins run for a pod, in which order, with which weights.
+"""Scheduler profiles, which set the plugins that run for a pod, their order and their weights.
 
 Upstream: pkg/scheduler/apis/config/v1/default_plugins.go, framework/runtime/framework.go
 (v1.35.4), expandMultiPointPlugins, getScoreWeights.
@@ -72,9 +72,9 @@ _WITHOUT_VERDICT: Final = frozenset({"PrioritySort", "DefaultBinder", PREEMPTION
 _REJECTING: Final = ("preFilter", "filter")
 _SCORING: Final = ("preScore", "score")
 _REFUSING: Final = ("preEnqueue", *_REJECTING, "reserve", "permit", "preBind")
-"""Where a pod can be refused although it fits a node."""
+"""Extension points at which a plugin can reject a pod that passes the modelled filters."""
 _EVICTING: Final = ("preEnqueue", *_REJECTING, "postFilter", "preempt")
-"""Where victims can be chosen; "preempt" exists only for extenders."""
+"""Extension points that affect the choice of victims. Only extenders have "preempt"."""
 _ORDERING: Final = "queueSort"
 
 _WEIGHTS: Final[Mapping[str, int]] = {
@@ -90,7 +90,7 @@ _WEIGHTS: Final[Mapping[str, int]] = {
 
 
 def default_plugins(release: Release) -> tuple[tuple[str, int], ...]:
-    """Names and weights (0: not set by upstream) of the MultiPoint list, in order."""
+    """Return the default MultiPoint plugins in order, as (name, weight or 0 if not set)."""
     names = [plugin.name for plugin in PLUGINS]
     names.insert(1, "PrioritySort")
     names.insert(names.index("NodeResourcesBalancedAllocation"), PREEMPTION)
@@ -116,60 +116,63 @@ class Profile(Record):
     post_filter: tuple[str, ...]
     pre_score: tuple[ScorePlugin, ...]
     score: tuple[tuple[ScorePlugin, int], ...]
-    """With weights."""
+    """The score plugins, each with its weight."""
     unknown: Mapping[str, frozenset[str]] = field(default_factory=dict)
-    """Plugins and extenders that are not replayed -> the extension points that they affect."""
+    """The extension points that each unmodelled plugin or extender affects, by its name."""
     percentage_of_nodes_to_score: int | None = None
-    """None: adaptive, as by default."""
+    """The percentageOfNodesToScore setting; None for the adaptive default."""
     preemption_args: DefaultPreemptionArgs = field(default_factory=DefaultPreemptionArgs)
 
     def unknown_at(self, *points: str) -> tuple[str, ...]:
-        """What is not replayed and affects one of these extension points."""
+        """Return the unmodelled plugins and extenders at any of these extension points."""
         return tuple(name for name, at in self.unknown.items() if not at.isdisjoint(points))
 
     def reads(self, pod: PodView) -> Reads:
-        """How much of the pod its answer depends on."""
+        """Return how much of the pod the profile's filters and scores depend on."""
         plugins = (*self.filter, *(plugin for plugin, _ in self.score))
         return max((plugin.reads(pod) for plugin in plugins), default=Reads.SPEC)
 
     @property
     def not_modelled(self) -> tuple[str, ...]:
-        """What is not replayed and affects the decision about a single pod."""
+        """Unmodelled plugins and extenders that affect the decision for a single pod."""
         return self.unknown_at(*_REFUSING, *_EVICTING, *_SCORING)
 
     @property
     def not_modelled_in_play(self) -> tuple[str, ...]:
-        """The same, and what orders the queue: this matters once several pods wait."""
+        """Unmodelled plugins and extenders that affect a simulation of several pods.
+
+        These are the ones in `not_modelled` plus the queue sort plugins.
+        """
         return self.unknown_at(*_REFUSING, *_EVICTING, *_SCORING, _ORDERING)
 
     @property
     def undecided(self) -> tuple[str, ...]:
-        """Those that may reject nodes: no node is known to fit."""
+        """Unmodelled plugins and extenders that filter nodes, so no node is known to fit."""
         return self.unknown_at(*_REJECTING)
 
     @property
     def may_refuse(self) -> tuple[str, ...]:
-        """Those that may refuse a pod although it fits a node."""
+        """Unmodelled plugins and extenders that may reject a pod that otherwise fits a node."""
         return self.unknown_at(*_REFUSING)
 
     @property
     def may_evict_otherwise(self) -> tuple[str, ...]:
-        """Those that affect which pods are evicted on which node."""
+        """Unmodelled plugins and extenders that affect which pods preemption evicts."""
         return self.unknown_at(*_EVICTING)
 
     @property
     def may_evict_at_all(self) -> tuple[str, ...]:
-        """Those that may evict pods although DefaultPreemption finds no victims."""
+        """Unmodelled PostFilter plugins, which may evict pods if DefaultPreemption does not."""
         return self.unknown_at("postFilter")
 
     @property
     def scores_known(self) -> bool:
-        """False if one of them may score nodes: then any feasible node may win."""
+        """Whether all scoring is modelled. If it is not, any feasible node may win."""
         return not self.unknown_at(*_SCORING)
 
 
 def _merge(default: PluginSet, custom: PluginSet) -> PluginSet:
-    """Upstream: mergePluginSet."""
+    """Merge the configured plugins into the default ones. Upstream: mergePluginSet."""
     disabled = {*custom.disabled, *default.disabled}
     custom_weights = dict(custom.enabled)
     enabled: list[tuple[str, int]] = []
@@ -186,9 +189,10 @@ def _merge(default: PluginSet, custom: PluginSet) -> PluginSet:
 
 
 def _expand(point: PluginSet, multi_point: PluginSet, serving: frozenset[str]) -> tuple[str, ...]:
-    """The plugins of one extension point, in order: overrides, MultiPoint, additions.
+    """Return the plugins of one extension point, including those enabled through MultiPoint.
 
-    `serving` names the plugins that implement the point.
+    Plugins that override a MultiPoint entry come first, then the other MultiPoint plugins, then the
+    additional ones. `serving` names the plugins that implement the extension point.
     """
     own = [name for name, _ in point.enabled]
     if "*" in point.disabled:
@@ -202,7 +206,7 @@ def _expand(point: PluginSet, multi_point: PluginSet, serving: frozenset[str]) -
 
 
 def _serving(plugins: Mapping[str, Any], release: Release) -> dict[str, frozenset[str]]:
-    """Extension point -> the plugins that implement it in this release."""
+    """Return the plugins that implement each extension point in this release."""
     items = plugins.items()
     minor = release.minor
     return {
@@ -222,7 +226,7 @@ def _serving(plugins: Mapping[str, Any], release: Release) -> dict[str, frozense
 
 
 def _unknown(points: Mapping[str, PluginSet], multi_point: PluginSet) -> dict[str, frozenset[str]]:
-    """Plugins that are not replayed -> the extension points at which they are enabled."""
+    """Return the extension points at which each unmodelled plugin is enabled."""
     enabled = [name for part in (multi_point, *points.values()) for name, _ in part.enabled]
     names = [name for name in enabled if name not in _BY_NAME and name not in _WITHOUT_VERDICT]
     # It may implement every point: under MultiPoint it counts unless a point disables it.
@@ -231,7 +235,10 @@ def _unknown(points: Mapping[str, PluginSet], multi_point: PluginSet) -> dict[st
 
 
 def _with_ignored(spec: ProfileSpec, extenders: Sequence[Extender]) -> ProfileSpec:
-    """NodeResourcesFit ignores resources that extenders manage. Upstream: buildExtenders."""
+    """Make NodeResourcesFit ignore the resources that extenders manage.
+
+    Upstream: buildExtenders.
+    """
     ignored = [name for extender in extenders for name in extender.ignored_resources]
     if not ignored:
         return spec
@@ -241,7 +248,10 @@ def _with_ignored(spec: ProfileSpec, extenders: Sequence[Extender]) -> ProfileSp
 
 
 def assumed_profile(other: OtherName, release: Release) -> Profile:
-    """The default profile under another name, and what is not known of the real one."""
+    """Build a profile for a kube-scheduler whose configuration is not known.
+
+    It is the default profile, with the parts that may differ marked as unmodelled.
+    """
     ignored = {FIT: {"ignoredResources": list(other.known.ignored_resources)}}
     unknown = {"the scoring of this pod's scheduler": frozenset({"score"})}
     if not other.runs:
@@ -255,7 +265,7 @@ def assumed_profile(other: OtherName, release: Release) -> Profile:
 def build_profile(
     spec: ProfileSpec, release: Release, extenders: Sequence[Extender] = ()
 ) -> Profile:
-    """A profile as the scheduler would run it.
+    """Build the profile that the scheduler would run for this configuration.
 
     Raises KschedxError for invalid plugin arguments.
     """

@@ -1,4 +1,4 @@
-"""SchedulingQueue: a priority queue with a back-off, which wakes pods by the plugins' hints.
+"""kube-scheduler's priority queue, with back-off and with retries driven by queueing hints.
 
 Upstream: pkg/scheduler/backend/queue/{scheduling,active,backoff}_queue.go (v1.30.14 to v1.37.2).
 Differences: an attempt takes no time, so that no event arrives during one. Errors back off like
@@ -23,7 +23,7 @@ MAX_BACKOFF_SECONDS: Final = 10
 
 
 class SchedulingQueue(PriorityQueue):
-    """The queue of one simulated scheduler; owned and changed by one run only."""
+    """The queue of one simulated kube-scheduler. It is mutable and belongs to one simulation."""
 
     flush_after_seconds: ClassVar[int] = 300
 
@@ -33,7 +33,7 @@ class SchedulingQueue(PriorityQueue):
         self._pops_early = release.enabled("SchedulerPopFromBackoffQ")
         self._backoff = Line()
         self._flushed_at: Seconds | None = None
-        """No back-off that began since then is over yet."""
+        """The time at which pods with an expired back-off were last made active."""
 
     def _parts(self) -> tuple[dict[str, QueuedPod], ...]:
         return *super()._parts(), self._backoff
@@ -51,7 +51,7 @@ class SchedulingQueue(PriorityQueue):
             super()._take(entry)
 
     def age(self) -> None:
-        """Treat all failures so far as old enough for every back-off to be over."""
+        """End every back-off by treating all failed attempts as if they happened long ago."""
         super().age()
         self._age(self._backoff)
         self._flushed_at = None
@@ -73,7 +73,7 @@ class SchedulingQueue(PriorityQueue):
         return self._backoff.first() if first is None and self._pops_early else first
 
     def expiry(self, entry: QueuedPod) -> Seconds:
-        """When the pod's back-off ends. Upstream: getBackoffTime."""
+        """Return the time at which the pod's back-off ends. Upstream: getBackoffTime."""
         if entry.attempts == 0:
             return entry.timestamp
         doubled: int = INITIAL_BACKOFF_SECONDS << min(entry.attempts - 1, 8)
@@ -90,7 +90,11 @@ class SchedulingQueue(PriorityQueue):
     def fail(
         self, entry: QueuedPod, pod: PodView, rejected_by: frozenset[str], now: Seconds
     ) -> None:
-        """Back after a failed attempt; without a rejecting plugin (an error) it backs off."""
+        """Put a pod back in the queue after a failed attempt.
+
+        If no plugin rejected it, the attempt ended in an error and the pod goes straight to the
+        back-off queue.
+        """
         super().fail(entry, pod, rejected_by, now)
         if not rejected_by:
             self._back_off(self._unschedulable.pop(entry.pod.key))
@@ -107,7 +111,10 @@ class SchedulingQueue(PriorityQueue):
     def _helped(
         self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
     ) -> Iterable[QueuedPod]:
-        """The plugins that rejected a pod decide. Upstream: isPodWorthRequeuing."""
+        """Return the pods that the event requeues, according to the plugins that rejected them.
+
+        Upstream: isPodWorthRequeuing.
+        """
         release = self.release
         if isinstance(event, NodeEvent):
             return (
@@ -136,13 +143,16 @@ class SchedulingQueue(PriorityQueue):
                 self._backoff.add(entry, (end, *place))
 
     def wake_one(self, key: str, now: Seconds) -> None:
-        """An update of the pod itself may help it. Upstream: Update."""
+        """Requeue an unschedulable pod because the pod itself was updated. Upstream: Update."""
         entry = self._unschedulable.get(key)
         if entry is not None:
             self._wake((entry,), now)
 
     def flush_backoff(self, now: Seconds) -> None:
-        """Pods whose back-off is over become active. Upstream: flushBackoffQCompleted."""
+        """Move pods whose back-off has ended to the active queue.
+
+        Upstream: flushBackoffQCompleted.
+        """
         while (entry := self._backoff.first()) is not None and not self._backs_off(entry, now):
             del self._backoff[entry.pod.key]
             self._activate(entry)
@@ -157,6 +167,6 @@ class SchedulingQueue(PriorityQueue):
         return min((moment for moment in moments if moment is not None), default=None)
 
     def next_backoff_end(self) -> int | None:
-        """The second at which the next back-off is over; None if no pod backs off."""
+        """Return the second at which the next back-off ends, or None if no pod is in back-off."""
         first = self._backoff.first()
         return None if first is None else math.floor(self.expiry(first)) + 1

@@ -1,4 +1,4 @@
-"""Which waiting pods an event wakes: the rejecting plugins' queueing hints.
+"""Queueing hints for pod events, which decide whether an unschedulable pod is retried.
 
 Upstream: plugins/*/ EventsToRegister and isSchedulableAfter* (v1.30.14 to v1.37.2),
 backend/queue/scheduling_queue.go isPodWorthRequeuing.
@@ -35,13 +35,13 @@ REGISTERED: Final = {
 }
 """The plugins that react to each event."""
 WITHOUT_CONDITION: Final = frozenset({"NodeResourcesFit"})
-"""Their hints always ask for a retry: they check neither the node nor the resource."""
+"""Plugins whose queueing hint always requeues the pod, whichever node or resource changed."""
 
 
 def wakes(
     rejected_by: Iterable[str], event: PodEvent, waiting: PodView, release: Release
 ) -> str | None:
-    """The first of the rejecting plugins that asks for a retry; None: the pod keeps waiting."""
+    """Return the first rejecting plugin that requeues the pod after a pod event, or None."""
     registered = REGISTERED[event.change]
     for plugin in sorted(rejected_by):
         if plugin not in registered:
@@ -75,7 +75,7 @@ def _hint(plugin: str, event: PodEvent, waiting: PodView, release: Release) -> b
 
 
 def _disks(pod: PodView) -> set[str]:
-    """In-tree disks that only one pod of a node may mount."""
+    """Return the IDs of the pod's in-tree disks that only one pod per node may mount."""
     disks: set[str] = set()
     for volume in pod.pod.spec.volumes:
         if volume.gce_persistent_disk is not None:

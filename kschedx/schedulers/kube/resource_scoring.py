@@ -1,4 +1,4 @@
-"""Scores by resource usage: prefer empty nodes, full ones, or a certain utilization.
+"""Scoring strategies that prefer empty nodes, full nodes or a given resource utilization.
 
 Upstream: plugins/noderesources/resource_allocation.go, least_allocated.go, most_allocated.go,
 requested_to_capacity_ratio.go (v1.35.4; v1.37.2 alike);
@@ -27,24 +27,24 @@ from kschedx.schedulers.shared.utilization import UtilizationShape
 
 MAX_WEIGHT: Final = 100
 MAX_SHAPE_SCORE: Final = 10
-"""The highest score in a configuration. Nodes get scores from 0 to 100."""
+"""The highest score allowed in a configured shape. It is scaled to a node score of 100."""
 
 
 class ScoredResource(Record):
-    """A resource that counts in a score."""
+    """A resource that counts towards a node's score, with its weight."""
 
     name: str
     weight: int = 1
 
 
 CPU_AND_MEMORY: Final = (ScoredResource(CPU), ScoredResource(MEMORY))
-"""Upstream's default."""
+"""The resources that upstream scores by default."""
 
 
 def scored_resources(
     plugin: str, resources: Sequence[ResourceSpec], *, max_weight: int = MAX_WEIGHT
 ) -> tuple[ScoredResource, ...]:
-    """The resources in a plugin's arguments, with upstream's defaults.
+    """Return the resources to score from a plugin's arguments, with upstream's defaults.
 
     Raises KschedxError for a weight outside 1 to `max_weight`.
     """
@@ -61,14 +61,14 @@ def scored_resources(
 
 
 class Usage(NamedTuple):
-    """One resource on one node."""
+    """The usage of one resource on one node."""
 
     weight: int
     allocatable: int
     used: int
-    """By the pods on the node."""
+    """The amount requested by the pods already on the node."""
     requested: int
-    """By these and the pod to be scheduled."""
+    """The amount requested by the pods on the node plus the pod being scheduled."""
 
 
 def usages(
@@ -78,10 +78,10 @@ def usages(
     *,
     stand_ins: bool,
 ) -> list[Usage]:
-    """The resources that count for this pod on this node, in their order.
+    """Return the node's usage of each resource that counts towards the pod's score, in order.
 
-    `requests` is what the pod requests of each; `stand_ins`: pods on the node without a request for
-    cpu or memory count with a default.
+    `requests` holds the pod's request for each resource. With `stand_ins`, pods on the node that
+    request no cpu or memory count with a default amount.
     """
     allocatable = node.allocatable
     counted = []
@@ -101,9 +101,9 @@ def usages(
 def requests_with_stand_ins(
     pod: PodView, resources: Sequence[ScoredResource], release: Release
 ) -> tuple[int, ...]:
-    """What the pod requests of each resource, with defaults for containers without a request.
+    """Return the pod's request for each resource, using defaults for containers without one.
 
-    1.33 to 1.37 ignore a request for the whole pod here. Upstream: calculatePodResourceRequest.
+    1.33 to 1.37 ignore pod-level requests here. Upstream: calculatePodResourceRequest.
     """
     whole_pod = release.minor <= 32 or release.since(38)
     thousandths = pod_requests(
@@ -118,7 +118,10 @@ def requests_with_stand_ins(
 
 
 def utilization_shape(plugin: str, points: Sequence[UtilizationShapePoint]) -> UtilizationShape:
-    """The shape in a plugin's arguments. Raises KschedxError if the scheduler would refuse it."""
+    """Parse the utilization shape in a plugin's arguments.
+
+    Raises KschedxError if the scheduler would reject it.
+    """
     if not UtilizationShape(tuple((p.utilization, p.score) for p in points)).valid(MAX_SHAPE_SCORE):
         raise unusable_args(
             plugin, "shape: utilization must rise from 0 to 100, and score lie within 0 to 10"
@@ -128,12 +131,12 @@ def utilization_shape(plugin: str, points: Sequence[UtilizationShapePoint]) -> U
 
 
 class Strategy(Record):
-    """Turns the usage of resources into one score from 0 to 100."""
+    """A scoring strategy, which turns a node's resource usage into a score from 0 to 100."""
 
     resources: tuple[ScoredResource, ...] = CPU_AND_MEMORY
 
     def score(self, usages: Sequence[Usage]) -> int:
-        """The weighted mean of the resources' scores, rounded down."""
+        """Return the weighted mean of the resources' scores, rounded down."""
         total = weights = 0
         for usage in usages:
             weights += usage.weight
@@ -145,7 +148,7 @@ class Strategy(Record):
 
 
 class LeastAllocated(Strategy):
-    """Prefers empty nodes."""
+    """The scoring strategy that prefers empty nodes."""
 
     def resource_score(self, usage: Usage) -> int:
         if usage.requested > usage.allocatable:
@@ -154,7 +157,7 @@ class LeastAllocated(Strategy):
 
 
 class MostAllocated(Strategy):
-    """Prefers full nodes."""
+    """The scoring strategy that prefers full nodes."""
 
     def resource_score(self, usage: Usage) -> int:
         return min(usage.requested, usage.allocatable) * MAX_NODE_SCORE // usage.allocatable
@@ -164,12 +167,12 @@ _FLAT: Final = UtilizationShape(((0, 0),))
 
 
 class RequestedToCapacityRatio(Strategy):
-    """Scores each resource by its utilization."""
+    """The scoring strategy that maps each resource's utilization to a configured score."""
 
     shape: UtilizationShape = _FLAT
 
     def score(self, usages: Sequence[Usage]) -> int:
-        """The weighted mean of the scores above 0, rounded half up."""
+        """Return the weighted mean of the resource scores that are above 0, rounded half up."""
         scored = [(self.resource_score(usage), usage.weight) for usage in usages]
         weights = sum(weight for score, weight in scored if score > 0)
         if not weights:
@@ -185,9 +188,9 @@ LEAST_ALLOCATED: Final = LeastAllocated()
 
 
 def strategy(plugin: str, written: ScoringStrategy | None) -> Strategy:
-    """The strategy in a plugin's arguments, with upstream's defaults.
+    """Parse the scoring strategy in a plugin's arguments, with upstream's defaults.
 
-    Raises KschedxError if the scheduler would refuse it.
+    Raises KschedxError if the scheduler would reject it.
     """
     if written is None:
         return LEAST_ALLOCATED

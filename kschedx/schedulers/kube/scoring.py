@@ -1,4 +1,4 @@
-"""Scores of the feasible nodes and their winners.
+"""The scoring phase, which scores the feasible nodes and picks the best.
 
 Upstream: pkg/scheduler/schedule_one.go prioritizeNodes, numFeasibleNodesToFind,
 framework/runtime/framework.go (v1.35.4) RunPreScorePlugins, RunScorePlugins.
@@ -23,7 +23,7 @@ _MOST_LOADS: Final = 10_000
 
 
 def nodes_sought(nodes: int, percentage: int | None) -> int:
-    """How many feasible nodes the real scheduler looks for before it stops.
+    """Return how many feasible nodes the real scheduler looks for before it stops.
 
     `percentage` is percentageOfNodesToScore; None or 0: upstream derives it from the cluster's size.
     """
@@ -33,7 +33,7 @@ def nodes_sought(nodes: int, percentage: int | None) -> int:
 
 
 class Scores(Mapping[str, NodeScore]):
-    """The scores by node. Most cycles need nothing but the totals."""
+    """Scores by node name. Details are built on demand, as most cycles need only the totals."""
 
     def __init__(
         self,
@@ -41,7 +41,7 @@ class Scores(Mapping[str, NodeScore]):
         weighted: Mapping[str, Mapping[str, int]],
         raw: Mapping[str, Mapping[str, int]],
     ) -> None:
-        """`weighted`, `raw`: plugin -> node -> score."""
+        """Store the scores. `weighted` and `raw` map a plugin name to its score for each node."""
         self._nodes = dict.fromkeys(nodes)
         self._weighted = weighted
         self._raw = raw
@@ -63,7 +63,7 @@ class Scores(Mapping[str, NodeScore]):
 
     @property
     def totals(self) -> list[int]:
-        """In the order of the nodes."""
+        """The total score of each node, in the order of the nodes."""
         if not self._weighted:
             return [0] * len(self)
         columns = (map(scores.__getitem__, self._nodes) for scores in self._weighted.values())
@@ -73,7 +73,7 @@ class Scores(Mapping[str, NodeScore]):
 def score_nodes(
     profile: Profile, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
 ) -> Scores:
-    """Every feasible node's scores, by name.
+    """Score the feasible nodes with the profile's score plugins.
 
     Raises CycleError if the real scheduler would end the cycle with an error.
     """
@@ -104,7 +104,7 @@ def score_nodes(
 
 
 def _scores(plugin: ScorePlugin, state: Any, nodes: Sequence[NodeView]) -> dict[str, int]:
-    """The raw score of each node."""
+    """Return one plugin's score for each node, before normalization and weighting."""
     if not plugin.scores_alone:
         return {node.name: plugin.score(state, node) for node in nodes}
     known = _remembered(repr(plugin), state)
@@ -118,12 +118,15 @@ def _scores(plugin: ScorePlugin, state: Any, nodes: Sequence[NodeView]) -> dict[
 
 @lru_cache(maxsize=32)
 def _remembered(plugin: str, state: Hashable) -> dict[str, int]:
-    """Scores by a node's load. Successive pods are often equal, and few nodes change."""
+    """Return the cache of a plugin's scores, keyed by node load.
+
+    Successive pods are often identical, and few nodes change between them.
+    """
     return {}
 
 
 def top_scorers(scores: Scores) -> tuple[str, ...]:
-    """The names with the highest total, sorted."""
+    """Return the sorted names of the nodes with the highest total score."""
     totals = scores.totals
     best = max(totals, default=0)
     return tuple(sorted(name for name, total in zip(scores, totals, strict=True) if total == best))

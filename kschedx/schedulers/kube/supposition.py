@@ -1,4 +1,4 @@
-"""The rules that remain once PreFilter rejections are resolved.
+"""The filters that would apply to a pod once its PreFilter rejections were fixed.
 
 Upstream: none. If a PreFilter rejects a pod, the scheduler checks no node. Which nodes would reject
 the pod becomes visible only once that is resolved.
@@ -21,7 +21,10 @@ from kschedx.schedulers.kube.profile import Profile
 def suppose_resolved(
     profile: Profile, pod: PodView, cluster: ClusterView, served: Collection[str]
 ) -> Supposition:
-    """Resolve rejections until none is left. This checks no node."""
+    """Assume each PreFilter rejection fixed in turn, and return the filters that remain.
+
+    No node is evaluated.
+    """
     resolved: list[Resolved] = []
     while True:
         try:
@@ -42,7 +45,7 @@ def suppose_resolved(
 
 
 def _rules_of(rejection: Verdict) -> tuple[str, ...]:
-    """The plugins to skip to get past the rejection."""
+    """Return the plugins that must be skipped to get past a PreFilter rejection."""
     for cause in rejection.causes:
         if isinstance(cause, NodesNotSatisfying):
             return cause.plugins

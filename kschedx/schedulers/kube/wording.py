@@ -1,4 +1,4 @@
-"""kube-scheduler's exact texts, by version: one for each cause, and the message that counts them.
+"""kube-scheduler's exact messages by version, for each cause and for an unschedulable pod.
 
 Upstream: the ErrReason constants of framework/plugins/* (v1.30.14 to v1.37.2);
 pkg/scheduler/framework/types.go (v1.35.4), FitError.Error.
@@ -27,7 +27,7 @@ _NOTHING_TO_BIND: Final = "node(s) didn't find available persistent volumes to b
 
 
 def _name(key: str) -> str:
-    """The name in "namespace/name"."""
+    """Return the name part of a "namespace/name" key."""
     return key.partition("/")[2]
 
 
@@ -190,7 +190,7 @@ _FIXED: Final[Mapping[type[Cause], str]] = {
     devices.LeftoverClaim: "cannot schedule extended resource claim",
     devices.ResourceNotOffered: "cannot fit resource",
 }
-"""Texts without variables, the same in every version."""
+"""Scheduler messages that have no variable parts and are the same in every version."""
 
 _VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
     SnapshotLacks: lambda cause, _: f"not checked: {cause.kind} not read",
@@ -275,17 +275,17 @@ _VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
     devices.PodLevelTooSmall: lambda cause, _: _pod_level(cause),
     devices.CapacityNotCountable: lambda cause, _: _uncountable(cause),
 }
-"""Texts that contain facts of the cause, or that differ between versions."""
+"""Functions that build the messages which contain details of the cause or vary by version."""
 
 
 def text_of(cause: Cause, release: Release) -> str:
-    """The scheduler's text for one cause, in this release."""
+    """Return the scheduler's text for one cause, in this release."""
     fixed = _FIXED.get(type(cause))
     return fixed if fixed is not None else _VARYING[type(cause)](cause, release)
 
 
 def texts_of(verdict: Verdict, release: Release) -> list[str]:
-    """The texts of a plugin's causes, each once even if several causes share it."""
+    """Return the scheduler's messages for a verdict's causes, without duplicates."""
     return list({text_of(cause, release): None for cause in verdict.causes})
 
 
@@ -297,11 +297,11 @@ def fit_error(
     absent: Sequence[str] = (),
     tail: str = "",
 ) -> str:
-    """ "0/3 nodes are available: ..." as the event and the pod's condition show it.
+    """Build the "0/3 nodes are available: ..." message of the event and the pod's condition.
 
-    `per_node` has the texts of each node that was checked; `absent` are the texts that all other
-    nodes share; `prefilter` is the text that excludes all nodes at once; `tail` is what preemption
-    adds.
+    `per_node` holds the reasons for each node that was checked, and `absent` the reasons that all
+    other nodes share. `prefilter` is the reason that rejects all nodes at once. `tail` is the text
+    that preemption adds.
     """
     text = f"0/{node_count} nodes are available:"
     if prefilter:
@@ -330,11 +330,11 @@ WITHOUT_PREFILTER: Final[Mapping[str, str]] = {
     "VolumeBinding": "not found",
     "VolumeRestrictions": 'cannot read "PreFilterVolumeRestrictions" from cycleState',
 }
-"""Filters -> their error in a profile that disables their PreFilter."""
+"""The error that each filter plugin gives in a profile that disables its PreFilter."""
 
 WITHOUT_PRESCORE: Final[Mapping[str, str]] = {
     "InterPodAffinity": 'failed to read "PreScoreInterPodAffinity" from cycleState: not found',
     "PodTopologySpread": 'error reading "PreScorePodTopologySpread" from cycleState: not found',
     "TaintToleration": 'failed to read "PreScoreTaintToleration" from cycleState: not found',
 }
-"""Score plugins -> their error in a profile that disables their PreScore."""
+"""The error that each score plugin gives in a profile that disables its PreScore."""

@@ -1,4 +1,4 @@
-"""Disks that pods name in their spec, without a claim, and cannot share with others on a node.
+"""Conflicts between inline disk volumes, which two pods on the same node cannot share.
 
 Upstream: plugins/volumerestrictions/volume_restrictions.go (v1.35.4), isVolumeConflict; the same in
 pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10).
@@ -15,12 +15,12 @@ from kschedx.engine.causes.room import DiskInUse
 
 
 def exclusive_disks(pod: PodView) -> tuple[Volume, ...]:
-    """The pod's volumes whose disk conflicts by node."""
+    """Return the pod's inline disk volumes that can conflict with other pods on a node."""
     return tuple(volume for volume in pod.pod.spec.volumes if _conflicting(volume))
 
 
 def disks_in_use(disks: Sequence[Volume], node: NodeView) -> Iterator[DiskInUse]:
-    """Those of the disks that pods on the node use, with each of these pods."""
+    """Yield a cause for each of `disks` and each pod on the node that already uses that disk."""
     for mine in disks:
         for other in node.pods:
             for disk in dict.fromkeys(_shared(mine, v) for v in other.pod.spec.volumes):
@@ -46,7 +46,7 @@ def _same_image(mine: RBDVolume, other: RBDVolume) -> bool:
 
 
 def _shared(mine: Volume, other: Volume) -> str:
-    """Kind and name of the disk if both volumes use the same one exclusively; else empty."""
+    """Return the kind and name of the disk on which two volumes conflict, or "" if they don't."""
     gce, other_gce = mine.gce_persistent_disk, other.gce_persistent_disk
     if (
         gce is not None

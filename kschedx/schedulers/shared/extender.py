@@ -1,4 +1,4 @@
-"""Extender: a web hook that helps a scheduler to decide. No extender is replayed."""
+"""Scheduler extenders, the webhooks that a scheduler calls. kschedx does not model them."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from kschedx.api.record import Record
 
 
 class Extender(Record):
-    """A web hook that the scheduler calls in addition to its plugins."""
+    """A webhook that the scheduler calls in addition to its plugins."""
 
     url: str
     filters: bool = False
     scores: bool = False
     preempts: bool = False
     ignored_resources: tuple[str, ...] = ()
-    """Resources that it manages and that the scheduler ignores."""
+    """Resources that the extender manages and the scheduler ignores."""
 
     @property
     def name(self) -> str:
@@ -21,6 +21,6 @@ class Extender(Record):
 
     @property
     def points(self) -> frozenset[str]:
-        """The extension points that it affects; "preempt" exists only for extenders."""
+        """The extension points that the extender affects. Only extenders have "preempt"."""
         affected = {"filter": self.filters, "score": self.scores, "preempt": self.preempts}
         return frozenset(point for point, is_affected in affected.items() if is_affected)

@@ -1,4 +1,4 @@
-"""Host ports that a pod cannot have on a node, because another pod there has them."""
+"""Host port conflicts between a pod and the pods that already run on a node."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from kschedx.engine.causes.room import HostPortTaken
 
 
 def ports_in_use(ports: Sequence[HostPort], node: NodeView) -> Iterator[HostPortTaken]:
-    """Those of the ports that are in use, each with the first pod that uses it."""
+    """Yield a cause for each of `ports` that is in use on the node, naming its first user."""
     if not ports or not node.host_ports:
         return
     in_use = HostPorts(("", port) for port in node.host_ports)

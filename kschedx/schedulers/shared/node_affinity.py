@@ -1,4 +1,4 @@
-"""Why a node does not match a pod's nodeSelector or required node affinity."""
+"""Reasons why a node does not match a pod's nodeSelector or required node affinity."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ NODE_NAME: Final = "metadata.name"
 
 
 def _failed_of(term: NodeTerm, node: NodeView) -> tuple[FailedRequirement, ...]:
-    """The requirements of one term that the node does not meet."""
+    """Return the requirements of one term that the node does not meet."""
     failed = []
     for wanted, parsed in zip(term.term.match_expressions, term.labels, strict=False):
         if not parsed.matches(node.labels):
@@ -28,12 +28,12 @@ def _failed_of(term: NodeTerm, node: NodeView) -> tuple[FailedRequirement, ...]:
 
 
 def nearest_failure(terms: Sequence[NodeTerm], node: NodeView) -> tuple[FailedRequirement, ...]:
-    """The failed requirements of the valid term that comes closest."""
+    """Return the unmet requirements of the valid term that has the fewest of them."""
     return min((_failed_of(term, node) for term in terms if term.valid), key=len, default=())
 
 
 def mismatch(required: RequiredNodeAffinity, node: NodeView) -> Iterator[NodeAffinityMismatch]:
-    """The requirements that the node does not meet; nothing if it matches."""
+    """Yield one cause with the requirements that the node fails, or nothing if it matches."""
     if required.matches(node):
         return
     labels, terms = node.labels, required.terms

@@ -1,4 +1,4 @@
-"""Pods that match affinity terms, counted by the topology domain that they are in."""
+"""Counts, per topology domain, of the pods that match affinity terms."""
 
 from __future__ import annotations
 
@@ -11,29 +11,29 @@ from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
 
 K = TypeVar("K", bound=str | tuple[str, ...])
-"""A topology key, or several that count together."""
+"""A topology key or value, or a tuple of them if several keys form one domain."""
 
 
 class Match(NamedTuple, Generic[K]):
-    """A pod that counts in a topology pair, and the term that it matches."""
+    """A pod that matches an affinity term, with the topology domain that it runs in."""
 
     pair: tuple[K, K]
-    """(topology key, value)."""
+    """The topology domain as (topology key, label value)."""
     pod: str
-    """ "namespace/name"."""
+    """The pod's key, "namespace/name"."""
     term: AffinityTerm
 
 
 class PairCounts(Record, Generic[K]):
-    """Matches by topology pair. A change makes a new value and costs only what changed."""
+    """Immutable match counts per topology domain. An updated copy stores only the differences."""
 
     base: Mapping[tuple[K, K], Sequence[Match[K]]]
     keys: tuple[K, ...]
     """The topology keys of all pairs, sorted."""
     changes: Mapping[tuple[K, K], int] = field(default_factory=dict)
-    """What to add to the number of matches in the base."""
+    """Differences to add to the number of matches in `base`, per topology domain."""
     gone: frozenset[str] = frozenset()
-    """Pods of the base that no longer count."""
+    """Keys of the pods in `base` that have since been removed."""
     came: tuple[Match[K], ...] = ()
 
     @classmethod
@@ -48,25 +48,25 @@ class PairCounts(Record, Generic[K]):
         return not any(self.count(pair) for pairs in (self.base, self.changes) for pair in pairs)
 
     def count(self, pair: tuple[K, K]) -> int:
-        """The number of matches. A pod that matches two terms counts twice."""
+        """Return the number of matches in a domain. A pod that matches two terms counts twice."""
         return len(self.base.get(pair, ())) + self.changes.get(pair, 0)
 
     def any_in(self, labels: Mapping[K, K]) -> bool:
-        """Whether a domain of a node with these labels has matches."""
+        """Return whether a node with these labels lies in a domain that has matches."""
         for key in self.keys:  # noqa: SIM110  # called for every node: a generator is slower
             if key in labels and self.count((key, labels[key])) > 0:
                 return True
         return False
 
     def example(self, pair: tuple[K, K]) -> Match[K] | None:
-        """One of the matches; the same one each time."""
+        """Return one match in the domain, always the same one, or None if there is none."""
         for match in self.base.get(pair, ()):
             if match.pod not in self.gone:
                 return match
         return next((match for match in self.came if match.pair == pair), None)
 
     def changed(self, came: Sequence[Match[K]], gone: Sequence[Match[K]]) -> PairCounts[K]:
-        """The counts after these matches came and went."""
+        """Return a copy with the matches in `came` added and those in `gone` removed."""
         if not came and not gone:
             return self
         changes = dict(self.changes)
@@ -89,7 +89,7 @@ def conflicts(
     keys: Iterable[str],
     labels: Mapping[str, str],
 ) -> Iterator[Cause]:
-    """A cause for each topology key for which the node's domain has matches."""
+    """Yield a cause for each topology key under which the node's domain has matching pods."""
     for key in keys:
         pair = (key, labels.get(key, ""))
         count = counts.count(pair) if key in labels else 0

@@ -1,4 +1,4 @@
-"""PluginRules: filter plugins prepared for one pod, run on any node.
+"""Filter plugins that are prepared once for a pod and can then be run on any node.
 
 Upstream: pkg/scheduler/framework/runtime/framework.go (v1.35.4), RunFilterPluginsWithNominatedPods;
 pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode.
@@ -21,17 +21,17 @@ States = tuple[Any, ...]
 
 
 class PluginRules(Rules):
-    """Rules that are plugins. Subclasses choose and prepare them."""
+    """Rules implemented by filter plugins. Subclasses choose and prepare the plugins."""
 
     nominated: Mapping[str, Sequence[PodView]]
-    """Node -> the pods nominated to it that count as if they ran there."""
+    """Nominated pods by node name. The filters treat them as if they already ran there."""
 
     def _use(
         self, plugins: Iterable[tuple[FilterPlugin, Any]], *, adjusting: Iterable[str]
     ) -> None:
-        """Run these plugins, each with its state.
+        """Set the plugins to run, each paired with its prepared state.
 
-        `adjusting`: the names of those whose state follows the pods that a dry run moves.
+        `adjusting` names the plugins whose state is updated when a dry run adds or removes pods.
         """
         chosen, names = tuple(plugins), set(adjusting)
         self.plugins = tuple(plugin for plugin, _ in chosen)
@@ -51,7 +51,7 @@ class PluginRules(Rules):
         added: Sequence[PodView] = (),
         removed: Sequence[PodView] = (),
     ) -> States:
-        """The states after pods were added to the node or removed from it."""
+        """Return the plugin states after adding pods to the node or removing pods from it."""
         if not self._adjusted:
             return states
         changed = list(states)
@@ -81,7 +81,7 @@ class PluginRules(Rules):
         return found
 
     def _held_for(self, node: NodeView, states: States) -> tuple[NodeView, States] | None:
-        """The node with the pods that are nominated to it; None without any."""
+        """Return the node and states with its nominated pods added, or None if it has none."""
         nominated = self.nominated.get(node.name)
         if not nominated:
             return None
@@ -108,7 +108,7 @@ class PluginRules(Rules):
         return self.trace_with(states, node, every=every)
 
     def trace_with(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
-        """As `trace`, with states that `after` has returned."""
+        """Run the filters on a node like `trace`, but with plugin states returned by `after`."""
         held = self._held_for(node, states) if self.nominated else None
         if held is not None:
             crowded = self._verdicts(held[1], held[0], every=every)
@@ -119,7 +119,7 @@ class PluginRules(Rules):
         return NodeTrace(node.name, (*self.not_checked, *self._verdicts(states, node, every=every)))
 
     def trace_or_failure(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
-        """As `trace_with`, but an error only rejects this node."""
+        """Run the filters like `trace_with`, but treat a plugin error as rejecting the node."""
         try:
             return self.trace_with(states, node, every=every)
         except CycleError as error:
@@ -135,7 +135,7 @@ class PluginRules(Rules):
         )
 
     def outcome(self, states: States, node: NodeView) -> Outcome:
-        """FITS, NOT_CHECKED, or the outcome of some rejection."""
+        """Run the filters on a node and return FITS, NOT_CHECKED or the outcome of a rejection."""
         held = self._held_for(node, states)
         crowded = FITS if held is None else self._first_outcome(held[1], held[0])
         if crowded > NOT_CHECKED:
@@ -143,7 +143,10 @@ class PluginRules(Rules):
         return max(crowded, self._first_outcome(states, node))
 
     def _first_outcome(self, states: States, node: NodeView) -> Outcome:
-        """An error counts as a rejection: upstream's dry runs take any other status for one."""
+        """Run the filters up to the first rejection and return the outcome.
+
+        A plugin error counts as a rejection, as it does in upstream's dry runs.
+        """
         outcome = NOT_CHECKED if self.not_checked else FITS
         try:
             for plugin, state in zip(self.plugins, states, strict=True):

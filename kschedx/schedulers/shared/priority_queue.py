@@ -1,4 +1,4 @@
-"""PriorityQueue: active and unschedulable pods, and who is tried next.
+"""The scheduling queue, which holds active and unschedulable pods and picks the next to try.
 
 Upstream: pkg/scheduler/core/scheduling_queue.go (v1.11.10), PriorityQueue;
 pkg/scheduler/backend/queue/scheduling_queue.go (v1.35.4).
@@ -23,15 +23,15 @@ FLUSH_EVERY_SECONDS: Final = 30
 _AGE_SECONDS: Final = 30
 
 Place = tuple[Seconds, ...]
-"""The lowest comes first."""
+"""The sort key of a pod in the queue. The pod with the lowest key is tried first."""
 
 
 class Line(dict[str, QueuedPod]):
-    """Pods by key, which take their turns by their places."""
+    """Queued pods by key, which are also kept in the order in which they are tried."""
 
     def __init__(self) -> None:
         self._places: deque[tuple[Place, QueuedPod]] = deque()
-        """Sorted. An entry that is no longer among the values was replaced or removed."""
+        """Entries in sort order, including stale ones that the dict no longer holds."""
 
     def add(self, entry: QueuedPod, place: Place) -> None:
         self[entry.pod.key] = entry
@@ -51,7 +51,7 @@ class Line(dict[str, QueuedPod]):
         return None
 
     def take_while(self, rejected_by: Rejects) -> list[tuple[QueuedPod, frozenset[str]]]:
-        """Remove the first pods as long as they and their successors are rejected."""
+        """Remove and return the rejected pods at the front of the queue, except the last one."""
         taken = []
         for _, entry in self._places:
             if self.get(entry.pod.key) is entry:
@@ -67,10 +67,10 @@ class Line(dict[str, QueuedPod]):
 
 
 class PriorityQueue(Queue):
-    """A queue of one pod after the other. Subclasses know which event helps which pod."""
+    """A queue that hands out one pod at a time. Subclasses decide which events requeue a pod."""
 
     flush_after_seconds: ClassVar[int]
-    """A pod that no event has woken for this long is retried."""
+    """Seconds after which an unschedulable pod is retried even without an event."""
 
     def __init__(self, rank: Rank = lambda pod: 0) -> None:
         self._rank = rank
@@ -82,11 +82,11 @@ class PriorityQueue(Queue):
     def _helped(
         self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
     ) -> Iterable[QueuedPod]:
-        """The unschedulable pods that are tried again because of the event."""
+        """Return the unschedulable pods that are tried again because of the event."""
         raise NotImplementedError
 
     def _parts(self) -> tuple[dict[str, QueuedPod], ...]:
-        """All pods, by where they wait."""
+        """Return the sub-queues, which together hold all waiting pods."""
         return self._active, self._unschedulable, self._held
 
     def _next(self) -> int:
@@ -94,7 +94,7 @@ class PriorityQueue(Queue):
         return self._sequence
 
     def _order(self, entry: QueuedPod) -> Place:
-        """By priority, then by time; the policy's rank comes first."""
+        """Return the sort key of an entry: the policy's rank, then priority, then time."""
         return self._rank(entry.pod), -entry.pod.priority, entry.timestamp, entry.sequence
 
     def _activate(self, entry: QueuedPod) -> None:
@@ -137,7 +137,7 @@ class PriorityQueue(Queue):
         return (replace(entry, attempts=entry.attempts + 1),)
 
     def _take(self, entry: QueuedPod) -> None:
-        """The pod is tried."""
+        """Remove the entry from its sub-queue because the pod is about to be tried."""
         del self._active[entry.pod.key]
 
     def peek(self) -> QueuedPod | None:
@@ -164,12 +164,15 @@ class PriorityQueue(Queue):
         return tuple([entry.pod for _, entry in ordered])
 
     def _retry(self, woken: Iterable[tuple[Place, QueuedPod]], now: Seconds) -> None:
-        """Where woken pods go."""
+        """Put pods that are to be retried into the active queue."""
         for place, entry in woken:
             self._active.add(entry, place)
 
     def advance(self, now: Seconds) -> None:
-        """Upstream: flushUnschedulablePodsLeftover."""
+        """Requeue the pods that have been unschedulable for longer than `flush_after_seconds`.
+
+        Upstream: flushUnschedulablePodsLeftover.
+        """
         waited = (
             entry
             for entry in self._unschedulable.values()

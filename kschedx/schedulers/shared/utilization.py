@@ -1,4 +1,4 @@
-"""UtilizationShape: a score that depends on how full a node would be.
+"""Node scores that depend on how high a node's utilization would be.
 
 Upstream: plugins/helper/shape_score.go (v1.35.4); 1.11 has the same in
 pkg/scheduler/algorithm/priorities/requested_to_capacity_ratio.go.
@@ -12,17 +12,17 @@ from typing import Final
 from kschedx.api.record import Record
 
 MAX_UTILIZATION: Final = 100
-"""In percent."""
+"""The maximum utilization, in percent."""
 
 
 class UtilizationShape(Record):
-    """The score by utilization: straight lines between points, constant before and after them."""
+    """A function from utilization to score, linear between its points and flat outside them."""
 
     points: tuple[tuple[int, int], ...]
-    """(utilization in percent, score), by rising utilization."""
+    """Pairs of (utilization in percent, score), in order of rising utilization."""
 
     def valid(self, most: int) -> bool:
-        """Whether utilization rises from 0 to 100 at most, with scores from 0 to `most`."""
+        """Return whether utilizations rise within 0 to 100 and scores lie within 0 to `most`."""
         utilizations = [utilization for utilization, _ in self.points]
         return (
             bool(self.points)
@@ -32,7 +32,7 @@ class UtilizationShape(Record):
         )
 
     def at(self, utilization: int) -> int:
-        """The score at this utilization in percent, with upstream's rounding."""
+        """Return the score at this utilization in percent, with upstream's rounding."""
         left, low = self.points[0]
         if utilization <= left:
             return low
@@ -43,13 +43,13 @@ class UtilizationShape(Record):
         return low
 
     def of(self, requested: int, capacity: int) -> int:
-        """The score if this much of a capacity is requested."""
+        """Return the score for the utilization `requested` / `capacity`."""
         if capacity == 0 or requested > capacity:
             return self.at(MAX_UTILIZATION)
         return self.at(requested * MAX_UTILIZATION // capacity)
 
 
 def _divide(dividend: int, divisor: int) -> int:
-    """Go's integer division: towards zero."""
+    """Divide integers and round towards zero, as Go does."""
     quotient = abs(dividend) // divisor
     return quotient if dividend >= 0 else -quotient

@@ -1,1 +1,1 @@
-"""The allocator: which devices a pod's claims get on a node, in upstream's terms and order."""
+"""The DRA allocator, which picks devices for a pod's claims on a node as upstream does."""

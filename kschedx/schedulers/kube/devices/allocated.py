@@ -1,4 +1,4 @@
-"""Which devices are allocated, and to which claims.
+"""The devices that are already allocated in the cluster, and the claims that hold them.
 
 Upstream: plugins/dynamicresources/allocateddevices.go, dra_manager.go (v1.37.2),
 GatherAllocatedState.
@@ -17,23 +17,26 @@ from kschedx.schedulers.kube.devices.published import DeviceId
 
 
 class Allocated(Record, eq=False):
-    """The devices of all claims in the cluster, those with admin access left aside."""
+    """The devices allocated to all claims in the cluster, not counting admin access."""
 
     whole: Mapping[DeviceId, ResourceClaim]
-    """Devices that are taken, and by which claim."""
+    """The claim that holds each exclusively allocated device."""
     shares: Mapping[DeviceId, tuple[ResourceClaim, ...]]
-    """Devices of which claims hold a part."""
+    """The claims that hold a share of each shared device."""
     consumed: Mapping[DeviceId, Mapping[str, int]]
-    """How much of their capacities those parts take, in units of 10^-9."""
+    """The consumed amount of each capacity of each shared device, in units of 10^-9."""
 
     def holders(self, device: DeviceId) -> tuple[ResourceClaim, ...]:
-        """The claims that have the device or a part of it."""
+        """Return the claims that hold the device or a share of it."""
         whole = self.whole.get(device)
         return self.shares.get(device, ()) if whole is None else (whole,)
 
 
 def allocated_by(claims: Iterable[ResourceClaim], *, shares: bool) -> Allocated:
-    """What these claims hold. `shares`: whether several claims can have a part of a device."""
+    """Collect the devices allocated to these claims.
+
+    `shares` says whether several claims can share a device.
+    """
     whole: dict[DeviceId, ResourceClaim] = {}
     holders: dict[DeviceId, tuple[ResourceClaim, ...]] = {}
     consumed: dict[DeviceId, dict[str, int]] = {}

@@ -1,4 +1,4 @@
-"""The device claims of a pod that gets a node.
+"""Allocation and reservation of a pod's ResourceClaims when the pod is bound to a node.
 
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.37.2), Reserve, PreBind.
 Differences: devices are ready at once.
@@ -31,7 +31,10 @@ from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 
 
 def claims_once_bound(pod: Pod, devices: PodDevices, node: NodeView) -> Iterator[ResourceClaim]:
-    """The pod's claims with their devices on this node, where the pod fits."""
+    """Yield the pod's claims, allocated and reserved, as they are after binding to the node.
+
+    The pod must fit the node.
+    """
     user = ResourceClaimConsumerReference("", "pods", pod.name, pod.metadata.uid)
     for placed in devices.placed:
         yield _reserved(placed.claim, user)
@@ -74,7 +77,7 @@ def _allocated(claim: ResourceClaim, chosen: Sequence[Chosen], node: NodeView) -
 
 
 def _access(chosen: Sequence[Chosen], node: NodeView) -> NodeSelector | None:
-    """The nodes that can use all of the devices."""
+    """Return a selector for the nodes that can use all the devices, or None for every node."""
     for each in chosen:
         spec = each.device.slice.spec
         if not (spec.all_nodes or spec.node_selector or each.device.spec.all_nodes):

@@ -1,4 +1,4 @@
-"""How much of a device's capacities a request takes.
+"""Consumable capacity: the amount of each capacity of a device that a request consumes.
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/consumable_capacity.go
 (v0.36.8, v0.37.3).
@@ -23,7 +23,10 @@ _BEYOND: Final = "capacity request cannot be represented in the device's range a
 
 
 class NotCountableError(Exception):
-    """An amount that the scheduler cannot count: it ends the attempt. The text is its own."""
+    """A capacity amount that the scheduler cannot compute, which aborts the attempt.
+
+    The message is upstream's.
+    """
 
     def __init__(self, capacity: str, problem: str) -> None:
         super().__init__(problem)
@@ -32,18 +35,18 @@ class NotCountableError(Exception):
 
 
 class Share(Record):
-    """What a request takes of one capacity."""
+    """The amount of one device capacity that a request consumes."""
 
     nano: int
     text: str
     allowed: bool = True
-    """The device's request policy allows this amount."""
+    """Whether the device's request policy allows this amount."""
 
 
 def shares(
     requests: Mapping[str, Quantity], capacities: Mapping[str, DeviceCapacity], features: Features
 ) -> dict[str, Share] | None:
-    """What a request takes of each capacity of a device; None if the device lacks one of them.
+    """Return how much of each capacity a request consumes, or None if the device lacks one.
 
     Raises NotCountableError.
     """
@@ -82,7 +85,10 @@ def _as_it_is(quantity: Quantity) -> tuple[int, str]:
 def _in_range(
     name: str, request: Quantity, valid: CapacityRequestPolicyRange, features: Features
 ) -> tuple[int, str]:
-    """The next step from the minimum on."""
+    """Round a request up to the policy's minimum or next step.
+
+    Returns the amount in units of 10^-9 and as text.
+    """
     least = valid.min or 0
     if nano(request) < nano(least):
         return _as_it_is(least)
@@ -115,7 +121,7 @@ def _in_range(
 
 
 def _stepped(request: int, least: int, step: int) -> int:
-    """The first of least, least + step, least + 2 * step ... that is enough."""
+    """Return the smallest `least + n * step` that is at least `request`."""
     return least + -(-(request - least) // max(step, 1)) * step
 
 
@@ -126,13 +132,13 @@ def _whole_text(value: int, *, binary: bool) -> str:
 
 
 def _in_thousandths(valid: CapacityRequestPolicyRange) -> bool:
-    """Whether the whole range can be counted in thousandths."""
+    """Return whether the range's min, max and step are whole thousandths that fit an int64."""
     given = [nano(value) for value in (valid.min, valid.max, valid.step) if value is not None]
     return all(value % _MILLI == 0 and abs(value) // _MILLI <= _MAX_INT64 for value in given)
 
 
 def _allows(policy: CapacityRequestPolicy, taken: int, features: Features) -> bool:
-    """Upstream: violatesPolicy."""
+    """Return whether the request policy allows this amount. Upstream: violatesPolicy."""
     if policy.default is not None and nano(policy.default) == taken:
         return True
     valid = policy.valid_range

@@ -1,4 +1,4 @@
-"""What the devices of one claim must have in common, or must not.
+"""The matchAttribute and distinctAttribute constraints on the devices of one claim.
 
 Upstream: dynamic-resource-allocation structured/internal/incubating allocator_incubating.go,
 constraint.go (v0.36.8, v0.37.3), matchAttributeConstraint, distinctAttributeConstraint.
@@ -13,9 +13,9 @@ from kschedx.cel.selector import Version
 from kschedx.schedulers.kube.devices.published import PublishedDevice
 
 Attribute = bool | int | str | Version | None
-"""None: a value of a kind that the scheduler does not know; it equals nothing."""
+"""The value of a device attribute. None stands for an unknown type and equals nothing."""
 Request = tuple[str, str]
-"""Name of the request, and of its alternative if it has any."""
+"""A device request as (request name, subrequest name or "")."""
 
 
 def _concerns(requests: Collection[str], request: Request) -> bool:
@@ -28,31 +28,31 @@ def _concerns(requests: Collection[str], request: Request) -> bool:
 
 
 def _equal(one: Attribute, other: Attribute) -> bool:
-    """True is not 1 here."""
+    """Return whether two attributes have the same type and value, so True does not equal 1."""
     return one is not None and type(one) is type(other) and one == other
 
 
 class Constraint:
-    """One constraint of a claim during one search; it knows the devices chosen so far."""
+    """A constraint of a claim, which tracks the devices chosen so far in one search."""
 
     attribute: str
     distinct: bool
 
     def add(self, request: Request, device: PublishedDevice) -> bool:
-        """Count a device in, unless it violates the constraint."""
+        """Add a device if it satisfies the constraint, and return whether it does."""
         raise NotImplementedError
 
     def remove(self, request: Request) -> None:
-        """Forget the last device that was counted in for the request."""
+        """Remove the device that was last added for the request."""
         raise NotImplementedError
 
     def chosen(self) -> Iterator[Attribute]:
-        """What the devices counted in have."""
+        """Yield the attribute values of the devices added so far."""
         raise NotImplementedError
 
 
 class MatchAttribute(Constraint):
-    """All devices have the same value."""
+    """The constraint that all devices have the same value of an attribute."""
 
     distinct = False
 
@@ -86,14 +86,18 @@ class MatchAttribute(Constraint):
 
 
 class DistinctAttribute(Constraint):
-    """No two devices have the same value."""
+    """The constraint that no two devices have the same value of an attribute."""
 
     distinct = True
 
     def __init__(
         self, attribute: str, requests: Collection[str], *, remembers_values: bool
     ) -> None:
-        """`remembers_values`: every device counts. Else only the last one of each request does."""
+        """Create the constraint.
+
+        With `remembers_values`, a new device is compared with all earlier ones, otherwise only with
+        the last one of each request.
+        """
         self.attribute = attribute
         self._requests = requests
         self._remembers = remembers_values

@@ -1,4 +1,4 @@
-"""What a search need not try again, because it ended in the same way with equal devices.
+"""A cache of failed search states, so that the search skips them for equivalent devices.
 
 Upstream: none. It tries every combination for as long as it has time.
 """
@@ -15,11 +15,11 @@ from kschedx.schedulers.kube.devices.requests import AbortedError, WantedClaim
 from kschedx.schedulers.kube.devices.taints import untolerated
 
 _WORTH_IT: Final = 100
-"""Steps. Looking up a situation takes about as long as ten."""
+"""Minimum number of steps of a dead end worth caching. A lookup costs about ten steps."""
 
 
 class DeadEnds:
-    """Situations of one search in which no solution is left, with the steps that this took."""
+    """The states of one device search that lead to no solution, with the steps each one cost."""
 
     def __init__(
         self,
@@ -42,19 +42,23 @@ class DeadEnds:
             self._comparable = False  # the order in which devices were chosen matters, too
 
     def steps(self, where: tuple[int, ...], start: int) -> int:
-        """How many steps the search took in this situation; 0 if it was not there yet.
+        """Return how many steps the search wasted in this state, or 0 if the state is not cached.
 
-        `where`: which request is next. `start`: the first candidate that it may still get.
+        `where` identifies the next request. `start` is the index of the first candidate device that
+        the request may still get.
         """
         return self._steps.get(self._situation(where, start), 0) if self._steps else 0
 
     def remember(self, where: tuple[int, ...], start: int, steps: int) -> None:
-        """The search took these steps in vain."""
+        """Record that the search found no solution from this state after `steps` steps."""
         if self._comparable and steps >= _WORTH_IT:
             self._steps[self._situation(where, start)] = steps
 
     def _situation(self, where: tuple[int, ...], start: int) -> Hashable:
-        """All that matters: which candidates are still there, and what the others were like."""
+        """Return the cache key of a search state.
+
+        It covers the remaining candidates and the properties of the devices chosen so far.
+        """
         chosen = Counter(
             (each.request, self._kind(each.device, start))
             for devices in self._holdings.chosen
@@ -70,7 +74,7 @@ class DeadEnds:
         return self._kinds[device]
 
     def _compare(self, device: PublishedDevice) -> Hashable:
-        """The same for devices that can stand for each other."""
+        """Return a key that is equal for devices that are interchangeable in this search."""
         holdings = self._holdings
         if device.counters or device.shared or any(each.takes_all for each in self._requests):
             return device

@@ -1,4 +1,4 @@
-"""Extended resources that a DeviceClass serves: the claim that the scheduler makes for them.
+"""The claim that the scheduler creates for extended resources that a DeviceClass provides.
 
 Upstream: plugins/dynamicresources/extendeddynamicresources.go (v1.36.3, v1.37.2).
 Differences: none.
@@ -28,7 +28,7 @@ from kschedx.schedulers.kube.devices.requests import WantedClaim, wanted_claim
 
 
 def earlier_claim(pod: Pod, claims: Mapping[str, ResourceClaim]) -> ResourceClaim | None:
-    """The claim that an earlier attempt made for the pod's extended resources."""
+    """Return the claim that an earlier attempt created for the pod's extended resources."""
     for claim in claims.values():
         if claim.metadata.annotations.get(EXTENDED_RESOURCE_CLAIM) == "true":
             owners = claim.metadata.owner_references
@@ -45,15 +45,18 @@ class ExtendedResources(Record, eq=False):
 
     pod: Pod
     amounts: Mapping[str, int]
-    """What the pod asks in all."""
+    """The pod's total request for each extended resource."""
     classes: Mapping[str, DeviceClass]
-    """Resource -> the class that serves it."""
+    """The DeviceClass that provides each resource."""
     earlier: ResourceClaim | None
     minor: int
     _claims: dict[tuple[str, ...], WantedClaim] = field(default_factory=dict)
 
     def by_devices(self, node: NodeView) -> tuple[str, ...] | ResourceNotOffered:
-        """The resources that devices have to provide on this node, sorted."""
+        """Return the sorted resources that devices must provide on this node.
+
+        If neither the node nor a DeviceClass offers a resource, return that cause instead.
+        """
         found = []
         for name in sorted(self.amounts):
             if name in self.classes and not node.allocatable.get(name):
@@ -63,7 +66,7 @@ class ExtendedResources(Record, eq=False):
         return tuple(found)
 
     def claim(self, resources: tuple[str, ...]) -> WantedClaim:
-        """The claim for these resources."""
+        """Return the claim that the scheduler would create for these extended resources."""
         known = self._claims.get(resources)
         if known is None:
             served = {
@@ -88,9 +91,10 @@ class ExtendedResources(Record, eq=False):
 
 
 def _requests(pod: Pod, resource: str, device_class: str) -> Iterator[DeviceRequest]:
-    """One request for each container that needs the resource.
+    """Yield one device request for each container that needs the extended resource.
 
-    Init containers use what later containers get. Of those that need more, the largest counts.
+    Init containers reuse the devices of later containers. Among the init containers that need more
+    than that, only the largest gets a request.
     """
     spec = pod.spec
     steps = len(spec.init_containers)

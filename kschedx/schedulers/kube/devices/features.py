@@ -1,4 +1,4 @@
-"""What the allocator of one release does and does not do.
+"""The features and behaviours of the DRA allocator in each release.
 
 Upstream: dynamic-resource-allocation structured/internal/incubating (v0.34.4, v0.35.4, v0.35.12,
 v0.36.8, v0.37.3).
@@ -13,53 +13,65 @@ from kschedx.api.release import Release
 
 
 class Features(Record):
-    """Feature gates first, then what changed between releases."""
+    """The DRA allocator's feature gates, followed by the behaviours that vary by release."""
 
     admin_access: bool
     alternatives: bool
-    """firstAvailable. Upstream: DRAPrioritizedList."""
+    """Whether requests can use firstAvailable. Upstream: DRAPrioritizedList."""
     partitions: bool
     taints: bool
     taint_rules: bool
     binding_conditions: bool
     shares: bool
-    """Capacity requests, and devices for several claims. Upstream: DRAConsumableCapacity."""
+    """Whether requests can ask for capacity and claims can share a device.
+
+    Upstream: DRAConsumableCapacity.
+    """
     optional_operations: bool
-    """Some devices need a kubelet that declares the feature. Upstream: DRAOptionalNodeOperations."""
+    """Whether devices that skip node operations need a kubelet that declares support for that.
+
+    Upstream: DRAOptionalNodeOperations.
+    """
     thousandths: bool
-    """Capacity is counted in thousandths. Upstream: DRAFractionalCapacityRange."""
+    """Whether capacity is counted in thousandths. Upstream: DRAFractionalCapacityRange."""
     node_resources: bool
-    """Devices take resources of the node. Upstream: DRANodeAllocatableResources."""
+    """Whether devices can consume node resources. Upstream: DRANodeAllocatableResources."""
     returns_counters: bool
-    """The counters of a device that turns out to be unsuitable are free again."""
+    """Whether the counters reserved for a device are released if it proves unsuitable."""
     shares_keep_counters: bool
-    """A shared device has its counters already, even if no claim takes any of its capacity."""
+    """Whether an allocated shared device holds its counters even if no capacity is consumed."""
     counts_strictly: bool
-    """A capacity that is negative or too large for 64 bits ends the attempt."""
+    """Whether a capacity that is negative or overflows 64 bits aborts the attempt."""
     distinct: bool
-    """The constraint distinctAttribute is known."""
+    """Whether the distinctAttribute constraint is supported."""
     combinations: bool
-    """Devices of a request are tried in one order only, and each alternative has its own results."""
+    """Whether the search tries each set of devices once, instead of in every order.
+
+    If so, each subrequest also has its own selector results.
+    """
     only_complete: bool
-    """No device is taken from a pool that is incomplete or invalid."""
+    """Whether the allocator skips pools that are incomplete or invalid."""
     separate_counters: bool
-    """A slice has either devices or shared counters."""
+    """Whether a ResourceSlice holds either devices or shared counters, but never both."""
     counters_reach: bool
-    """Slices with shared counters count for every node, even if they name others."""
+    """Whether slices with shared counters apply to every node, whatever nodes they select."""
     ignores_groups: bool
-    """Slices whose devices have compatibility groups are left out, which makes pools incomplete."""
+    """Whether slices that use compatibility groups are ignored, leaving their pools incomplete."""
     admin_apart: bool
-    """A device used with admin access is still free for other claims of the same pod."""
+    """Whether a device allocated with admin access stays free for the pod's other claims."""
     remembers_values: bool
-    """distinctAttribute remembers every device of a request, not only the last."""
+    """Whether distinctAttribute compares with all devices of a request, not only the last."""
     limit_by_request: bool
-    """The text about too many devices names the request."""
+    """Whether the error about too many devices names the request."""
     whole_capacity: bool
-    """A request for all devices counts those that have too little capacity left, and fails."""
+    """Whether a request for all devices includes those with too little capacity left.
+
+    Such a request then fails.
+    """
 
 
 def features_of(release: Release) -> Features:
-    """The allocator of a release with its feature gates."""
+    """Return the allocator's features for a release and its feature gates."""
     on, minor = release.enabled, release.minor
     return Features(
         admin_access=on("DRAAdminAccess"),

@@ -1,4 +1,4 @@
-"""What each request finds on a node that has no devices for the pod: why each device is no help.
+"""Details for a failed device allocation: why each device on the node cannot serve a request.
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.37.3), allocateDevice.
@@ -44,11 +44,11 @@ from kschedx.schedulers.kube.devices.taints import untolerated
 C = TypeVar("C", bound=TooFewDevices)
 PARTITIONS: Final = "DRAPartitionableDevices"
 _MOST_STEPS: Final = 10_000
-"""Of the search for the request at which the pod's requests fail together."""
+"""Maximum steps of the search for the request at which the allocation gets stuck."""
 
 
 def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
-    """The cause with what each request finds on the node."""
+    """Add to the cause which devices each request can get on the node, and why not the others."""
     wanted = state.wanted
     if state.extended is not None and cause.resources:
         wanted = (*wanted, state.extended.claim(cause.resources))
@@ -73,14 +73,17 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
 
 
 class _Findings:
-    """What speaks against each device at one moment of a search."""
+    """A helper that finds why each device is unavailable at one point of a search."""
 
     def __init__(self, search: Search) -> None:
         self.search = search
         self.holdings = search.holdings
 
     def of(self, place: int, request: Wanted) -> DeviceRequest:
-        """What a request of the claim at this place finds."""
+        """Group the node's devices by why the request cannot use them.
+
+        `place` is the index of the request's claim.
+        """
         groups: dict[tuple[str, str, Obstacle | None], list[str]] = {}
         for device in self.search.candidates:
             if self.search.reaches(device):
@@ -168,7 +171,7 @@ class _Findings:
         return None
 
     def _holders(self, devices: Iterable[PublishedDevice]) -> tuple[str, ...]:
-        """The claims that have one of the devices or a part of it."""
+        """Return the keys of the claims that hold any of the devices or a share of one."""
         holders = self.holdings.allocated.holders
         claims = (claim for device in devices for claim in holders(device.id))
         return tuple(sorted({f"{claim.namespace}/{claim.name}" for claim in claims}))
@@ -190,7 +193,7 @@ class _Findings:
 
 
 class _Deepest:
-    """The dead end of a search at which the pod had most devices."""
+    """A search for the request that failed when the most devices had been allocated to the pod."""
 
     def __init__(self, state: PodDevices, node: NodeView, wanted: Sequence[WantedClaim]) -> None:
         self.found: DeviceRequest | None = None
@@ -208,7 +211,7 @@ class _Deepest:
 
 
 def _not_selected(request: Wanted, device: PublishedDevice) -> NotSelected:
-    """The first selector that does not match."""
+    """Describe the first selector of the request that does not match the device."""
     for owner, index, selector in request.selectors():
         expression = selector.cel.expression if selector.cel is not None else ""
         compiled = compile_selector(expression, request.minor)
@@ -230,7 +233,7 @@ def _shown(value: Attribute) -> str:
 
 
 def _amount(value: int, like: Quantity = "1Gi") -> str:
-    """An amount in units of 10^-9, with a suffix of the same kind."""
+    """Format an amount in units of 10^-9, with a binary or decimal suffix as in `like`."""
     if value % NANO:
         return canonical(f"{value}n")
     binary = str(like).endswith("i")

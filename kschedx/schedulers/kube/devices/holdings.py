@@ -1,4 +1,4 @@
-"""Who has which devices during one search, and what still speaks against one more.
+"""The allocation state of one device search, and the checks for allocating one more device.
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.34.4, v0.35.4, v0.36.8, v0.37.3), allocateDevice.
@@ -30,24 +30,24 @@ from kschedx.schedulers.kube.devices.taints import untolerated
 
 
 class Chosen(Record):
-    """One device for one request."""
+    """A device that the search has chosen for a request."""
 
     request: Wanted
     device: PublishedDevice
     consumed: Mapping[str, Share] = field(default_factory=dict)
-    """What it takes of the capacities of a device that is shared."""
+    """The amount of each capacity that the request consumes, if the device is shared."""
     reserved: bool = False
-    """It takes something of its pool's counters."""
+    """Whether choosing the device consumed shared counters of its pool."""
 
     def __str__(self) -> str:
-        """ "request=driver/pool/device", and what it takes of a shared device."""
+        """Return "request=driver/pool/device", followed by any capacity that is consumed."""
         admin = " admin" if self.request.admin_access else ""
         consumed = ",".join(f"{name}:{self.consumed[name].text}" for name in sorted(self.consumed))
         return f"{self.request.full_name}={self.device}{admin}" + (consumed and f" {consumed}")
 
 
 class Supply(Record, eq=False):
-    """What there is for one node."""
+    """The device pools that one node can access, and the cluster's existing allocations."""
 
     node: NodeView
     pools: Sequence[Pool]
@@ -56,25 +56,25 @@ class Supply(Record, eq=False):
 
 
 class Holdings:
-    """What is allocated in the cluster, and what the pod's claims got so far in this search."""
+    """The devices allocated in the cluster and those chosen so far for the pod's claims."""
 
     def __init__(self, claims: int, supply: Supply) -> None:
         features = supply.features
         self.allocated = supply.allocated
         self.features = features
         self.chosen: list[list[Chosen]] = [[] for _ in range(claims)]
-        """By the place of the claim."""
+        """The devices chosen for each claim, by the index of the claim."""
         self.constraints: list[list[Constraint]] = [[] for _ in range(claims)]
         self._pools = {pool.id: pool for pool in supply.pools}
         self._taken: dict[DeviceId, list[int]] = defaultdict(list)
-        """Device -> the places of the claims that have it; not for devices that are shared."""
+        """Indexes of the pod's claims that hold each device, except for shared devices."""
         self._inspected = defaultdict(list) if features.admin_apart else self._taken
-        """The same for admin access."""
+        """Indexes of the pod's claims that hold each device with admin access."""
         self._shares: dict[DeviceId, list[Mapping[str, Share]]] = defaultdict(list)
         self._counters: dict[PoolId, dict[Counter, int]] = {}
 
     def busy(self, place: int, request: Wanted, device: PublishedDevice) -> bool:
-        """Whether another claim or an earlier request has the device."""
+        """Return whether another claim or an earlier request already holds the device."""
         taken = self._taken.get(device.id, ())
         if not request.admin_access and (taken or device.id in self.allocated.whole):
             return True
@@ -83,7 +83,10 @@ class Holdings:
         )
 
     def fits(self, request: Wanted, device: PublishedDevice) -> bool:
-        """Whether enough is left of each capacity of the device. Raises AbortedError."""
+        """Return whether the device has enough capacity left for the request.
+
+        Raises AbortedError.
+        """
         needed = shares_of(request, device, self.features)
         return needed is not None and all(
             share.allowed and share.nano <= self.capacity_left(device, name)
@@ -91,13 +94,16 @@ class Holdings:
         )
 
     def capacity_left(self, device: PublishedDevice, name: str) -> int:
-        """In units of 10^-9."""
+        """Return the unconsumed amount of one capacity of a device, in units of 10^-9."""
         consumed = self.allocated.consumed.get(device.id, {}).get(name, 0)
         own = sum(taken[name].nano for taken in self._shares.get(device.id, ()))
         return device.capacities[name] - consumed - own
 
     def counters_left(self, pool: PoolId) -> dict[Counter, int]:
-        """What is left of a pool's counters, in units of 10^-9; may be below 0."""
+        """Return the remaining amount of a pool's counters in units of 10^-9.
+
+        It can be negative.
+        """
         left = self._counters.get(pool)
         if left is None:
             known = self._pools[pool]
@@ -109,7 +115,10 @@ class Holdings:
         return left
 
     def needs_counters(self, device: PublishedDevice) -> bool:
-        """Further shares of a device do not consume its counters again."""
+        """Return whether allocating the device consumes counters.
+
+        A shared device consumes them only for its first share.
+        """
         if not device.counters:
             return False
         used = device.id in self.allocated.consumed or bool(self._shares.get(device.id))
@@ -118,7 +127,7 @@ class Holdings:
         return not (device.shared and used)
 
     def take(self, place: int, request: Wanted, device: PublishedDevice) -> bool:
-        """Give a device that is not busy to the request, unless something speaks against that.
+        """Try to allocate a device that is not busy to the request, and return whether it worked.
 
         Raises AbortedError if the request needs all devices and a constraint excludes this one.
         """
@@ -152,7 +161,7 @@ class Holdings:
         return True
 
     def drop(self, place: int) -> None:
-        """Take back what the claim got last."""
+        """Release the device that was last chosen for the claim with index `place`."""
         last = self.chosen[place].pop()
         device = last.device
         if device.shared:
@@ -196,9 +205,9 @@ class Holdings:
 def shares_of(
     request: Wanted, device: PublishedDevice, features: Features, name: str = ""
 ) -> Mapping[str, Share] | None:
-    """What the request takes of the device's capacities; None if it lacks one of them.
+    """Return how much of each capacity the request consumes, or None if the device lacks one.
 
-    `name`: how the device is called if that cannot be counted. Raises AbortedError then.
+    Raises AbortedError if an amount cannot be computed. `name` is the device's name in that error.
     """
     try:
         return request.shares(device, features)

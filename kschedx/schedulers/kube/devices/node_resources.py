@@ -1,4 +1,4 @@
-"""Devices that stand for CPU, memory or huge pages of their node, or take some of it.
+"""DRA devices that represent or consume the CPU, memory or huge pages of their node.
 
 Upstream: plugins/dynamicresources/nodeallocatabledynamicresources.go (v1.37.3).
 Differences: what devices for extended resources take per container does not count.
@@ -34,13 +34,13 @@ from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 _HUGEPAGES: Final = "hugepages-"
 _MICRO: Final = NANO // 1000
 Amounts = Counter[str]
-"""Resource -> thousandths."""
+"""Amounts by resource name, in thousandths of a unit."""
 
 
 def lacks_room(
     pod: Pod, devices: PodDevices, node: NodeView, accounting: Accounting
 ) -> Iterator[Cause]:
-    """Why the pod and its devices do not fit the node together."""
+    """Yield the reasons why the node's resources do not suffice for the pod plus its devices."""
     taken = _Taken(pod, devices, node)
     for placed in devices.placed:
         users = placed.claim.status.reserved_for
@@ -69,7 +69,7 @@ def lacks_room(
 
 
 class _Taken:
-    """What the pod's devices take of the node."""
+    """The node resources that a pod's devices consume."""
 
     def __init__(self, pod: Pod, devices: PodDevices, node: NodeView) -> None:
         pools = devices.inventory.pools(node)
@@ -77,9 +77,9 @@ class _Taken:
         self.pod = pod
         self.once: Amounts = Counter()
         self.by_container: dict[str, Amounts] = {}
-        """What each container is charged alone."""
+        """The per-container overhead of the devices, by container name."""
         self.mapped: set[str] = set()
-        """Claims with a device that stands for resources of the node."""
+        """Keys of the claims with a device that is mapped to node resources."""
         for claim in claims_once_bound(pod, devices, node):
             allocation = claim.status.allocation
             for result in allocation.devices.results if allocation is not None else ():
@@ -109,7 +109,7 @@ class _Taken:
     def users(
         self, claim: ResourceClaim, result: DeviceRequestAllocationResult
     ) -> Iterator[Container]:
-        """The containers that use the device."""
+        """Yield the containers that use the device."""
         entries = {
             entry.name
             for entry in self.pod.spec.resource_claims
@@ -125,7 +125,10 @@ class _Taken:
 
     @property
     def containers(self) -> Pod:
-        """The pod as the sum of its containers, each with what it is charged alone."""
+        """The pod with device overhead added to its containers.
+
+        Pod-level resources and pod overhead are removed.
+        """
         spec = self.pod.spec
         return self.pod.with_spec(
             resources=None,
@@ -150,7 +153,7 @@ def _sum(own: ResourceList, more: Amounts) -> ResourceList:
 def _too_small(
     whole_pod: ResourceRequirements, requests: Amounts, limits: Amounts, taken: _Taken
 ) -> Iterator[PodLevelTooSmall]:
-    """What the resources of the pod as a whole do not cover."""
+    """Yield the pod-level requests and limits that do not cover the containers and devices."""
     for name, amount in thousandths(whole_pod.requests).items():
         if supported_at_pod_level(name) and requests[name] > amount:
             yield PodLevelTooSmall(name, "request")

@@ -1,4 +1,4 @@
-"""Claims that have their devices already: on which nodes a pod can use them.
+"""Checks of the nodes on which a pod can use a claim that is already allocated.
 
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.36.3, v1.37.2), Filter,
 isClaimReadyForBinding, isClaimTimeout.
@@ -31,21 +31,21 @@ OPTIONAL_OPERATIONS: Final = "DRAOptionalNodeOperations"
 
 
 class PlacedClaim(Record, eq=False):
-    """A claim with an allocation."""
+    """A ResourceClaim that is already allocated."""
 
     claim: ResourceClaim
     terms: tuple[NodeTerm, ...] | None
-    """The nodes that can use its devices; None for all."""
+    """Selector terms for the nodes that can use the claim's devices; None for all nodes."""
     not_ready: DeviceNotReady | None
     needs_optional_operations: bool
 
     @property
     def key(self) -> str:
-        """ "namespace/name"."""
+        """The claim's key, "namespace/name"."""
         return f"{self.claim.namespace}/{self.claim.name}"
 
     def problem(self, node: NodeView) -> Cause | None:
-        """Why a pod on this node cannot use the claim."""
+        """Return why a pod on this node cannot use the claim, or None if it can."""
         key = self.key
         if self.terms is not None and not any_term(self.terms, node.name, node.labels):
             return DevicesElsewhere(key, _places(self.claim), users(self.claim))
@@ -62,7 +62,10 @@ def placed_claim(
     binding_seconds: float,
     taken_at: str | None,
 ) -> PlacedClaim:
-    """`binding_seconds`: how long the devices may take to become ready."""
+    """Prepare an allocated claim for checks against nodes.
+
+    `binding_seconds` is how long its devices may take to become ready.
+    """
     selector = allocation.node_selector
     late = _is_late(allocation, binding_seconds, taken_at)
     waiting = (_not_ready(claim, each) for each in allocation.devices.results)
@@ -78,7 +81,7 @@ def placed_claim(
 
 
 def users(claim: ResourceClaim) -> tuple[str, ...]:
-    """The pods that the claim is reserved for, by name."""
+    """Return the names of the pods that the claim is reserved for."""
     return tuple(user.name for user in claim.status.reserved_for)
 
 
@@ -90,7 +93,7 @@ def _places(claim: ResourceClaim) -> tuple[str, ...]:
 
 
 def _place(term: NodeSelectorTerm) -> tuple[str, ...]:
-    """The names of nodes if that is all the term says."""
+    """Return the node names in a term that selects only by name, otherwise the term as text."""
     if len(term.match_fields) == 1 and not term.match_expressions:
         return term.match_fields[0].values
     return (show_node_term(term),)

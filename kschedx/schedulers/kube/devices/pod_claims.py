@@ -1,4 +1,4 @@
-"""The device claims of a pod, as PreEnqueue and PreFilter look them up.
+"""Lookup and validation of a pod's ResourceClaims, as done in PreEnqueue and PreFilter.
 
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.35.4, v1.37.2), foreachPodResourceClaim,
 PreFilter; dynamic-resource-allocation resourceclaim/resourceclaim.go.
@@ -26,7 +26,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class UnusableError(Exception):
-    """A claim of the pod keeps it off all nodes."""
+    """A problem with one of the pod's claims that makes the pod unschedulable on every node."""
 
     def __init__(self, cause: Cause) -> None:
         super().__init__(cause.code)
@@ -34,7 +34,7 @@ class UnusableError(Exception):
 
 
 def claims_of(pod: Pod, snapshot: Snapshot) -> list[ResourceClaim]:
-    """The claims that the pod needs, in its order. Raises UnusableError."""
+    """Return the claims that the pod needs, in the order of its spec. Raises UnusableError."""
     found = []
     for entry in pod.spec.resource_claims:
         name = claim_name(pod, entry)
@@ -55,7 +55,10 @@ def claims_of(pod: Pod, snapshot: Snapshot) -> list[ResourceClaim]:
 
 
 def claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
-    """The claim's name; None if the pod needs none after all. Raises UnusableError."""
+    """Return the name of an entry's ResourceClaim, or None if it needs none.
+
+    Raises UnusableError.
+    """
     if entry.resource_claim_name is not None:
         return entry.resource_claim_name
     if entry.resource_claim_template_name is None:
@@ -74,7 +77,7 @@ def _owns(pod: Pod, claim: ResourceClaim) -> bool:
 def problems(
     claim: ResourceClaim, classes: Mapping[str, DeviceClass], features: Features
 ) -> Iterator[Cause]:
-    """What is wrong with the requests of a claim that needs devices; upstream stops at the first."""
+    """Yield the problems in the requests of an unallocated claim. Upstream stops at the first."""
     key = f"{claim.namespace}/{claim.name}"
     for request in claim.spec.devices.requests:
         if request.exactly is not None:

@@ -1,4 +1,4 @@
-"""PodDevices: what a pod needs of devices, and what there is.
+"""The state of the DynamicResources plugin: a pod's claims and the cluster's devices.
 
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.37.2), stateData, PostFilter.
 Differences: none.
@@ -32,35 +32,35 @@ from kschedx.schedulers.kube.devices.requests import WantedClaim
 from kschedx.schedulers.kube.devices.search import OnDeadEnd, Search
 
 Allocation = tuple[tuple[Chosen, ...], ...]
-"""What each claim gets that had no devices, in the pod's order."""
+"""The devices chosen for each unallocated claim, in the order of the pod's claims."""
 Result = tuple[tuple[Cause, ...], Allocation]
-"""What speaks against a node; or the devices there."""
+"""The result for one node: the causes that reject it, or else the devices chosen on it."""
 EarlierResults = dict[str, tuple[Node, tuple[object, ...], Result]]
-"""By node, with the devices that were in use then."""
+"""Cached results by node name, each with the node and the device allocations it assumed."""
 
 
 class PodDevices(Record, eq=False, dict=True):
-    """What a pod needs, and what there is."""
+    """A pod's device claims and the cluster's devices."""
 
     pod: Pod
     claims: tuple[ResourceClaim, ...]
-    """Those that the pod names."""
+    """All ResourceClaims that the pod references."""
     wanted: tuple[WantedClaim, ...]
-    """Those of them that need devices."""
+    """The pod's claims that are not allocated yet."""
     placed: tuple[PlacedClaim, ...]
-    """Those of them that have devices."""
+    """The pod's claims that are already allocated."""
     extended: ExtendedResources | None
     features: Features
     inventory: Inventory
     allocated: Allocated
     earlier: EarlierResults
-    """Of other attempts for the same pod."""
+    """Cached results from earlier scheduling attempts for the same pod."""
     results: dict[str, tuple[Node, Result]] = field(default_factory=dict)
-    """By node. Dry runs use them again: preemption frees no devices."""
+    """Cached results by node name. Dry runs reuse them, because preemption frees no devices."""
 
     @cached_property
     def classes(self) -> tuple[str, ...]:
-        """The DeviceClasses that the claims name, each once."""
+        """Names of the DeviceClasses that the unallocated claims request, without duplicates."""
         requests = (
             request
             for claim in self.wanted
@@ -76,13 +76,13 @@ class PodDevices(Record, eq=False, dict=True):
         most_steps: int,
         on_dead_end: OnDeadEnd = lambda place, request: None,
     ) -> Search:
-        """A search for devices on one node."""
+        """Create a search for devices for these claims on one node."""
         pools = self.inventory.pools(node)
         supply = Supply(node, pools, self.allocated, self.features)
         return Search(wanted, supply, most_steps, on_dead_end)
 
     def held(self, node: NodeView) -> tuple[object, ...]:
-        """Who has each device that matters on this node."""
+        """Return the claims that hold each device in the node's pools, for use as a cache key."""
         whole, shares = self.allocated.whole, self.allocated.shares
         return tuple(
             (whole.get(device.id), shares.get(device.id))
@@ -91,14 +91,15 @@ class PodDevices(Record, eq=False, dict=True):
         )
 
     def allocation(self, node: NodeView) -> Allocation:
-        """The devices that the claims get on a node that was checked; none if it does not fit."""
+        """Return the devices chosen on an already filtered node, or () if it was rejected."""
         known = self.results.get(node.name)
         return known[1][1] if known is not None and known[0] is node.node else ()
 
     def given_back(self, pod: PodView, traces: Iterable[NodeTrace]) -> tuple[str, ...]:
-        """Claims of the pod, of which the scheduler frees one after a failed attempt; sorted.
+        """Return the sorted keys of the claims that the scheduler may free after a failed attempt.
 
-        They have devices that are out of reach on some node, and no other pod uses them.
+        It frees one of them. A claim qualifies if its devices are unavailable on some node and no
+        other pod uses it.
         """
         unavailable = {
             cause.claim
@@ -119,7 +120,7 @@ class PodDevices(Record, eq=False, dict=True):
 
 
 def after_failure(devices: PodDevices | None, given_back: Sequence[str], release: Release) -> str:
-    """What PostFilter says of the pod's claims."""
+    """Return the message that the PostFilter of DynamicResources gives for the pod's claims."""
     if devices is not None and given_back:
         kept = {placed.key for placed in devices.placed}
         what = "deallocation" if given_back[0] in kept else "deletion"

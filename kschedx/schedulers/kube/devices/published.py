@@ -1,4 +1,4 @@
-"""What drivers publish: devices in pools, and which of them a node can access.
+"""The devices and pools that drivers publish in ResourceSlices, and the nodes that can use them.
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/pools_incubating.go,
 resourceslice/tracker/tracker.go (v0.34.4, v0.35.4, v0.36.8, v0.37.3).
@@ -29,15 +29,15 @@ from kschedx.cluster.views import NodeView
 from kschedx.schedulers.kube.devices.features import Features
 
 DeviceId = tuple[str, str, str]
-"""Driver, pool, device."""
+"""The ID of a device: (driver, pool, device name)."""
 PoolId = tuple[str, str]
-"""Driver, pool."""
+"""The ID of a pool: (driver, pool name)."""
 Counter = tuple[str, str]
-"""Counter set, counter."""
+"""The ID of a shared counter: (counter set, counter name)."""
 
 
 class PublishedDevice:
-    """A device of a ResourceSlice with what the search derives from it."""
+    """A device from a ResourceSlice, with derived values cached for the search."""
 
     def __init__(
         self,
@@ -47,22 +47,22 @@ class PublishedDevice:
         *,
         shares: bool = True,
     ) -> None:
-        """`shares`: whether devices can have several claims at all."""
+        """Wrap a device. `shares` says whether the release lets several claims share a device."""
         self.slice = item
         self.spec = spec
         self.pool: PoolId = (item.spec.driver, item.spec.pool.name)
         self.id: DeviceId = (*self.pool, spec.name)
         self.shared = shares and bool(spec.allow_multiple_allocations)
-        """Several claims can have a part of it."""
+        """Whether several claims can each hold a share of the device."""
         self.taints = taints
-        """Each with the DeviceTaintRule that adds it; "" for those of the driver."""
+        """The device's taints, each with its DeviceTaintRule's name, or "" if set by the driver."""
         self._answers: dict[Selector, bool | EvaluationError] = {}
 
     def __str__(self) -> str:
         return "/".join(self.id)
 
     def matches(self, selector: Selector) -> bool:
-        """Whether a selector matches the device. Raises EvaluationError, NotEvaluatedError."""
+        """Return whether a selector matches. Raises EvaluationError or NotEvaluatedError."""
         answer = self._answers.get(selector)
         if answer is None:
             try:
@@ -76,7 +76,7 @@ class PublishedDevice:
 
     @cached_property
     def selectable(self) -> SelectableDevice:
-        """What selectors see of it."""
+        """The device in the form that CEL selectors evaluate."""
         return SelectableDevice(
             self.id[0],
             {name: _value(attribute) for name, attribute in self.spec.attributes.items()},
@@ -86,12 +86,12 @@ class PublishedDevice:
 
     @cached_property
     def capacities(self) -> dict[str, int]:
-        """By name, in units of 10^-9."""
+        """The device's capacities by name, in units of 10^-9."""
         return {name: nano(capacity.value) for name, capacity in self.spec.capacity.items()}
 
     @cached_property
     def counters(self) -> tuple[tuple[Counter, int], ...]:
-        """What it consumes of its pool's counters, in units of 10^-9."""
+        """The amount of each pool counter that the device consumes, in units of 10^-9."""
         return tuple(
             ((consumed.counter_set, name), nano(counter.value))
             for consumed in self.spec.consumes_counters
@@ -99,10 +99,10 @@ class PublishedDevice:
         )
 
     def attribute(self, name: str) -> bool | int | str | Version | None:
-        """An attribute by its full name; names without a domain belong to the driver's.
+        """Return an attribute's value by its full name. A name without domain has the driver's.
 
-        None for a value of a kind that the scheduler does not know. Raises KeyError if the device
-        has no such attribute.
+        Returns None for a value of a type that the scheduler does not know. Raises KeyError if the
+        device has no such attribute.
         """
         attributes = self.selectable.attributes
         if name in attributes:
@@ -113,14 +113,14 @@ class PublishedDevice:
         return attributes[own]
 
     def reaches(self, node: NodeView) -> bool:
-        """Whether the node can access it, as far as the device itself says so."""
+        """Return whether the device's own node selection, if it has one, allows this node."""
         if not self.slice.spec.per_device_node_selection:
             return True
         return _reaches(self.spec, node)
 
 
 def _value(attribute: DeviceAttribute) -> bool | int | str | Version | None:
-    """None for lists and whatever else the scheduler does not know."""
+    """Return an attribute's value, or None for lists and other types unknown to the scheduler."""
     if attribute.version_value is not None:
         return Version(attribute.version_value)
     if attribute.string_value is not None:
@@ -138,20 +138,20 @@ def _reaches(where: Device | ResourceSliceSpec, node: NodeView) -> bool:
 
 
 class Pool(Record, eq=False):
-    """A pool of devices as one node sees it."""
+    """A pool of devices, as seen from one node."""
 
     id: PoolId
     devices: tuple[PublishedDevice, ...] = ()
-    """In the order in which they are tried."""
+    """The pool's devices for this node, in the order in which they are tried."""
     elsewhere: tuple[PublishedDevice, ...] = ()
-    """Those that only other nodes can access, but that may consume the same counters."""
+    """The pool's devices that only other nodes can access. They may consume the same counters."""
     counters: Mapping[Counter, int] = field(default_factory=dict)
-    """What there is of each, in units of 10^-9."""
+    """The total amount of each shared counter, in units of 10^-9."""
     slices: int = 0
     expected: int = 0
-    """How many slices the driver says there are."""
+    """The number of ResourceSlices that the driver declares for the pool."""
     problem: str = ""
-    """Why it is invalid; empty if it is not."""
+    """The reason why the pool is invalid; empty if it is valid."""
 
     @property
     def incomplete(self) -> bool:
@@ -176,7 +176,7 @@ class _Slice(Record, eq=False):
 
 
 class Inventory:
-    """All ResourceSlices of a cluster, with the taints that rules add."""
+    """All ResourceSlices of a cluster, with the taints that DeviceTaintRules add."""
 
     def __init__(
         self,
@@ -208,14 +208,14 @@ class Inventory:
                 self._shared.append(known)
 
     def pools(self, node: NodeView) -> tuple[Pool, ...]:
-        """The pools with devices for this node, in the order in which they are tried."""
+        """Return the pools with devices for this node, in the order in which they are tried."""
         held = self._pools.get(node.name)
         if held is None or held[0] is not node.node:
             held = self._pools[node.name] = node.node, tuple(self._gather(node))
         return held[1]
 
     def ignored(self, node: NodeView) -> Iterator[PoolId]:
-        """Pools with devices for this node that the scheduler ignores without partitions."""
+        """Yield the node's pools that are ignored because DRAPartitionableDevices is off."""
         if self.features.partitions:
             return
         found = {
@@ -243,7 +243,7 @@ class Inventory:
         return sorted(pools, key=lambda pool: pool.id)
 
     def _readable(self, known: _Slice) -> bool:
-        """Whether the scheduler looks at the slice at all."""
+        """Return whether the scheduler considers the slice, given the features that it uses."""
         spec = known.item.spec
         if not self.features.partitions:
             skips_counters = known.has_counters and self.features.separate_counters
@@ -262,7 +262,7 @@ class Inventory:
         )
 
     def _pool(self, pool: PoolId, own: Sequence[_Slice]) -> Pool | None:
-        """None where a newer generation exists elsewhere."""
+        """Build a pool from the node's slices, or return None if a newer generation exists."""
         expected = own[0].item.spec.pool.resource_slice_count
         every: Sequence[_Slice] = own
         if len(own) != expected and self.features.only_complete:
@@ -347,7 +347,10 @@ def _repeated_device(devices: Iterable[PublishedDevice]) -> str:
 
 
 def _read_counters(slices: Iterable[_Slice], counters: dict[Counter, int]) -> str:
-    """Add up what there is; a problem if a counter set is there twice."""
+    """Fill `counters` from the slices.
+
+    Returns an error message if a counter set appears twice, otherwise "".
+    """
     sets: set[str] = set()
     for known in slices:
         for counter_set in known.item.spec.shared_counters:

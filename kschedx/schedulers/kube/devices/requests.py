@@ -1,4 +1,4 @@
-"""What the pod's claims ask for, and which devices their selectors match.
+"""The device requests in a pod's claims, and the matching of their selectors against devices.
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.37.3), requestAccessor, isSelectable, selectorsMatch.
@@ -33,7 +33,7 @@ from kschedx.schedulers.kube.devices.published import PublishedDevice
 
 
 class AbortedError(Exception):
-    """The scheduler ends the whole attempt because of this."""
+    """An error that makes the scheduler abort the whole scheduling attempt."""
 
     def __init__(self, cause: Cause) -> None:
         super().__init__(cause.code)
@@ -41,30 +41,30 @@ class AbortedError(Exception):
 
 
 class Wanted(Record, eq=False, dict=True):
-    """One request, or one alternative of a request. Remembers which devices match."""
+    """A device request or one of its subrequests, with a cache of the devices that match."""
 
     claim: str
-    """ "namespace/name"."""
+    """The key of the request's claim, "namespace/name"."""
     name: str
     parent: str
-    """The request that it is an alternative of; empty if it is none."""
+    """The name of the parent request if this is a subrequest, otherwise empty."""
     spec: ExactDeviceRequest | DeviceSubRequest
     device_class: DeviceClass | None
     minor: int
-    """The scheduler's minor version: the language of selectors grows."""
+    """The scheduler's minor version, which decides the CEL features that selectors can use."""
     resource: str = ""
-    """The extended resource that it stands for."""
+    """The extended resource that the request was created for; empty for an ordinary request."""
     _matches: dict[PublishedDevice, bool | AbortedError] = field(default_factory=dict)
     _shares: dict[PublishedDevice, dict[str, Share] | None] = field(default_factory=dict)
 
     @property
     def full_name(self) -> str:
-        """As an allocation names it."""
+        """The name used in allocation results, either "request" or "request/subrequest"."""
         return f"{self.parent}/{self.name}" if self.parent else self.name
 
     @property
     def names(self) -> tuple[str, str]:
-        """The request and, if it has any, the alternative: as constraints name them."""
+        """The pair (request name, subrequest name or ""), by which constraints refer to it."""
         return (self.parent, self.name) if self.parent else (self.name, "")
 
     @property
@@ -73,12 +73,12 @@ class Wanted(Record, eq=False, dict=True):
 
     @property
     def count(self) -> int:
-        """How many devices, unless it takes all."""
+        """The number of devices requested. It does not apply to a request for all devices."""
         return self.spec.count or 1
 
     @property
     def asks_admin_access(self) -> bool:
-        """Whether it says anything about admin access."""
+        """Whether the request sets the adminAccess field, to either true or false."""
         return isinstance(self.spec, ExactDeviceRequest) and self.spec.admin_access is not None
 
     @cached_property
@@ -91,11 +91,14 @@ class Wanted(Record, eq=False, dict=True):
 
     @property
     def capacity(self) -> Mapping[str, Quantity]:
-        """The amounts that it asks of each device."""
+        """The amount of each capacity that the request needs from every device."""
         return {} if self.spec.capacity is None else self.spec.capacity.requests
 
     def selectors(self) -> Iterator[tuple[str, int, DeviceSelector]]:
-        """Each with its class, or "" for the request's own, and its place there."""
+        """Yield the selectors of the DeviceClass and of the request as (class, index, selector).
+
+        The class name is "" for the request's own selectors.
+        """
         if self.device_class is not None:
             for index, selector in enumerate(self.device_class.spec.selectors):
                 yield self.device_class.name, index, selector
@@ -103,13 +106,19 @@ class Wanted(Record, eq=False, dict=True):
             yield "", index, selector
 
     def shares(self, device: PublishedDevice, features: Features) -> dict[str, Share] | None:
-        """What it takes of the device's capacities; None if it lacks one. Raises NotCountableError."""
+        """Return how much of each capacity the request consumes, or None if the device lacks one.
+
+        Raises NotCountableError.
+        """
         if device not in self._shares:
             self._shares[device] = shares(self.capacity, device.spec.capacity, features)
         return self._shares[device]
 
     def matches(self, device: PublishedDevice) -> bool:
-        """Whether all selectors match the device. Raises AbortedError if one fails."""
+        """Return whether all selectors match the device.
+
+        Raises AbortedError on a selector error.
+        """
         known = self._matches.get(device)
         if known is None:
             try:
@@ -153,12 +162,12 @@ class Wanted(Record, eq=False, dict=True):
 
 
 class WantedClaim(Record, eq=False):
-    """A claim that needs devices."""
+    """A ResourceClaim that is not allocated yet."""
 
     key: str
-    """ "namespace/name"."""
+    """The claim's key, "namespace/name"."""
     requests: tuple[tuple[Wanted, ...], ...]
-    """Each with its alternatives, the best first; a plain request is the only one."""
+    """The alternatives of each request, most preferred first. A plain request has only one."""
     constraints: tuple[DeviceConstraint, ...] = ()
 
 
@@ -168,7 +177,10 @@ def wanted_claim(
     minor: int,
     resources: Mapping[str, str] | None = None,
 ) -> WantedClaim:
-    """`resources`: request -> the extended resource that it stands for."""
+    """Prepare an unallocated claim for the device search.
+
+    `resources` maps a request's name to the extended resource that it was created for.
+    """
     key = f"{claim.namespace}/{claim.name}"
     requests = tuple(
         tuple(

@@ -1,4 +1,4 @@
-"""The search for devices on one node: first fit, with backtracking over everything.
+"""The search for devices on one node, which is first fit with full backtracking.
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.34.4, v0.35.4, v0.36.8, v0.37.3), Allocate, validateDeviceRequest, allocateOne.
@@ -30,21 +30,24 @@ from kschedx.schedulers.kube.devices.published import PublishedDevice
 from kschedx.schedulers.kube.devices.requests import AbortedError, Wanted, WantedClaim
 
 MOST_DEVICES: Final = 32
-"""Of one claim. Upstream: AllocationResultsMaxSize."""
+"""Maximum number of devices in one claim. Upstream: AllocationResultsMaxSize."""
 
 MOST_WORK: Final = 1_000_000
-"""Steps that are not repetitions: about 5 seconds."""
+"""Maximum number of search steps really executed, which take about 5 seconds."""
 
 
 class TooLongError(Exception):
-    """The search takes more steps than upstream has time for."""
+    """The search needs more steps than the real scheduler can take before its timeout."""
 
 
 class _End(enum.Enum):
     FOUND = enum.auto()
     NOTHING = enum.auto()
     TOO_MANY = enum.auto()
-    """Only a choice with fewer devices could help. Upstream: errAllocationResultMaxSizeExceeded."""
+    """The claim would exceed its maximum number of devices.
+
+    Upstream: errAllocationResultMaxSizeExceeded.
+    """
 
 
 _Steps = Generator["_Steps", _End, _End]
@@ -53,7 +56,7 @@ OnDeadEnd = Callable[[int, Wanted], None]
 
 
 class Search:
-    """One search on one node."""
+    """A search for devices that satisfy a pod's claims on one node."""
 
     def __init__(
         self,
@@ -62,7 +65,11 @@ class Search:
         most_steps: int,
         on_dead_end: OnDeadEnd = lambda place, request: None,
     ) -> None:
-        """`on_dead_end` is told when a request, of the claim at this place, gets no device."""
+        """Set up the search.
+
+        `on_dead_end` is called with the claim's index and the request whenever a request finds no
+        device.
+        """
         self.claims = claims
         self.pools = supply.pools
         self.features = supply.features
@@ -80,15 +87,21 @@ class Search:
         self._dead_ends = DeadEnds(claims, self.candidates, self.holdings)
         self._work = 0
         self._every: dict[Wanted, list[PublishedDevice]] = {}
-        """What each request for all devices needs."""
+        """The devices needed by each request with allocationMode All."""
 
     def prepare(self) -> None:
-        """What upstream does before it looks for devices. Raises AbortedError."""
+        """Validate the claims and set up their constraints before the search.
+
+        Raises AbortedError.
+        """
         for place, claim in enumerate(self.claims):
             self._check(place, claim)
 
     def run(self) -> bool:
-        """Whether all claims get devices: then `holdings` has them. Raises AbortedError and TooLongError."""
+        """Search, and return whether all claims get devices. The chosen ones are in `holdings`.
+
+        Raises AbortedError or TooLongError.
+        """
         self.prepare()
         calls = [self._claim(0)]
         end: _End | None = None
@@ -126,7 +139,7 @@ class Search:
         raise AbortedError(ConstraintNotSupported(claim, index))
 
     def _numbers(self, alternatives: Sequence[Wanted]) -> list[int]:
-        """How many devices each alternative needs."""
+        """Return the number of devices that each alternative of a request needs."""
         numbers = []
         matches: list[dict[PublishedDevice, bool]] = [{} for _ in alternatives]
         for index, request in enumerate(alternatives):
@@ -144,7 +157,10 @@ class Search:
         return numbers
 
     def _all(self, request: Wanted, known: dict[PublishedDevice, bool]) -> list[PublishedDevice]:
-        """The devices of a request for all. `known`: which ones match."""
+        """Return the devices that a request with allocationMode All needs.
+
+        `known` caches which devices match.
+        """
         found = []
         for pool in self.pools:
             if not pool.usable:
@@ -158,7 +174,7 @@ class Search:
         return found
 
     def _counts(self, request: Wanted, device: PublishedDevice) -> bool:
-        """Whether a device has enough capacity to be one of all."""
+        """Return whether the device has enough capacity to count for a request for all devices."""
         if not self.features.shares:
             return True
         if not self.features.whole_capacity:
@@ -170,11 +186,14 @@ class Search:
         )
 
     def reaches(self, device: PublishedDevice) -> bool:
-        """Whether the node can access the device."""
+        """Return whether the node can access the device."""
         return device.reaches(self._node)
 
     def selects(self, request: Wanted, device: PublishedDevice) -> bool:
-        """Whether the device is one that the request asks for. Raises AbortedError."""
+        """Return whether the device matches the request and the node can access it.
+
+        Raises AbortedError.
+        """
         if device.spec.binding_conditions and not self.features.binding_conditions:
             return False
         return request.matches(device) and self.reaches(device)
@@ -202,7 +221,10 @@ class Search:
         return _End.TOO_MANY if ends == {_End.TOO_MANY} else _End.NOTHING
 
     def _devices(self, place: int, index: int, choice: int, had: int, start: int) -> _Steps:
-        """One more device for a request that had some; candidates before `start` are out."""
+        """Search for the next device of a request that already has `had` devices.
+
+        Candidates before index `start` are skipped.
+        """
         where, before = (place, index, choice, had), self.steps
         steps = self._dead_ends.steps(where, start)
         self._step(steps or 1)

@@ -1,4 +1,4 @@
-"""Taints of devices, and what a request tolerates.
+"""Device taints and the tolerations of device requests.
 
 Upstream: dynamic-resource-allocation resourceclaim/devicetoleration.go (v0.37.2), ToleratesTaint.
 Differences: none.
@@ -19,7 +19,7 @@ EQUAL: Final = "Equal"
 
 
 def tolerates(toleration: DeviceToleration, taint: DeviceTaint) -> bool:
-    """Whether a toleration covers a taint; an empty key or effect covers any."""
+    """Return whether a toleration matches a taint. An empty key or effect matches any."""
     return (
         toleration.effect in ("", taint.effect)
         and toleration.key in ("", taint.key)
@@ -31,7 +31,10 @@ def tolerates(toleration: DeviceToleration, taint: DeviceTaint) -> bool:
 
 
 def untolerated(device: PublishedDevice, request: Wanted) -> tuple[DeviceTaint, str] | None:
-    """The first taint that keeps the request away, and the DeviceTaintRule that adds it."""
+    """Return the first blocking taint that the request does not tolerate, or None.
+
+    The taint comes with the name of the DeviceTaintRule that adds it.
+    """
     for taint, rule in device.taints:
         if taint.effect in _BLOCKING and not any(
             tolerates(toleration, taint) for toleration in request.tolerations

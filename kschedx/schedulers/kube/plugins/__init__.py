@@ -1,1 +1,1 @@
-"""One file per upstream plugin, in upstream's words, with its reasons beside the rule."""
+"""kube-scheduler's plugins, one module or package for each, under upstream's names."""

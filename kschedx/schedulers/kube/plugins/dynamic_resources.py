@@ -51,31 +51,31 @@ from kschedx.schedulers.kube.plugin import KubePlugin
 from kschedx.schedulers.kube.wording import text_of
 
 STEPS_PER_SECOND: Final = 1_000_000
-"""How many devices upstream tries in a second."""
+"""The number of devices that the real scheduler tries per second."""
 _MOST_ALTERNATIVES: Final = 8
-"""Of one request. Upstream: FirstAvailableDeviceRequestMaxSize."""
+"""Maximum number of subrequests in a request. Upstream: FirstAvailableDeviceRequestMaxSize."""
 
 
 class _Latest(Record, eq=False):
-    """What the latest attempt found out: it is still true for devices that did not change."""
+    """Cached results of the latest attempt, which stay valid while the devices are unchanged."""
 
     inventory: Inventory
     wanted: object
-    """All that the pod asks for."""
+    """The cache key, made of the claims, classes and other inputs of the pod's allocation."""
     results: EarlierResults
 
 
 class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
-    """The rule."""
+    """The plugin that allocates DRA devices for a pod's claims and rejects nodes that lack them."""
 
     name: ClassVar[str] = "DynamicResources"
     has_prefilter: ClassVar[bool] = True
     needs_prefilter: ClassVar[bool] = True
     score_since: ClassVar[int] = 35
     filter_seconds: float = 10
-    """How long the search on one node may take; 0: as long as it needs."""
+    """Timeout of the device search on one node, in seconds; 0 for no timeout."""
     binding_seconds: float = 600
-    """How long devices may take to become ready."""
+    """Seconds that allocated devices may take to become ready."""
     _latest: list[_Latest] = field(default_factory=list)
 
     @classmethod
@@ -157,7 +157,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
         return latest
 
     def _extended(self, pod: PodView, cluster: ClusterView) -> ExtendedResources | None:
-        """The pod's extended resources, if a DeviceClass serves one of them."""
+        """Return the pod's extended resources, or None if no DeviceClass provides any of them."""
         if not self.release.enabled("DRAExtendedResource"):
             return None
         amounts = {n: amount for n, amount in pod.asked.items() if amount > 0 and is_served(n)}
@@ -249,7 +249,10 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> PodDevices | None:
-        """Only the choice among alternatives affects the score."""
+        """Return the state for scoring, or None if no request has alternatives.
+
+        Only the choice among firstAvailable alternatives affects the score.
+        """
         if not self.release.enabled("DRAPrioritizedList"):
             return None
         state = self.prepare(pod, cluster).state
@@ -286,7 +289,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
 
 
 def _by_devices(state: PodDevices, node: NodeView) -> tuple[str, ...] | Cause:
-    """The extended resources that devices have to provide on this node."""
+    """Return the extended resources that devices have to provide on this node."""
     if state.extended is None:
         return ()
     earlier = state.extended.earlier
@@ -296,7 +299,7 @@ def _by_devices(state: PodDevices, node: NodeView) -> tuple[str, ...] | Cause:
 
 
 def _unread(cluster: ClusterView) -> SnapshotLacks | None:
-    """The first kind that the snapshot needs to tell which devices are free."""
+    """Return a cause if the snapshot lacks a kind needed to know which devices are free."""
     snapshot = cluster.snapshot
     for kind, what in ((ResourceSlice, "the devices of the nodes"), (DeviceClass, "")):
         if not snapshot.read(kind):

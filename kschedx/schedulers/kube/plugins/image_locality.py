@@ -19,7 +19,7 @@ from kschedx.engine.plugin import MAX_NODE_SCORE, Reads, ScorePlugin
 from kschedx.schedulers.kube.plugin import KubePlugin
 
 MIN_BYTES: Final = 23 * 1024 * 1024
-"""Smaller images do not count."""
+"""The total image size on a node below which its score is 0."""
 MAX_BYTES_PER_IMAGE: Final = 1000 * 1024 * 1024
 
 
@@ -27,12 +27,15 @@ class Images(Record):
     """The pod's images and the nodes that have them."""
 
     images: tuple[tuple[int, frozenset[str]], ...]
-    """One for each use by the pod: bytes, less the fewer nodes have it; the nodes that have it."""
+    """(Scaled size in bytes, nodes that have the image) for each use of an image by the pod.
+
+    The size is multiplied by the fraction of all nodes that have the image.
+    """
     max_bytes: int
 
 
 def images_of(pod: Pod) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """The images of the pod's containers, and those of its volumes."""
+    """Return the images of the pod's containers and the images of its image volumes."""
     spec = pod.spec
     return (
         tuple(reported_name(c.image) for c in (*spec.init_containers, *spec.containers)),
@@ -41,7 +44,7 @@ def images_of(pod: Pod) -> tuple[tuple[str, ...], tuple[str, ...]]:
 
 
 class ImageLocality(KubePlugin, ScorePlugin):
-    """The rule."""
+    """The plugin that prefers nodes which already have the pod's images."""
 
     name: ClassVar[str] = "ImageLocality"
 
@@ -74,7 +77,7 @@ class ImageLocality(KubePlugin, ScorePlugin):
 
 
 def _holders(names: frozenset[str], cluster: ClusterView) -> dict[str, tuple[int, set[str]]]:
-    """Image name -> its size in bytes and the nodes that have it."""
+    """Return the size in bytes of each image and the nodes that have it, by image name."""
     found: dict[str, tuple[int, set[str]]] = {}
     meant = {short_name(name): name for name in sorted(names)} | {name: name for name in names}
     sought = frozenset(meant)

@@ -32,7 +32,7 @@ from kschedx.schedulers.shared.node_affinity import NODE_NAME, mismatch, nearest
 
 
 def _named_nodes(required: NodeAffinityRules) -> frozenset[str] | None:
-    """The only nodes that the terms allow by name; None if a term names none."""
+    """Return the nodes that the terms select by name, or None if some term has no node names."""
     terms = required.required.node_selector_terms if required.required is not None else ()
     union: frozenset[str] | None = None
     for term in terms:
@@ -48,14 +48,17 @@ def _named_nodes(required: NodeAffinityRules) -> frozenset[str] | None:
 
 
 class WeightedTerm(NamedTuple):
-    """A parsed preferred term."""
+    """A parsed preferred node affinity term, with its weight."""
 
     weight: int
     term: NodeTerm
 
 
 def _weighted(terms: Sequence[PreferredSchedulingTerm]) -> tuple[WeightedTerm, ...]:
-    """Raises SelectorError for invalid terms. Empty terms and those without weight are ignored."""
+    """Parse preferred terms, ignoring empty ones and those with weight 0.
+
+    Raises SelectorError for an invalid term.
+    """
     weighted, complaints = [], []
     for index, each in enumerate(terms):
         if not each.weight:
@@ -71,13 +74,13 @@ def _weighted(terms: Sequence[PreferredSchedulingTerm]) -> tuple[WeightedTerm, .
 
 
 class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
-    """The rule."""
+    """The plugin that filters and scores nodes by the pod's nodeSelector and node affinity."""
 
     name: ClassVar[str] = "NodeAffinity"
     has_prefilter: ClassVar[bool] = True
     has_prescore: ClassVar[bool] = True
     added_required: tuple[NodeTerm, ...] | None = None
-    """addedAffinity: one of these must match, whatever the pod says."""
+    """The required terms of the profile's addedAffinity. A node must match one, for any pod."""
     added_preferred: tuple[WeightedTerm, ...] = ()
 
     @classmethod
@@ -113,7 +116,10 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Sequence[WeightedTerm] | None:
-        """Raises CycleError for an invalid preferred term."""
+        """Return the preferred terms of the profile and the pod, or None if there are none.
+
+        Raises CycleError for an invalid term.
+        """
         affinity = pod.pod.spec.affinity
         rules = affinity.node_affinity if affinity is not None else None
         try:
@@ -124,7 +130,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         return (*self.added_preferred, *own) or None
 
     def score(self, state: Sequence[WeightedTerm], node: NodeView) -> int:
-        """The weights of all preferred terms that match, added up."""
+        """Return the sum of the weights of the preferred terms that match the node."""
         return sum(weight for weight, term in state if term.matches(node.name, node.labels))
 
     def normalize(self, state: Any, scores: Mapping[str, int]) -> Mapping[str, int]:

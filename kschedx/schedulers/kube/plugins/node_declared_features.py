@@ -1,4 +1,4 @@
-"""NodeDeclaredFeatures: a pod that needs a feature of the kubelet goes where it is declared.
+"""NodeDeclaredFeatures: a node must declare the kubelet features that the pod needs.
 
 Upstream: plugins/nodedeclaredfeatures/nodedeclaredfeatures.go (v1.35.4, v1.37.2), PreFilter,
 Filter; component-helpers nodedeclaredfeatures/features (v0.35.4 to v0.38.0-beta.0).
@@ -65,11 +65,14 @@ FEATURES: Final[tuple[tuple[str, int, Callable[[PodSpec], bool]], ...]] = (
     ("UserNamespacesHostNetworkSupport", 36, _user_namespace_on_host_network),
     ("VolumeBindMountOptions", 37, _bind_mount_options),
 )
-"""(feature, first minor version that looks for it, whether a pod needs it), sorted by name."""
+"""The node features that a pod can need, sorted by name.
+
+Each entry is (name, first minor version that checks it, test for whether a pod needs it).
+"""
 
 
 class NodeDeclaredFeatures(KubePlugin, NodeFilter):
-    """The rule."""
+    """The plugin that rejects nodes which do not declare a feature that the pod needs."""
 
     name: ClassVar[str] = "NodeDeclaredFeatures"
     has_prefilter: ClassVar[bool] = True

@@ -1,4 +1,4 @@
-"""NodeName: a pod that names its node runs there or nowhere.
+"""NodeName: a pod with spec.nodeName can run only on that node.
 
 Upstream: plugins/nodename/node_name.go (v1.35.4), Filter; v1.37.2 for PreFilter.
 Differences: none.
@@ -17,7 +17,7 @@ from kschedx.schedulers.kube.plugin import KubePlugin
 
 
 class NodeName(KubePlugin, NodeFilter):
-    """The rule."""
+    """The plugin that rejects every node except the one in the pod's spec.nodeName."""
 
     name: ClassVar[str] = "NodeName"
     has_prefilter: ClassVar[bool] = True

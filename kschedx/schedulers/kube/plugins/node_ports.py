@@ -18,7 +18,7 @@ from kschedx.schedulers.shared.host_ports import ports_in_use
 
 
 class NodePorts(KubePlugin, NodeFilter):
-    """The rule."""
+    """The plugin that rejects nodes on which one of the pod's host ports is in use."""
 
     name: ClassVar[str] = "NodePorts"
     has_prefilter: ClassVar[bool] = True

@@ -24,10 +24,10 @@ from kschedx.schedulers.kube.resource_scoring import (
 
 
 def _balance(fractions: Sequence[float]) -> int:
-    """50 (one resource full, the other empty) to 100 (all equally full).
+    """Return a balance score from 50 (one resource full, one empty) to 100 (all equally full).
 
-    In upstream's order of floating point steps (which sum() does not keep), so that the cut to a
-    whole number agrees.
+    The floating point operations are in upstream's order, which sum() would not keep, so that
+    truncation gives the same integer.
     """
     deviation = 0.0
     if len(fractions) == 2:  # upstream's short cut for cpu and memory
@@ -45,7 +45,7 @@ def _balance(fractions: Sequence[float]) -> int:
 
 
 class NodeResourcesBalancedAllocation(KubePlugin, ScorePlugin):
-    """The rule."""
+    """The plugin that prefers nodes on which all resources would be evenly utilized."""
 
     name: ClassVar[str] = "NodeResourcesBalancedAllocation"
     has_prescore: ClassVar[bool] = True
@@ -68,7 +68,10 @@ class NodeResourcesBalancedAllocation(KubePlugin, ScorePlugin):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Sequence[int] | None:
-        """What the pod really requests of each resource; from 1.33 on best-effort pods skip."""
+        """Return the pod's request for each resource, without defaults.
+
+        From 1.33 on, return None for a best-effort pod, which is not scored.
+        """
         asked = tuple(pod.requests.get(resource.name, 0) for resource in self.resources)
         return asked if self.release.minor <= 32 or any(asked) else None
 

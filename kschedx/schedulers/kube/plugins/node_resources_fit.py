@@ -32,14 +32,14 @@ from kschedx.schedulers.kube.resource_scoring import (
 
 
 class Requests(Record):
-    """What a pod requests, without zero amounts and ignored resources."""
+    """A pod's resource requests, without zero amounts and ignored resources."""
 
     amounts: tuple[tuple[str, int], ...]
     devices: DeviceResources = NO_DEVICES
 
 
 class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
-    """The rule."""
+    """The plugin that rejects nodes without enough free resources and scores by utilization."""
 
     name: ClassVar[str] = "NodeResourcesFit"
     has_prefilter: ClassVar[bool] = True
@@ -48,7 +48,7 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
     scores_alone: ClassVar[bool] = True
     ignored_resources: frozenset[str] = frozenset()
     ignored_resource_groups: frozenset[str] = frozenset()
-    """Parts of resource names before the slash."""
+    """Groups of extended resources to ignore. A group is the part of a name before the slash."""
     scoring: Strategy = field(default=LEAST_ALLOCATED)
 
     @classmethod

@@ -1,4 +1,4 @@
-"""NodeUnschedulable: a cordoned node takes no new pods, unless they tolerate its taint.
+"""NodeUnschedulable: a cordoned node accepts only pods that tolerate the unschedulable taint.
 
 Upstream: plugins/nodeunschedulable/node_unschedulable.go (v1.35.4), Filter.
 Differences: none.
@@ -19,7 +19,7 @@ from kschedx.schedulers.kube.plugin import KubePlugin
 
 
 class NodeUnschedulable(KubePlugin, NodeFilter):
-    """The rule."""
+    """The plugin that rejects cordoned nodes, unless the pod tolerates the unschedulable taint."""
 
     name: ClassVar[str] = "NodeUnschedulable"
     has_prefilter: ClassVar[bool] = True

@@ -49,35 +49,38 @@ _IN_NODE_STATUS: Final = "attachable-volumes-csi-"
 """Prefix of the resources in which nodes reported their limits before 1.32."""
 
 Handle = tuple[str, str]
-"""(driver, handle): one volume, however many pods use it."""
+"""The ID of a volume, (driver, volume handle). It counts once, however many pods use it."""
 
 
 class Attachable(Record):
-    """A volume that a driver attaches; an in-tree volume counts only where it has migrated."""
+    """A volume that a CSI driver attaches. An in-tree volume counts only on migrated nodes."""
 
     handle: Handle
     plugin: InTreePlugin | None = None
 
 
 class Failing(Record):
-    """A volume on which upstream fails; an in-tree volume only where it has migrated."""
+    """A volume that makes upstream's filter fail.
+
+    An in-tree volume does so only on migrated nodes.
+    """
 
     error: str
     plugin: InTreePlugin | None = None
 
 
 class ClaimMissing(Record):
-    """A claim ("namespace/name") that does not exist."""
+    """A PersistentVolumeClaim that does not exist, given as "namespace/name"."""
 
     claim: str
 
 
 PodVolume = Attachable | Failing | ClaimMissing | SnapshotLacks
-"""SnapshotLacks: the snapshot does not tell what the volume is."""
+"""The result of looking up a pod's volume; SnapshotLacks if the snapshot lacks its objects."""
 
 
 class AttachableVolumes:
-    """Looks up the volumes of pods in one snapshot, once for each pod."""
+    """A cached lookup of each pod's attachable volumes in one snapshot."""
 
     def __init__(self, snapshot: Snapshot, release: Release) -> None:
         self._snapshot = snapshot
@@ -85,7 +88,7 @@ class AttachableVolumes:
         self._by_pod: dict[str, tuple[PodVolume, ...]] = {}
 
     def of(self, pod: PodView) -> tuple[PodVolume, ...]:
-        """The pod's volumes in order, without those that no driver attaches.
+        """Return the pod's volumes in order, leaving out those that no driver attaches.
 
         Upstream: filterAttachableVolumes.
         """
@@ -119,7 +122,7 @@ class AttachableVolumes:
         return self._by_class(key, class_of(claim)) if existing is None else _persistent(existing)
 
     def _by_class(self, claim: str, class_name: str) -> PodVolume | None:
-        """A volume that does not exist yet counts for the driver that will provision it."""
+        """Return the volume of an unprovisioned claim, counted for its StorageClass's driver."""
         if not class_name:
             return None
         if not self._snapshot.read(StorageClass):
@@ -158,7 +161,7 @@ def _persistent(volume: PersistentVolume) -> Attachable | None:
 
 
 def _attachments(snapshot: Snapshot) -> Mapping[str, set[Handle]]:
-    """Volumes that are attached according to VolumeAttachments, by node."""
+    """Return the volumes attached to each node according to the VolumeAttachments."""
     by_node: dict[str, set[Handle]] = defaultdict(set)
     for attachment in snapshot.all(VolumeAttachment).values():
         spec = attachment.spec
@@ -174,7 +177,7 @@ def _attachments(snapshot: Snapshot) -> Mapping[str, set[Handle]]:
 
 
 def _attachable_anywhere(cluster: ClusterView, volumes: AttachableVolumes) -> frozenset[Handle]:
-    """Volumes that may be attached to any node: those that no pod uses, and shared ones."""
+    """Return the unused and the shared volumes, which might be attached to any node."""
     in_use = {
         volume.handle
         for node in cluster.nodes.values()
@@ -193,35 +196,35 @@ def _attachable_anywhere(cluster: ClusterView, volumes: AttachableVolumes) -> fr
 
 
 class Limits(Record):
-    """The pod's volumes, and what else counts towards the limits."""
+    """The NodeVolumeLimits filter state: the pod's volumes and the data to count the others."""
 
     wanted: tuple[PodVolume, ...]
     volumes: AttachableVolumes
     nodes: Mapping[str, CSINode] | None
-    """None if the snapshot has no CSINodes."""
+    """The CSINodes by name; None if the snapshot does not include them."""
     drivers: Mapping[str, CSIDriver] | None
-    """None if the snapshot has no CSIDrivers."""
+    """The CSIDrivers by name; None if the snapshot does not include them."""
     attached: Mapping[str, set[Handle]]
-    """By node, according to VolumeAttachments."""
+    """The volumes attached to each node according to the VolumeAttachments."""
     anywhere: frozenset[Handle] | None
-    """Volumes that may be attached to any node; None if there can be any number of them."""
+    """Volumes that might be attached to any node; None if their number is unknown."""
 
 
 @dataclass
 class Tally:
-    """Volumes on one node."""
+    """The volumes counted on one node, split into identified and unknown ones."""
 
     known: set[Handle] = field(default_factory=set)
     unknown: list[SnapshotLacks] = field(default_factory=list)
 
 
 class NodeVolumeLimits(KubePlugin, ClaimFilter):
-    """The rule."""
+    """The plugin that rejects nodes where the pod would exceed a CSI driver's volume limit."""
 
     name: ClassVar[str] = "NodeVolumeLimits"
     has_prefilter: ClassVar[bool] = True
     _latest: list[tuple[Snapshot, Mapping[str, set[Handle]]]] = []  # noqa: RUF012 - one for each record
-    """The attachments of the last snapshot: `verify` asks for them once for each pod."""
+    """Cached attachments of the latest snapshot, because `verify` needs them for every pod."""
 
     def _attached(self, snapshot: Snapshot) -> Mapping[str, set[Handle]]:
         latest = self._latest[0] if self._latest else None
@@ -294,7 +297,10 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
     def _absent_drivers(
         self, state: Limits, wanted: Tally, csi_node: CSINode | None
     ) -> Iterator[Cause]:
-        """Upstream: checkCSIDriverOnNode."""
+        """Yield causes for the CSI drivers that the pod needs and the node lacks.
+
+        Upstream: checkCSIDriverOnNode.
+        """
         if not self.release.enabled("VolumeLimitScaling"):
             return
         installed = {d.name for d in csi_node.spec.drivers} if csi_node is not None else set()
@@ -309,13 +315,13 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             yield DriverNotInstalled(absent)
 
     def _is_required(self, driver: CSIDriver | None) -> bool:
-        """Whether pods cannot run on nodes without the driver."""
+        """Return whether pods that use the driver can run only on nodes where it is installed."""
         if driver is None:
             return False
         return self.release.minor <= 35 or bool(driver.spec.prevent_pod_scheduling_if_missing)
 
     def _limits(self, node: NodeView, csi_node: CSINode | None) -> dict[str, int]:
-        """Driver -> how many volumes it can attach to the node."""
+        """Return the maximum number of volumes that each driver can attach to the node."""
         limits: dict[str, int] = {}
         if self.release.minor <= 31:
             for resource, amount in node.allocatable.items():
@@ -360,7 +366,10 @@ def _count(handles: Collection[Handle], driver: str) -> int:
 
 
 def _could_exceed(room: int, driver: str, state: Limits, used: Tally) -> list[SnapshotLacks]:
-    """What the snapshot lacks, if it could take more than the remaining room."""
+    """Return causes for missing snapshot data if unknown volumes could exceed the limit.
+
+    `room` is the number of free attachment slots.
+    """
     if len(used.unknown) > room:
         return used.unknown
     if state.anywhere is None:

@@ -17,7 +17,7 @@ from kschedx.schedulers.kube.plugin import KubePlugin
 
 
 class SchedulingGates(KubePlugin, PreEnqueuePlugin):
-    """The rule."""
+    """The plugin that keeps a pod out of the queue while it has scheduling gates."""
 
     name: ClassVar[str] = "SchedulingGates"
 

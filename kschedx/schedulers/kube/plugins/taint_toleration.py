@@ -1,4 +1,4 @@
-"""TaintToleration: a node's taints keep pods off that do not tolerate them.
+"""TaintToleration: a pod must tolerate the taints of its node.
 
 Upstream: plugins/tainttoleration/taint_toleration.go (v1.35.4), Filter, PreScore, Score.
 Differences: all untolerated taints are reported; upstream stops at the first.
@@ -21,7 +21,7 @@ from kschedx.schedulers.kube.plugin import KubePlugin
 
 
 class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
-    """The rule."""
+    """The plugin that filters and scores nodes by the taints that the pod does not tolerate."""
 
     name: ClassVar[str] = "TaintToleration"
     has_prefilter: ClassVar[bool] = True
@@ -46,7 +46,7 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
         return [t for t in pod.pod.spec.tolerations if t.effect in ("", PREFER_NO_SCHEDULE)]
 
     def score(self, state: Sequence[Toleration], node: NodeView) -> int:
-        """How many PreferNoSchedule taints the pod does not tolerate."""
+        """Count the node's PreferNoSchedule taints that the pod does not tolerate."""
         if not node.node.spec.taints:
             return 0
         return sum(
@@ -63,7 +63,10 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
 def _causes(
     taints: tuple[Taint, ...], tolerations: tuple[Toleration, ...], *, comparing: bool
 ) -> tuple[Cause, ...]:
-    """Remembered: the nodes of a pool have the same taints."""
+    """Return a cause for each untolerated taint.
+
+    The result is cached, because the nodes of a pool have the same taints.
+    """
     left = untolerated(taints, tolerations, comparing=comparing)
     return tuple(
         UntoleratedTaint(taint.key, taint.value, taint.effect, (left[0].key, left[0].value))

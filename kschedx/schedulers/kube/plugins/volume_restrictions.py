@@ -1,4 +1,4 @@
-"""VolumeRestrictions: only one pod can use certain volumes.
+"""VolumeRestrictions: some disks and ReadWriteOncePod claims can be used by only one pod.
 
 Upstream: plugins/volumerestrictions/volume_restrictions.go (v1.35.4), PreFilter, AddPod,
 RemovePod, Filter.
@@ -26,19 +26,19 @@ class ExclusiveVolumes(Record):
     """The volumes that the pod cannot share."""
 
     disks: tuple[Volume, ...]
-    """Volumes whose disk conflicts by node."""
+    """The pod's inline disk volumes that can conflict with other pods on the same node."""
     claims: frozenset[str]
-    """Names of its claims that only one pod may use."""
+    """Names of the pod's ReadWriteOncePod claims."""
     uses: int
-    """How often pods use them, as upstream counts."""
+    """The number of uses of the ReadWriteOncePod claims by other pods, as upstream counts it."""
     users: Mapping[str, tuple[str, ...]]
-    """Each of them as "namespace/name" -> the pods that use it."""
+    """The pods that use each ReadWriteOncePod claim, by the claim's "namespace/name"."""
     gone: frozenset[str] = frozenset()
-    """Users that a dry run has removed."""
+    """Keys of the pods in `users` that a preemption dry run has removed."""
 
 
 def claim_names(pod: PodView) -> Iterator[str]:
-    """The names of the claims that the pod names itself, one for each volume."""
+    """Yield the claim name of each persistentVolumeClaim volume, but not of ephemeral volumes."""
     for volume in pod.pod.spec.volumes:
         if volume.persistent_volume_claim is not None:
             yield volume.persistent_volume_claim.claim_name
@@ -58,7 +58,7 @@ def _users(
 
 
 class VolumeRestrictions(KubePlugin, ClaimFilter):
-    """The rule."""
+    """The plugin that rejects nodes if an exclusive disk or ReadWriteOncePod claim is in use."""
 
     name: ClassVar[str] = "VolumeRestrictions"
     has_prefilter: ClassVar[bool] = True

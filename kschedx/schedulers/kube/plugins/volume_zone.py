@@ -37,7 +37,7 @@ LABELS = (BETA_ZONE, BETA_REGION, ZONE, REGION)
 
 
 class VolumePlace(Record):
-    """One label of one of the pod's volumes."""
+    """A zone or region label on one of the pod's volumes."""
 
     claim: str
     volume: str
@@ -46,14 +46,17 @@ class VolumePlace(Record):
 
 
 class VolumePlaces(Record):
-    """All such labels of the pod's volumes, or what excludes the pod from every node."""
+    """The zone and region labels of the pod's volumes, or the causes that reject every node."""
 
     places: tuple[VolumePlace, ...] = ()
     rejects: tuple[Cause, ...] = ()
 
 
 def _places(claim: str, volume: PersistentVolume) -> Iterator[VolumePlace]:
-    """Labels with an empty part are ignored. Upstream: getPVTopologies."""
+    """Yield the volume's zone and region labels, except those with an empty part in the value.
+
+    Upstream: getPVTopologies.
+    """
     for label in LABELS:
         value = volume.labels.get(label)
         if value is not None:
@@ -63,7 +66,7 @@ def _places(claim: str, volume: PersistentVolume) -> Iterator[VolumePlace]:
 
 
 class VolumeZone(KubePlugin, ClaimFilter):
-    """The rule."""
+    """The plugin that rejects nodes outside the zone or region in the labels of a pod's volumes."""
 
     name: ClassVar[str] = "VolumeZone"
     has_prefilter: ClassVar[bool] = True
@@ -100,7 +103,7 @@ class VolumeZone(KubePlugin, ClaimFilter):
 
 
 def _bound_volume(key: str, cluster: ClusterView) -> PersistentVolume | Cause | None:
-    """The volume of a claim; None for a claim that is bound only once the pod has a node."""
+    """Return a claim's volume or why it has none; None if it waits for its first consumer."""
     snapshot = cluster.snapshot
     claim = snapshot.get(PersistentVolumeClaim, key)
     if claim is None:

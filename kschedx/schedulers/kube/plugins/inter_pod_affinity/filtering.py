@@ -1,4 +1,4 @@
-"""The pods that matter to a pod's affinity, and those whose anti-affinity excludes it.
+"""Filtering by the pod's required affinity and anti-affinity, and by other pods' anti-affinity.
 
 Upstream: plugins/interpodaffinity/filtering.go (v1.35.4), preFilterState,
 topologyToMatchedTermCount, getExistingAntiAffinityCounts, getIncomingAffinityAntiAffinityCounts.
@@ -31,27 +31,31 @@ from kschedx.schedulers.kube.plugins.inter_pod_affinity.incoming_terms import (
 from kschedx.schedulers.shared.pair_counts import Match, PairCounts, conflicts
 
 Pair = tuple[str, str]
-"""(topology key, value)."""
+"""A topology domain as (topology key, label value)."""
 
 _NO_PAIRS: Final[PairCounts[str]] = PairCounts({}, ())
 
 
 class Neighbourhood(Record):
-    """The pod's own terms with the pods that match them, and the terms of others that match it."""
+    """The InterPodAffinity filter state for one pod.
+
+    It counts the pods that match the pod's required terms, and the pods whose anti-affinity matches
+    the pod.
+    """
 
     pod: PodView
     namespace_labels: Mapping[str, str] | None
-    """Of the pod's namespace; None if the snapshot has no Namespaces."""
+    """The labels of the pod's namespace; None if the snapshot has no Namespaces."""
     near: tuple[IncomingTerm, ...]
-    """Required affinity."""
+    """The pod's required affinity terms."""
     apart: tuple[IncomingTerm, ...]
-    """Required anti-affinity."""
+    """The pod's required anti-affinity terms."""
     near_counts: PairCounts[str] = _NO_PAIRS
     apart_counts: PairCounts[str] = _NO_PAIRS
     repelling: PairCounts[str] = _NO_PAIRS
-    """Running pods whose required anti-affinity matches the pod."""
+    """Counts of the running pods whose required anti-affinity matches the pod."""
     perhaps_repelling: frozenset[Pair] = frozenset()
-    """The same, where it depends on the labels of the pod's namespace, which are unknown."""
+    """Domains where other pods' anti-affinity may match, depending on unknown namespace labels."""
 
     @classmethod
     def of(cls, pod: PodView, cluster: ClusterView, release: Release) -> Neighbourhood:
@@ -84,13 +88,13 @@ class Neighbourhood(Record):
 
     @property
     def matters(self) -> bool:
-        """Whether any node may be excluded."""
+        """Whether pod affinity or anti-affinity can reject any node for this pod."""
         return bool(self.near or self.apart or self.repelling.base or self.perhaps_repelling)
 
     def changed(
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
     ) -> Neighbourhood:
-        """The state after these pods were added to the node and removed from it."""
+        """Return the state after adding pods to the node and removing pods from it."""
         if not (self.near or self.apart or self._repelling((*added, *removed), node)):
             return self
         near = self.near_counts.changed(self._near(added, node), self._near(removed, node))
@@ -103,7 +107,7 @@ class Neighbourhood(Record):
         return replace(self, near_counts=near, apart_counts=apart, repelling=repelling)
 
     def _near(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
-        """Pods on this node that match all affinity terms."""
+        """Return matches for those of `pods` that match all the required affinity terms."""
         return [
             match
             for pod in (pods if self.near else ())
@@ -113,7 +117,7 @@ class Neighbourhood(Record):
         ]
 
     def _apart(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
-        """Pods on this node that match an anti-affinity term."""
+        """Return matches for those of `pods` that match a required anti-affinity term."""
         return [
             match
             for pod in (pods if self.apart else ())
@@ -123,7 +127,7 @@ class Neighbourhood(Record):
         ]
 
     def _repelling(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
-        """Pods on this node whose anti-affinity certainly matches the pod to be scheduled."""
+        """Return matches for those of `pods` whose anti-affinity is known to match the new pod."""
         return [
             match
             for pod in pods
@@ -140,7 +144,10 @@ class Neighbourhood(Record):
         return term.matches(self.pod.namespace, self.pod.labels, self.namespace_labels or {})
 
     def _perhaps_repelling(self, pods: Iterable[PodView], node: NodeView) -> Iterator[Pair]:
-        """Pairs in which these pods repel the pod if its namespace has certain labels."""
+        """Yield the domains where the anti-affinity of `pods` may match the new pod.
+
+        Whether it does depends on the labels of the new pod's namespace.
+        """
         for pod in pods:
             for term in pod.affinity.required_anti:
                 key = term.topology_key
@@ -152,7 +159,10 @@ class Neighbourhood(Record):
                     yield key, node.labels[key]
 
     def may_exclude(self, labels: Mapping[str, str]) -> bool:
-        """A quick test before `problems`: anti-affinity concerns few nodes."""
+        """Return whether a node with these labels could be rejected.
+
+        This is a quick test before `problems`, as anti-affinity affects few nodes.
+        """
         if self.near or self.perhaps_repelling:
             return True
         for term in self.apart:
@@ -161,7 +171,10 @@ class Neighbourhood(Record):
         return self.apart_counts.any_in(labels) or self.repelling.any_in(labels)
 
     def problems(self, labels: Mapping[str, str]) -> Iterator[Cause]:
-        """What excludes a node with these labels: the first check that fails, as upstream."""
+        """Yield the causes that reject a node with these labels.
+
+        As upstream, stop at the first check that fails.
+        """
         not_checked: list[Cause] = []
         for check, needed in (
             (self._not_near, self.near),
@@ -221,6 +234,6 @@ class Neighbourhood(Record):
 
 
 def _counted(term: AffinityTerm, pod: PodView, node: NodeView) -> tuple[Match[str], ...]:
-    """The match of a pod on this node; none if the node lacks the topology key."""
+    """Return the match for a pod on this node, or () if the node lacks the topology key."""
     domain = node.labels.get(term.topology_key)
     return () if domain is None else (Match((term.topology_key, domain), pod.key, term),)

@@ -1,4 +1,4 @@
-"""The affinity terms of the pod to be scheduled, with their namespaces looked up.
+"""The affinity terms of the pod being scheduled, with their namespace selectors resolved.
 
 Upstream: plugins/interpodaffinity/plugin.go (v1.35.4), mergeAffinityTermNamespacesIfNotEmpty,
 GetNamespaceLabelsSnapshot.
@@ -18,17 +18,20 @@ from kschedx.cluster.affinity import AffinityTerm
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 
 CORRECT_FROM: Final = {34: 13, 35: 10, 36: 6}
-"""Minor version -> its first patch release that reads NotIn and DoesNotExist correctly."""
+"""The first patch release of each minor version with correct namespace selectors.
+
+Earlier ones let NotIn and DoesNotExist match every namespace.
+"""
 
 
 class IncomingTerm(Record):
-    """One term and the namespaces that its namespaceSelector selects."""
+    """An affinity term of the pod being scheduled, with the namespaces that it applies to."""
 
     term: AffinityTerm
     namespaces: frozenset[str] | None
-    """None for all."""
+    """The namespaces that the term applies to; None for all namespaces."""
     lacks_namespaces: bool = False
-    """The snapshot has no Namespaces: the selector may select more of them."""
+    """Whether `namespaces` may be incomplete because the snapshot has no Namespaces."""
 
     @property
     def topology_key(self) -> str:
@@ -40,7 +43,7 @@ class IncomingTerm(Record):
         ) and self.term.selector.matches(pod.labels)
 
     def matching_pods(self, cluster: ClusterView) -> Iterator[tuple[PodView, NodeView]]:
-        """All pods that match, with their nodes, in a fixed order."""
+        """Yield the pods that match the term, each with its node, in a fixed order."""
         names = cluster.namespaces_with_pods if self.namespaces is None else sorted(self.namespaces)
         for namespace in names:
             for name, pods in cluster.pods_in_namespace(namespace).items():
@@ -49,7 +52,7 @@ class IncomingTerm(Record):
                     yield pod, node
 
     def where(self) -> str:
-        """The namespaces as the pod's author wrote them."""
+        """Describe the term's namespaces and namespaceSelector in words, as the pod states them."""
         selector = self.term.namespace_selector
         if selector.empty:
             return "any namespace"
@@ -65,7 +68,7 @@ class IncomingTerm(Record):
 def incoming_terms(
     terms: Iterable[AffinityTerm], cluster: ClusterView, release: Release
 ) -> tuple[IncomingTerm, ...]:
-    """Terms of the pod to be scheduled, ready to be matched against other pods."""
+    """Resolve the namespaces in the pod's terms, so that they can be matched against pods."""
     return tuple(_incoming(term, cluster, release) for term in terms)
 
 

@@ -1,4 +1,4 @@
-"""InterPodAffinity: pods that must or should run near some pods and apart from others.
+"""InterPodAffinity: required and preferred affinity and anti-affinity between pods.
 
 Upstream: plugins/interpodaffinity/filtering.go, scoring.go (v1.35.4), PreFilter, Filter, AddPod,
 RemovePod, PreScore, Score, NormalizeScore.
@@ -38,7 +38,7 @@ _MAX_HARD_WEIGHT: Final = 100
 
 
 class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
-    """The rule."""
+    """The plugin that filters and scores nodes by pod affinity and anti-affinity."""
 
     name: ClassVar[str] = "InterPodAffinity"
     has_prefilter: ClassVar[bool] = True
@@ -48,7 +48,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
     hard_pod_affinity_weight: int = 1
     """The weight of a running pod's required affinity term in the scores; 0 to 100."""
     ignore_preferred_terms_of_existing_pods: bool = False
-    """Do not score pods without preferences of their own."""
+    """Whether to skip scoring for pods that have no preferred terms of their own."""
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
@@ -63,7 +63,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         return Reads.SPEC
 
     def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Anti-affinity of running pods matters only if one of its terms selects the pod."""
+        """Return whether the pod has affinity terms or a running pod's anti-affinity selects it."""
         return pod.has_affinity or any(cluster.pods_that_may_repel(pod))
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:

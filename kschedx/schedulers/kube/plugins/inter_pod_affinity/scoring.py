@@ -1,4 +1,4 @@
-"""The preferences of pods about each other, added up by topology domain.
+"""Scoring by pod affinity and anti-affinity, which sums term weights per topology domain.
 
 Upstream: plugins/interpodaffinity/scoring.go (v1.35.4), processExistingPod, PreScore.
 Differences: none.
@@ -13,7 +13,7 @@ from kschedx.cluster.views import ClusterView, PodView
 from kschedx.schedulers.kube.plugins.inter_pod_affinity.incoming_terms import IncomingTerm
 
 AffinityScores = Mapping[str, Mapping[str, int]]
-"""Topology key -> domain -> the sum of the weights of all terms that match there."""
+"""The summed weights of the matching terms, by topology key and then by domain."""
 
 
 def affinity_scores(
@@ -23,7 +23,7 @@ def affinity_scores(
     preferred_anti: Iterable[IncomingTerm],
     hard_weight: int,
 ) -> AffinityScores:
-    """The pod's score in each domain; empty if no term matches.
+    """Return the pod's affinity score in each topology domain; empty if no term matches.
 
     `hard_weight` is the weight of a required affinity term of a running pod.
     """
@@ -53,7 +53,7 @@ def affinity_scores(
 def _weights(
     terms: AffinityTerms, pod: PodView, namespace_labels: Mapping[str, str], hard_weight: int
 ) -> Iterator[tuple[str, int]]:
-    """(topology key, weight) of a running pod's terms that match the pod to be scheduled."""
+    """Yield (topology key, weight) for each term of a running pod that matches the new pod."""
     weighted = [(term, hard_weight) for term in terms.required] if hard_weight > 0 else []
     weighted += [(term, term.weight) for term in terms.preferred]
     weighted += [(term, -term.weight) for term in terms.preferred_anti]

@@ -1,4 +1,4 @@
-"""Topology spread constraints: a pod's own, or those that a profile sets for pods without any.
+"""Topology spread constraints, either a pod's own or the profile's defaults.
 
 Upstream: plugins/podtopologyspread/common.go, plugin.go (v1.35.4), filterTopologySpreadConstraints,
 buildDefaultConstraints, matchNodeInclusionPolicies, systemDefaultConstraints; plugins/helper/
@@ -37,29 +37,32 @@ _OWNERS: Final[Mapping[tuple[str, str], type[Object]]] = {
     ("apps/v1", "ReplicaSet"): ReplicaSet,
     ("apps/v1", "StatefulSet"): StatefulSet,
 }
-"""(apiVersion, kind) of the controllers whose selectors upstream uses."""
+"""The controller types whose selectors the default constraints use, by (apiVersion, kind)."""
 
 
 class SpreadConstraint(Record):
-    """One parsed constraint."""
+    """A parsed topology spread constraint."""
 
     topology_key: str
     max_skew: int
     selector: Selector
-    """Which pods of the namespace count."""
+    """The selector for the pods that the constraint counts in the namespace."""
     min_domains: int = 1
-    """With fewer domains than these, the minimum is 0."""
+    """The minDomains value. With fewer domains than this, the global minimum is taken as 0."""
     honors_affinity: bool = True
-    """Only nodes that match the pod's node affinity and nodeSelector count."""
+    """Whether only nodes that match the pod's node affinity and nodeSelector are counted."""
     honors_taints: bool = False
-    """Only nodes whose taints the pod tolerates count."""
+    """Whether only nodes whose taints the pod tolerates are counted."""
     slot: int = 0
-    """The index of its counts. Before 1.33, constraints with the same topology key share theirs."""
+    """The index of this constraint's pod counts.
+
+    Before 1.33, constraints with the same topology key share one index.
+    """
     empty_counts_all: bool = True
-    """An empty selector counts all pods of the namespace; until 1.37 it counts none."""
+    """Whether an empty selector counts all pods of the namespace. Until 1.37 it counts none."""
 
     def counts(self, node: NodeView, pod: PodView, required: RequiredNodeAffinity) -> bool:
-        """Whether the pods on this node count, according to the inclusion policies."""
+        """Return whether the node inclusion policies let the pods on this node count."""
         if self.honors_affinity and not required.matches(node):
             return False
         return not (
@@ -69,7 +72,10 @@ class SpreadConstraint(Record):
         )
 
     def matching(self, node: NodeView, pods: Sequence[PodView]) -> int:
-        """How many of the node's pods in the namespace count. Upstream: countPodsMatchSelector."""
+        """Count the matching pods among `pods`, which are the node's pods in the namespace.
+
+        Upstream: countPodsMatchSelector.
+        """
         found = node.selected(pods, self.selector) if pods else ()
         if not found or (self.selector.empty and not self.empty_counts_all):
             return 0
@@ -77,7 +83,7 @@ class SpreadConstraint(Record):
 
 
 def has_all_keys(node: NodeView, constraints: Iterable[SpreadConstraint]) -> bool:
-    """Whether the node has all topology keys."""
+    """Return whether the node has a label for the topology key of every constraint."""
     for constraint in constraints:  # noqa: SIM110  # called for every node: a generator is slower
         if constraint.topology_key not in node.labels:
             return False
@@ -91,9 +97,10 @@ def spread_constraints(
     snapshot: Snapshot,
     release: Release,
 ) -> tuple[SpreadConstraint, ...]:
-    """The pod's own constraints with this whenUnsatisfiable; if it has none at all, the defaults.
+    """Return the pod's spread constraints whose whenUnsatisfiable equals `action`.
 
-    Raises SelectorError for an invalid selector.
+    A pod without any constraints of its own gets the defaults. Raises SelectorError for an invalid
+    selector.
     """
     own = pod.pod.spec.topology_spread_constraints
     constraints = [
@@ -142,7 +149,10 @@ def _owner_kind(pod: PodView) -> type[Object] | None:
 
 
 def _default_selector(pod: PodView, snapshot: Snapshot) -> Selector:
-    """All pods with the same Services and the same controller; empty if the pod has neither."""
+    """Return the selector for default constraints, built from the pod's Services and controller.
+
+    It is empty if the pod has neither.
+    """
     pairs: dict[str, str] = {}
     for service in services_of(pod, snapshot):
         pairs |= service.spec.selector
@@ -156,7 +166,7 @@ def _default_selector(pod: PodView, snapshot: Snapshot) -> Selector:
 
 
 def _selector_of(controller: Object | None) -> Selector:
-    """EVERYTHING if the controller is missing, or its selector is empty or invalid."""
+    """Return a controller's selector, or EVERYTHING if it is missing, empty or invalid."""
     if not isinstance(controller, ReplicaSet | StatefulSet):
         return EVERYTHING
     try:
@@ -167,7 +177,7 @@ def _selector_of(controller: Object | None) -> Selector:
 
 
 def unread_kind(pod: PodView, snapshot: Snapshot) -> str:
-    """A kind that the default selector depends on and that the snapshot lacks; empty for none."""
+    """Return a kind that the default selector needs and the snapshot lacks, or "" if none."""
     for kind in (Service, _owner_kind(pod)):
         if kind is not None and not snapshot.read(kind):
             return kind.__name__
@@ -175,7 +185,7 @@ def unread_kind(pod: PodView, snapshot: Snapshot) -> str:
 
 
 def invalid_defaults(kind: str, constraints: Sequence[TopologySpreadConstraint]) -> str:
-    """Why upstream would refuse this defaultingType with these defaultConstraints; empty if valid.
+    """Return why upstream would reject this defaultingType and defaultConstraints, or "".
 
     Upstream: ValidatePodTopologySpreadArgs.
     """

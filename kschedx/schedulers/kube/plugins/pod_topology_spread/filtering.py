@@ -1,4 +1,4 @@
-"""Hard spread constraints: matching pods by domain, and which nodes they exclude.
+"""Filtering by DoNotSchedule spread constraints, based on the matching pods in each domain.
 
 Upstream: plugins/podtopologyspread/filtering.go (v1.35.4), preFilterState, criticalPaths,
 TpValueToMatchNum.
@@ -23,11 +23,11 @@ from kschedx.schedulers.kube.plugins.pod_topology_spread.constraints import (
 )
 
 NO_DOMAIN: Final = 2**31 - 1
-"""The minimum without any domain: upstream starts from the largest int32."""
+"""The global minimum when there are no domains. Upstream starts from the largest int32."""
 
 
 class DomainCounts:
-    """Matching pods by domain. A change makes a new value and costs only what changed."""
+    """Immutable counts of matching pods by domain. An updated copy stores only the differences."""
 
     __slots__ = ("_base", "_changes", "_ranking", "domains", "minimum", "minimum_domain")
 
@@ -37,7 +37,7 @@ class DomainCounts:
         changes: Mapping[str, int] | None = None,
         ranking: Sequence[tuple[int, str]] | None = None,
     ) -> None:
-        """`ranking` is the base sorted by count; `changes` is what to add to the base."""
+        """Create counts from `base` plus `changes`. `ranking` is `base` sorted by count."""
         self._base = base
         self._changes: Mapping[str, int] = changes or {}
         if ranking is None:
@@ -53,23 +53,23 @@ class DomainCounts:
         self.minimum, self.minimum_domain = min(least, default=(NO_DOMAIN, ""))
 
     def count(self, domain: str) -> int:
-        """Matching pods in this domain; 0 for an unknown one."""
+        """Return the number of matching pods in a domain, or 0 for an unknown domain."""
         return self._base.get(domain, 0) + self._changes.get(domain, 0)
 
     def changed(self, domain: str, difference: int) -> DomainCounts:
-        """The counts with more matching pods in this domain, or fewer."""
+        """Return a copy with `difference` added to the count of one domain."""
         changes = {**self._changes, domain: self._changes.get(domain, 0) + difference}
         return DomainCounts(self._base, changes, self._ranking)
 
 
 class Spread(Record, dict=True):
-    """A pod's hard constraints and the pods that they count."""
+    """A pod's DoNotSchedule spread constraints, with the counts of the matching pods."""
 
     pod: PodView
     required: RequiredNodeAffinity
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[DomainCounts, ...] = ()
-    """By slot."""
+    """The matching pods per domain, indexed by each constraint's `slot`."""
 
     @classmethod
     def of(
@@ -79,7 +79,10 @@ class Spread(Record, dict=True):
         return replace(empty, counts=tuple(map(DomainCounts, empty._counted(cluster))))
 
     def _counted(self, cluster: ClusterView) -> list[dict[str, int]]:
-        """By slot: matching pods by domain, over all nodes that count and have all keys."""
+        """Count the matching pods per domain for each constraint slot.
+
+        Only nodes that have all topology keys and pass the node inclusion policies count.
+        """
         counts: list[dict[str, int]] = [{} for _ in {each.slot for each in self.constraints}]
         pods = cluster.pods_in_namespace(self.pod.namespace)
         for node in cluster.nodes.values():
@@ -97,7 +100,7 @@ class Spread(Record, dict=True):
     def changed(
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
     ) -> Spread:
-        """The state after these pods were added to the node and removed from it.
+        """Return the state after adding pods to the node and removing pods from it.
 
         As upstream, this also counts terminating pods and pods under an empty selector, which the
         first count leaves out.
@@ -116,7 +119,7 @@ class Spread(Record, dict=True):
         return self if tuple(counts) == self.counts else replace(self, counts=tuple(counts))
 
     def problems(self, labels: Mapping[str, str]) -> tuple[Cause, ...]:
-        """The constraints that exclude a node with these labels."""
+        """Return a cause for each constraint that rejects a node with these labels."""
         domains = tuple([labels.get(each.topology_key) for each in self.constraints])
         found = self._by_domains.get(domains)
         if found is None:

@@ -34,7 +34,7 @@ from kschedx.schedulers.kube.plugins.pod_topology_spread.scoring import SpreadSc
 
 
 class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
-    """The rule."""
+    """The plugin that filters and scores nodes by topology spread constraints."""
 
     name: ClassVar[str] = "PodTopologySpread"
     has_prefilter: ClassVar[bool] = True
@@ -42,7 +42,7 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
     has_prescore: ClassVar[bool] = True
     needs_prescore: ClassVar[bool] = True
     defaults: tuple[TopologySpreadConstraint, ...] = SYSTEM_DEFAULTS
-    """For pods without constraints of their own."""
+    """The default constraints, used for pods that have none of their own."""
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
@@ -66,7 +66,10 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
     def _constraints(
         self, pod: PodView, cluster: ClusterView, action: str, failure: str
     ) -> tuple[SpreadConstraint, ...]:
-        """Raises CycleError for an invalid selector; `failure` is how upstream's text starts."""
+        """Return the pod's spread constraints whose whenUnsatisfiable equals `action`.
+
+        Raises CycleError for an invalid selector, with a message that starts with `failure`.
+        """
         try:
             return spread_constraints(pod, self.defaults, action, cluster.snapshot, self.release)
         except SelectorError as error:

@@ -1,4 +1,4 @@
-"""Soft spread constraints: the score of each node by the matching pods in its domains.
+"""Scoring by ScheduleAnyway spread constraints, based on the matching pods in each domain.
 
 Upstream: plugins/podtopologyspread/scoring.go (v1.35.4), PreScore, Score, NormalizeScore.
 Differences: none.
@@ -20,17 +20,17 @@ from kschedx.schedulers.kube.plugins.pod_topology_spread.constraints import (
 
 
 class SpreadScores(Record):
-    """A pod's soft constraints and the pods that they count."""
+    """A pod's ScheduleAnyway spread constraints, with the counts of the matching pods."""
 
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[Mapping[str, int], ...]
-    """By slot: matching pods by domain."""
+    """The matching pods per domain, indexed by each constraint's `slot`."""
     weights: tuple[float, ...]
-    """By constraint: keys with many domains weigh more."""
+    """The weight of each constraint. A topology key with more domains weighs more."""
     ignored: frozenset[str]
-    """Nodes that get no score."""
+    """Names of the nodes that get no score because they lack a topology key."""
     pods: Mapping[str, Sequence[PodView]]
-    """The namespace's pods by node."""
+    """The pods in the namespace of the pod being scheduled, by node name."""
 
     @classmethod
     def of(
@@ -42,7 +42,10 @@ class SpreadScores(Record):
         *,
         all_keys: bool,
     ) -> SpreadScores:
-        """`all_keys`: only nodes with all topology keys count and get a score."""
+        """Count the matching pods in the domains of the nodes to be scored.
+
+        With `all_keys`, only nodes that have all topology keys are counted and scored.
+        """
         counts: list[dict[str, int]] = [{} for _ in {each.slot for each in constraints}]
         scored = [node for node in nodes if not all_keys or has_all_keys(node, constraints)]
         sizes = _add_domains(constraints, scored, counts)
@@ -66,7 +69,7 @@ class SpreadScores(Record):
         )
 
     def score(self, node: NodeView) -> int:
-        """The lower, the better."""
+        """Return the node's raw spread score, where lower is better."""
         if node.name in self.ignored:
             return 0
         score = 0.0
@@ -82,7 +85,7 @@ class SpreadScores(Record):
         return _rounded(score)
 
     def normalized(self, scores: Mapping[str, int]) -> dict[str, int]:
-        """From 0 to 100; the higher, the better."""
+        """Convert raw scores to a range from 0 to 100, where higher is better."""
         counted = [score for name, score in scores.items() if name not in self.ignored]
         lowest, highest = min(counted, default=0), max([0, *counted])
         if highest == 0:
@@ -100,7 +103,7 @@ def _add_domains(
     scored: Iterable[NodeView],
     counts: Sequence[dict[str, int]],
 ) -> list[int]:
-    """Add the domains of the nodes to be scored; by constraint, how many it was the first to add."""
+    """Add the scored nodes' domains to `counts`, and return how many each constraint added."""
     sizes = [0] * len(constraints)
     for node in scored:
         for index, constraint in enumerate(constraints):
@@ -116,7 +119,7 @@ def _add_domains(
 
 
 def _rounded(score: float) -> int:
-    """To the nearest whole number, halves away from zero, as Go's math.Round does."""
+    """Round to the nearest integer, with halves away from zero, like Go's math.Round."""
     whole = int(score)
     if abs(score - whole) < 0.5:
         return whole

@@ -1,4 +1,4 @@
-"""Claims that are bound: which nodes can access their volumes.
+"""Checks of which nodes can access the volumes of bound PersistentVolumeClaims.
 
 Upstream: plugins/volumebinding/binder.go (v1.35.4), checkBoundClaims, tryTranslatePVToCSI.
 Differences: all claims that fail for the same reason are reported, upstream stops at the first.
@@ -30,7 +30,7 @@ from kschedx.snapshot.snapshot import Snapshot
 _BIND_COMPLETED: Final = "pv.kubernetes.io/bind-completed"
 
 Terms = tuple[NodeTerm, ...] | None
-"""A volume's node affinity: one matching term is enough; None matches every node."""
+"""A volume's node affinity terms, of which a node must match one; None matches all nodes."""
 
 
 class BoundVolume(Record):
@@ -39,9 +39,9 @@ class BoundVolume(Record):
     terms: Terms
     plugin: InTreePlugin | None = None
     migrated_terms: Terms = None
-    """The terms that count on nodes where the in-tree plugin has migrated to a CSI driver."""
+    """The node affinity that applies on nodes where the in-tree plugin has migrated to CSI."""
     error: str = ""
-    """Upstream's error, if it cannot translate the volume for the driver."""
+    """Upstream's error message if the volume cannot be translated to CSI, otherwise empty."""
 
     @classmethod
     def of(cls, volume: PersistentVolume) -> BoundVolume:
@@ -60,10 +60,10 @@ class BoundClaim(Record):
     """A bound claim with its volume."""
 
     key: str
-    """ "namespace/name"."""
+    """The claim's key, "namespace/name"."""
     volume_name: str
     volume: BoundVolume | SnapshotLacks | None
-    """None if it does not exist."""
+    """The claim's volume; None if it does not exist, SnapshotLacks if volumes were not read."""
 
     @classmethod
     def of(cls, claim: PersistentVolumeClaim, snapshot: Snapshot) -> BoundClaim:
@@ -75,20 +75,20 @@ class BoundClaim(Record):
 
 
 def is_bound(claim: PersistentVolumeClaim) -> bool:
-    """Upstream: isPVCFullyBound."""
+    """Return whether the claim's binding to a volume is complete. Upstream: isPVCFullyBound."""
     return bool(claim.spec.volume_name) and _BIND_COMPLETED in claim.metadata.annotations
 
 
 class BoundClaims(Record):
-    """A pod's bound claims, and which in-tree plugins have migrated on which node."""
+    """A pod's bound claims, with the CSINodes that show where in-tree plugins have migrated."""
 
     claims: Sequence[BoundClaim]
     nodes: Mapping[str, CSINode] | None
-    """None if the snapshot has no CSINodes."""
+    """The CSINodes by name; None if the snapshot does not include them."""
     release: Release
 
     def problems(self, node: NodeView) -> Iterator[Cause]:
-        """Claims that exclude the node: the first one, and others that do so for the same reason.
+        """Yield causes for the first claim that rejects the node and others with the same reason.
 
         Raises TranslationError where upstream fails on an in-tree volume.
         """
@@ -123,7 +123,10 @@ class BoundClaims(Record):
         return VolumeOutOfReach.from_node(claim.key, claim.volume_name, terms, node.labels)
 
     def _migrated(self, volume: BoundVolume, node: NodeView) -> bool | None:
-        """Whether the volume's plugin has migrated on the node; None if unknown and relevant."""
+        """Return whether the volume's in-tree plugin has migrated to CSI on the node.
+
+        Returns None if that is unknown and would change the result.
+        """
         if volume.plugin is None:
             return False
         if self.nodes is not None:

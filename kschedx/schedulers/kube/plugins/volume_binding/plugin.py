@@ -1,4 +1,4 @@
-"""VolumeBinding: the node can access bound volumes, and unbound claims can get a volume there.
+"""VolumeBinding: a node must be able to access bound volumes and to bind the unbound claims.
 
 Upstream: plugins/volumebinding/volume_binding.go, binder.go (v1.35.4), PreFilter, Filter,
 FindPodVolumes; Score and scorer.go of v1.37.2.
@@ -53,27 +53,27 @@ from kschedx.schedulers.shared.utilization import UtilizationShape
 
 _LOST: Final = "Lost"
 DEFAULT_SHAPE: Final = UtilizationShape(((0, 100), (100, 0)))
-"""Prefer nodes whose storage is empty."""
+"""The default scoring shape, which prefers nodes with the most free storage."""
 
 
 class PodClaims(Record):
-    """All claims of a pod. A claim that the pod mounts twice is there twice."""
+    """All PersistentVolumeClaims of a pod. A claim used by two of its volumes appears twice."""
 
     bound: BoundClaims
     waiting: tuple[WaitingClaim, ...]
     results: dict[str, tuple[Node, list[Cause], ChosenVolumes]] = field(default_factory=dict)
-    """By node. Dry runs use them again, as the pods on a node do not matter."""
+    """Cached results by node name. Dry runs reuse them, as they do not depend on other pods."""
 
 
 class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
-    """The rule."""
+    """The plugin that rejects nodes where the pod's claims cannot get or access a volume."""
 
     name: ClassVar[str] = "VolumeBinding"
     has_prefilter: ClassVar[bool] = True
     needs_prefilter: ClassVar[bool] = True
     has_prescore: ClassVar[bool] = True
     shape: UtilizationShape = DEFAULT_SHAPE
-    """The score by storage utilization."""
+    """The function that maps storage utilization to a score."""
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
@@ -108,7 +108,10 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
         return self._sorted(claims, cluster) if claims else SKIP
 
     def _sorted(self, claims: Sequence[PersistentVolumeClaim], cluster: ClusterView) -> Prepared:
-        """The claims by how they get their volumes. Upstream: GetPodVolumeClaims."""
+        """Split the claims into bound ones and those that wait for their first consumer.
+
+        Any other claim rejects the pod. Upstream: GetPodVolumeClaims.
+        """
         snapshot = cluster.snapshot
         bound: list[PersistentVolumeClaim] = []
         waiting: list[tuple[PersistentVolumeClaim, StorageClass]] = []
@@ -156,7 +159,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
         return causes
 
     def _find_volumes(self, state: PodClaims, node: NodeView) -> tuple[list[Cause], ChosenVolumes]:
-        """What excludes the node, and otherwise the volumes that the pod would get there."""
+        """Return the causes that reject the node, and the volumes that the pod would get on it."""
         known = state.results.get(node.name)
         if known is not None and known[0] is node.node:
             return known[1], known[2]
@@ -178,7 +181,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
         return prepared.state if isinstance(prepared.state, PodClaims) else None
 
     def score(self, state: PodClaims, node: NodeView) -> int:
-        """The mean of the StorageClasses' scores, rounded half up; 0 if no volume counts.
+        """Return the mean score over the StorageClasses, rounded half up, or 0 without volumes.
 
         Existing volumes count by their size. Without any, volumes to be provisioned count by the
         remaining capacity.
@@ -200,7 +203,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
 def _unusable(
     key: str, claim: PersistentVolumeClaim, pod: PodView, *, ephemeral: bool
 ) -> Cause | None:
-    """Why no pod, or not this one, can use the claim on any node. Upstream: podHasPVCs."""
+    """Return why the pod cannot use the claim on any node, or None. Upstream: podHasPVCs."""
     if claim.status.phase == _LOST:
         return ClaimLost(key, claim.spec.volume_name)
     if claim.metadata.deletion_timestamp is not None:

@@ -1,4 +1,4 @@
-"""Claims that wait for their pod to get a node: which volumes they would get on a node.
+"""The volumes that unbound WaitForFirstConsumer claims would get on a node.
 
 Upstream: plugins/volumebinding/binder.go (v1.35.4), FindPodVolumes, findMatchingVolumes,
 checkVolumeProvisions, hasEnoughCapacity; pkg/apis/core/v1/helper/helpers.go,
@@ -47,28 +47,28 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class Capacity(Record):
-    """A CSIStorageCapacity: what can still be provisioned for some nodes."""
+    """A parsed CSIStorageCapacity: the storage that can still be provisioned for some nodes."""
 
     name: str
-    """ "namespace/name"."""
+    """The key of the CSIStorageCapacity, "namespace/name"."""
     selector: Selector
-    """Of the nodes that can access the storage."""
+    """The selector for the nodes that can access the storage."""
     largest_bytes: int
-    """The largest single volume."""
+    """The size of the largest single volume that can be provisioned."""
     total_bytes: int
-    """0 if the driver does not report it."""
+    """The total available capacity; 0 if the driver does not report it."""
 
 
 class Provisioning(Record):
-    """Which volumes a StorageClass can provision."""
+    """The topology and capacity limits within which a StorageClass can provision volumes."""
 
     storage_class: StorageClass
     topologies: tuple[tuple[Requirement, ...], ...] | None
-    """The node must match one of them; None if volumes can be provisioned for every node."""
+    """The allowedTopologies terms, of which a node must match one; None if any node is allowed."""
     tracks_capacity: bool | None
     """Whether the scheduler checks the driver's capacity; None if that is unknown."""
     capacities: LabelIndex[Capacity] | None
-    """None if the snapshot has no CSIStorageCapacities."""
+    """The CSIStorageCapacities of the class; None if the snapshot does not include that kind."""
 
     @property
     def possible(self) -> bool:
@@ -76,20 +76,20 @@ class Provisioning(Record):
         return self.storage_class.provisioner not in ("", NO_PROVISIONER)
 
     def allows(self, labels: Mapping[str, str]) -> bool:
-        """Whether volumes can be provisioned for a node with these labels."""
+        """Return whether volumes can be provisioned for a node with these labels."""
         return self.topologies is None or any(
             all(requirement.matches(labels) for requirement in term) for term in self.topologies
         )
 
     def capacities_for(self, labels: Mapping[str, str]) -> list[Capacity]:
-        """The capacities that a node with these labels can access, by name."""
+        """Return the capacities that a node with these labels can access, sorted by name."""
         if self.capacities is None:
             return []
         return [c for c in self.capacities.near(labels) if c.selector.matches(labels)]
 
 
 class _Provisioners:
-    """All StorageClasses of one snapshot."""
+    """A lookup of the provisioning limits of each StorageClass in one snapshot."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
@@ -130,7 +130,7 @@ def _topologies(terms: tuple[TopologySelectorTerm, ...]) -> Iterator[tuple[Requi
 
 
 def _parsed(stored: CSIStorageCapacity) -> Capacity | None:
-    """None for a capacity that no node can access."""
+    """Parse a CSIStorageCapacity, or return None if no node can use it."""
     largest = stored.capacity if stored.maximum_volume_size is None else stored.maximum_volume_size
     if largest is None or stored.node_topology is None:
         return None
@@ -146,25 +146,25 @@ class WaitingClaim(Record):
     """A claim that gets its volume once the pod has a node."""
 
     key: str
-    """ "namespace/name"."""
+    """The claim's key, "namespace/name"."""
     storage_class: str
     size_nano: int
-    """In units of 10^-9 bytes, for comparisons."""
+    """The requested size in units of 10^-9 bytes, for exact comparisons."""
     size_bytes: int
     sized: bool
     """Whether the claim requests a size at all."""
     selected_node: str | None
     """The node for which a volume is already being provisioned."""
     matches: Matches | None
-    """Existing volumes; None if the snapshot has no PersistentVolumes."""
+    """The existing volumes that match the claim; None if the snapshot has no PersistentVolumes."""
     provisioning: Provisioning
     error: str = ""
-    """Upstream's error, if it cannot match the claim against volumes."""
+    """Upstream's error message if the claim's selector is invalid, otherwise empty."""
 
 
 @dataclass
 class ChosenVolumes:
-    """What waiting claims would get on one node."""
+    """The existing and new volumes that a pod's unbound claims would get on one node."""
 
     static: list[tuple[WaitingClaim, StaticVolume]] = field(default_factory=list)
     provisioned: list[tuple[WaitingClaim, Capacity | None]] = field(default_factory=list)
@@ -173,7 +173,7 @@ class ChosenVolumes:
 def waiting_claims(
     claims: list[tuple[PersistentVolumeClaim, StorageClass]], snapshot: Snapshot, minor: int
 ) -> Iterator[WaitingClaim]:
-    """Claims whose classes bind once the pod has a node, with the volumes that they could get."""
+    """Yield the WaitForFirstConsumer claims, each with the volumes that it could get."""
     if not claims:
         return
     read = snapshot.read(PersistentVolume)
@@ -203,7 +203,9 @@ def waiting_claims(
 def choose_volumes(
     claims: Sequence[WaitingClaim], node: NodeView
 ) -> tuple[list[Cause], ChosenVolumes]:
-    """Why claims cannot get a volume on this node; if they can, which ones.
+    """Choose volumes for the claims on this node.
+
+    Returns the causes for the claims that get no volume, and the chosen volumes.
 
     Raises SelectorError where upstream fails on a claim's selector.
     """
@@ -233,7 +235,7 @@ def choose_volumes(
 def _not_provisioned(
     claims: Iterable[WaitingClaim], node: NodeView, chosen: ChosenVolumes
 ) -> Iterator[Cause]:
-    """The first claim without a volume, and others that have none for the same reason.
+    """Yield causes for the first claim that gets no new volume and others with the same reason.
 
     Upstream: checkVolumeProvisions, which stops at the first.
     """
@@ -251,7 +253,7 @@ def _not_provisioned(
 
 
 def _provision(claim: WaitingClaim, node: NodeView, chosen: ChosenVolumes) -> Cause | None:
-    """Add the claim's new volume to the chosen ones, or return why there is none."""
+    """Add a new volume for the claim to `chosen`, or return why none can be provisioned."""
     offer = claim.provisioning
     unread_volumes = claim.matches is None and claim.selected_node is None
     if not offer.possible or not offer.allows(node.labels):
