@@ -1,1 +1,1 @@
-"""An attempt explained: what stands in the way, where, and how much is missing."""
+"""Explanations of scheduling attempts: what blocks a pod, on which nodes, and by how much."""

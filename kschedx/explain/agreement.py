@@ -1,6 +1,6 @@
-"""Agreement: whether the cluster's own scheduler gave the same reason as the replay.
+"""Comparison of the scheduler message recorded in the cluster with the one that kschedx computes.
 
-The only place that parses a message: that of the PodScheduled condition.
+This module also holds the parser for the message of the PodScheduled condition.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from kschedx.engine.causes.never_tried import SchedulerNotServed
 
 
 class AgreementStatus(enum.StrEnum):
-    """Whether the recorded message is the same."""
+    """The result of comparing the recorded scheduler message with the one kschedx computes."""
 
     AGREES = "agrees"
     DIFFERS = "differs"
@@ -28,32 +28,35 @@ class AgreementStatus(enum.StrEnum):
 
 
 class Agreement(Record):
-    """The message that the cluster has recorded, compared with the replayed one."""
+    """The scheduler message recorded in the cluster, compared with the one kschedx computes."""
 
     status: AgreementStatus
     recorded: str = ""
-    """The message of the PodScheduled condition."""
+    """The message of the pod's PodScheduled condition."""
     recorded_at: str = ""
-    """When the pod was first found unschedulable."""
+    """The time at which the pod was first marked unschedulable; empty if unknown."""
     difference: str = ""
-    """The first difference, or why the messages cannot be compared."""
+    """The first difference between the messages, or the reason why they cannot be compared."""
 
 
 class Replayed(Record):
-    """The part of an attempt that is compared; the same for all pods of one shape."""
+    """The parts of a scheduling attempt that are compared with a pod's recorded message.
+
+    They are the same for all equivalent pods.
+    """
 
     message: str = ""
     winners: tuple[str, ...] = ()
     held: bool = False
-    """The scheduler does not try the pod."""
+    """Whether the pod is kept out of the scheduling queue."""
     served: bool = True
-    """The pod belongs to this scheduler."""
+    """Whether this scheduler handles the pod's schedulerName."""
     undecided: bool = False
-    """It is not known whether the pod gets a node."""
+    """True if it is unknown whether the pod gets a node."""
     writes: Callable[[str], bool] | None = None
-    """Whether a reason can be this scheduler's; None: any may be."""
+    """A test of whether this scheduler can have written a given reason; None accepts all."""
     supposed: bool = False
-    """The user has changed the cluster, while the recorded message is about the real one."""
+    """Whether the snapshot has what-if changes, which the recorded message does not reflect."""
 
     @classmethod
     def of(cls, attempt: Attempt, *, supposed: bool = False) -> Replayed:
@@ -72,15 +75,15 @@ class Replayed(Record):
 
 
 class FitErrorText(Record):
-    """The parts of the scheduler's message."""
+    """The parsed parts of the scheduler's "0/N nodes are available" message."""
 
     node_count: int
     prefilter: str = ""
-    """The cause that rejects the pod before any node is checked."""
+    """The reason that rejects the pod before any node is evaluated; empty if there is none."""
     reasons: Mapping[str, int] | None = None
-    """Text -> number of nodes; None if `prefilter` is set."""
+    """The number of nodes for each reason text; None if `prefilter` is set."""
     tail: str = ""
-    """The part about preemption."""
+    """The end of the message, which is about preemption."""
 
 
 _ENVELOPE: Final = re.compile(r"0/(\d{1,9}) nodes are available:(.*)", re.DOTALL)
@@ -91,7 +94,7 @@ _COUNTED: Final = re.compile(r"(\d{1,9}) (.*)", re.DOTALL)
 
 
 def parse_fit_error(message: str) -> FitErrorText | None:
-    """The parts of "0/3 nodes are available: ..."; None for any other text."""
+    """Parse a message like "0/3 nodes are available: ..."; return None for any other text."""
     match = _ENVELOPE.match(message)
     if match is None:
         return None
@@ -119,7 +122,7 @@ def parse_fit_error(message: str) -> FitErrorText | None:
 
 
 def _first_difference(recorded: str, replayed: str) -> str:
-    """Where the messages differ first; empty if they mean the same."""
+    """Describe the first difference between two messages; empty if they mean the same."""
     old, new = parse_fit_error(recorded), parse_fit_error(replayed)
     if old is None or new is None:
         return f'recorded "{recorded}", replayed "{replayed}"'
@@ -149,7 +152,7 @@ def compare(pod: Pod, replayed: Replayed) -> Agreement:
 
 
 def _reasons(condition: PodCondition) -> Iterator[str]:
-    """The texts that tell which scheduler wrote them."""
+    """Yield the parts of the recorded message whose wording depends on the scheduler version."""
     parsed = parse_fit_error(condition.message)
     if parsed is not None:
         yield from filter(None, (parsed.prefilter, *(parsed.reasons or ()), parsed.tail))

@@ -1,6 +1,7 @@
-"""AlsoBlocked: what would still block a pod after the first problem is solved.
+"""The causes that would still block a pod after its first problem is fixed.
 
-For pods that are rejected before any node is checked; the scheduler's own message does not say it.
+This applies to pods that are rejected before any node is evaluated. The scheduler's own message
+does not mention these further causes.
 """
 
 from __future__ import annotations
@@ -57,42 +58,42 @@ _RESOLVED: Final[dict[type[Cause], str]] = {
     RequestNotSupported: "asks for nothing that the scheduler does not support",
 }
 _MOST_CAUSES: Final = 3
-"""So many causes are named before the rest is counted."""
+"""The maximum number of causes to name in the message; the rest are only counted."""
 
 
 class AlsoBlocked(Record):
-    """What would happen next if the causes in `rejection` of the explanation were resolved."""
+    """The expected scheduling result once the causes in the explanation's `rejection` are fixed."""
 
     condition: str
-    """ "once the claim is bound"."""
+    """The assumption as a phrase, such as "once the claim is bound"."""
     supposes: tuple[str, ...]
-    """What is assumed, such as "claim default/data is bound"."""
+    """The assumptions made, such as "claim default/data is bound"."""
     unknown_claims: tuple[str, ...]
-    """Claims that are not bound: which nodes can use their volumes is not known yet."""
+    """Unbound claims, for which it is not yet known which nodes can access their volumes."""
     device_claims: tuple[str, ...]
-    """Claims whose devices are not looked for: which nodes have them is not known yet."""
+    """ResourceClaims that were skipped, so it is unknown which nodes have devices for them."""
     rejection: tuple[ReportedCause, ...]
-    """What else rejects the pod before any node is checked; assumed to be resolved as well."""
+    """Further causes that reject the pod before any node is checked, also assumed to be fixed."""
     node_count: int
     feasible: NodeNames = ()
-    """Nodes that would fit."""
+    """Names of the nodes that the pod would fit."""
     refusing_count: int = 0
-    """Nodes that would reject the pod; the others could not be checked."""
+    """The number of nodes that would still reject the pod, not counting unchecked nodes."""
     blockers: tuple[Blocker, ...] = ()
     combinations: tuple[Combination, ...] = ()
-    """Nodes that several causes block at once."""
+    """Groups of nodes that are blocked by the same combination of several causes."""
     error: str = ""
-    """The scheduler's own error, if it would fail."""
+    """The scheduler's error message if it would fail; otherwise empty."""
     nodes: tuple[NodeResult, ...] = ()
-    """One per node with --nodes, else empty."""
+    """The result for each node if --nodes is given; otherwise empty."""
 
     @published
     def message(self) -> str:
-        """ "once the claim is bound, 2 of 3 nodes would still reject the pod: insufficient cpu"."""
+        """The result in one sentence, such as "once the claim is bound, n1 would fit"."""
         return f"{self.condition}, {'; '.join(self._outcome())}"
 
     def paragraphs(self) -> Iterator[TopicParagraph]:
-        """What else has to be resolved, and what is not known before."""
+        """Yield paragraphs on the further causes to fix, and on what is still unknown."""
         for cause in self.rejection:
             yield Topic.THEN, cause.message
         if self.unknown_claims:
@@ -137,7 +138,7 @@ class AlsoBlocked(Record):
 def also_blocked(
     supposition: Supposition, pod: PodView, cluster: ClusterView, *, with_nodes: bool = False
 ) -> AlsoBlocked:
-    """Ask every rule that is left on every node. One pass over the nodes."""
+    """Run the remaining filter rules on every node to find what else would block the pod."""
     rules, resolved = supposition.rules, supposition.resolved
     assumed = dict(state for each in resolved for state in _states(each))
     claims = {claim: _is_of_devices(each) for each in resolved for claim in each.claims}
@@ -173,7 +174,7 @@ def also_blocked(
 
 
 def supposed(resolved: Resolved) -> Iterator[str]:
-    """What is assumed, such as "claim default/data is bound"."""
+    """Yield the assumptions made for a rejection, such as "claim default/data is bound"."""
     for name, state in _states(resolved):
         yield f"{name} {state}"
 
@@ -183,7 +184,7 @@ def _is_of_devices(resolved: Resolved) -> bool:
 
 
 def _states(resolved: Resolved) -> Iterator[tuple[str, str]]:
-    """Claim by claim and rule by rule: its name and its assumed state."""
+    """Yield the name and the assumed state of each ignored claim and each ignored rule."""
     by_claim = {
         str(cause.facts().get("claim")): _RESOLVED.get(type(cause), "is bound")
         for cause in resolved.rejection.causes

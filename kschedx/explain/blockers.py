@@ -1,4 +1,4 @@
-"""Blockers: what keeps a pod off the nodes, grouped by cause or node by node.
+"""The causes that keep a pod off the nodes, grouped by cause or listed by node.
 
 The scheduler reports one cause for each node. Here a node counts for every cause that it has, so
 that a cause which affects all nodes is visible as such.
@@ -23,19 +23,19 @@ from kschedx.explain.room import NodeRoom, room
 
 
 class ReportedCause(Record):
-    """One cause as reports show it."""
+    """One reason why a pod cannot be scheduled, in the form that reports show."""
 
     plugin: str
-    """The scheduler's plugin; empty for the scheduler itself."""
+    """The scheduler plugin that reports the cause; empty if it is the scheduler itself."""
     code: str
-    """The kind of cause. Codes never change."""
+    """The stable identifier of the kind of cause; codes never change."""
     subject: str
-    """Nodes with the same code and subject have the same cause."""
+    """A short label for the cause; nodes with the same code and subject are grouped."""
     message: str
     outcome: Outcome
-    """ "unschedulable": evicting pods may help. "unresolvable": it does not."""
+    """The severity: evicting pods may help if "unschedulable", but not if "unresolvable"."""
     facts: Facts = field(default_factory=dict)
-    """The numbers and names in the message; cpu in milli, all else in whole units."""
+    """The numbers and names in the message; cpu in millicores, other amounts in whole units."""
 
     @classmethod
     def of(cls, plugin: str, cause: Cause) -> ReportedCause:
@@ -45,15 +45,15 @@ class ReportedCause(Record):
 
 
 def causes_of(verdicts: Iterable[Verdict]) -> tuple[ReportedCause, ...]:
-    """All causes, in plugin order."""
+    """Return the causes of all verdicts as reports show them, in plugin order."""
     return tuple(ReportedCause.of(v.plugin, cause) for v in verdicts for cause in v.causes)
 
 
 class Detail(Record):
-    """What differs between the nodes of one blocker."""
+    """A detail of a blocking cause, and the nodes to which this detail applies."""
 
     text: str
-    """Empty if the subject says it all."""
+    """The detail's text; empty if the blocker's subject needs no addition."""
     nodes: tuple[str, ...]
 
 
@@ -62,26 +62,32 @@ class Blocker(Record):
 
     subject: str
     nodes: NodeNames
-    """In the cluster's order."""
+    """Names of the nodes that this cause blocks, in the cluster's node order."""
     alone: NodeNames
-    """Nodes that only this cause blocks."""
+    """Names of the nodes that are blocked by this cause and no other."""
     evictable: NodeNames
-    """Nodes where evicting pods could resolve all causes."""
+    """Names of the blocked nodes on which evicting pods could resolve all causes."""
     checked: bool
-    """False: the rule could not be checked on any of the nodes."""
+    """Whether the rule could be checked on at least one of the nodes."""
     nearest: str
-    """The node where least is missing, preferably one that only this cause blocks."""
+    """The node that is closest to fitting, preferably one that only this cause blocks."""
     cause: ReportedCause
-    """On the nearest node."""
+    """The cause as it occurs on the node that is closest to fitting."""
     short_by: int | None
-    """What is missing there, in the unit of the cause's facts; null if it is not an amount."""
+    """The amount missing on the nearest node, in the unit of the cause's facts.
+
+    Null if the cause has no amount.
+    """
     details: Hidden[tuple[Detail, ...]]
-    """Most nodes first, for devices the closest; none for an amount, where the nearest node says enough."""
+    """The blocked nodes grouped by detail, largest group first; for devices, closest first.
+
+    Empty if the cause has an amount, because the nearest node is then enough to show.
+    """
     merged_values: Hidden[int] = 0
     """Number of values, if the blocker merges causes that differ only in a value; else 0."""
 
     def lines(self, most: int = 3) -> list[str]:
-        """What is missing on the nearest node, or what the nodes have instead."""
+        """Return the detail lines: the nearest node's shortage, or the details by node group."""
         if not self.details:
             closest = "closest " if len(self.nodes) > 1 else ""
             return [f"{closest}{self.nearest}: {self.cause.message}"]
@@ -94,33 +100,33 @@ class Blocker(Record):
 
 
 class Combination(Record):
-    """Nodes that the same several causes block at once."""
+    """A group of nodes that are all blocked by the same combination of several causes."""
 
     subjects: tuple[str, ...]
-    """In plugin order."""
+    """The short labels of the causes, in plugin order."""
     nodes: NodeNames
 
 
 class NodeResult(Record):
-    """One node, and everything that keeps the pod off it."""
+    """The scheduling result for one node, with all causes that keep the pod off it."""
 
     node: str
     fits: bool
     causes: tuple[ReportedCause, ...] = ()
     score: int | None = None
-    """The weighted total; null if the scheduler does not score the node."""
+    """The node's total weighted score; null if the scheduler does not score the node."""
     room: tuple[NodeRoom, ...] = ()
 
 
 def is_cordon_taint(cause: Cause) -> bool:
-    """Whether it is the taint that every cordoned node has."""
+    """Return whether the cause is the untolerated taint that every cordoned node has."""
     return isinstance(cause, UntoleratedTaint) and cause.key == UNSCHEDULABLE.key
 
 
 def traces_of_all(
     traces: Mapping[str, NodeTrace], narrowed_by: tuple[str, ...], node_names: Iterable[str]
 ) -> Iterator[NodeTrace]:
-    """A trace for every node of the cluster, including those that PreFilter plugins excluded."""
+    """Yield a filter result for every node, including those that PreFilter plugins excluded."""
     excluded = (Verdict("", (NodesNotSatisfying(narrowed_by),)),)
     for name in node_names:
         trace = traces.get(name)
@@ -128,28 +134,28 @@ def traces_of_all(
 
 
 _MOST_VALUES: Final = 3
-"""Causes that differ in one value alone get a row each, up to so many."""
+"""The maximum number of table rows for causes that differ in only one value."""
 _Key = tuple[str, str]
-"""Code and subject of a cause."""
+"""The key by which causes are grouped: their code and subject."""
 
 
 class _Rejection(Record):
-    """One cause on one node."""
+    """One cause that rejects the pod on one node."""
 
     node: str
     plugin: str
     cause: Cause
     alone: bool
-    """Nothing else blocks the node."""
+    """Whether this is the only cause that blocks the node."""
     evictable: bool
-    """Evicting pods could remove every cause on the node."""
+    """Whether evicting pods could resolve every cause on the node."""
 
 
 def blockers(traces: Iterable[NodeTrace]) -> tuple[tuple[Blocker, ...], tuple[Combination, ...]]:
-    """All causes, the most important first, and the nodes that have several. O(nodes).
+    """Group the nodes by cause, and by combination of several causes. Runs in O(nodes).
 
-    Causes that block every node come first, then those that alone block the most nodes. Rules that
-    could not be checked and nodes that the scheduler does not check come last.
+    Causes that block every node come first, then those that are the only cause on the most nodes.
+    Rules that could not be checked and nodes that the scheduler skips come last.
     """
     rejections: dict[_Key, list[_Rejection]] = {}
     combined: dict[tuple[_Key, ...], list[str]] = {}
@@ -180,7 +186,11 @@ def blockers(traces: Iterable[NodeTrace]) -> tuple[tuple[Blocker, ...], tuple[Co
 def blockers_of_all(
     traces: Mapping[str, NodeTrace], narrowed_by: tuple[str, ...], node_names: Iterable[str]
 ) -> tuple[tuple[Blocker, ...], tuple[Combination, ...]]:
-    """The `blockers` of `traces_of_all`. One node stands for all excluded ones, which is faster."""
+    """Group all nodes by cause, including the nodes that PreFilter plugins excluded.
+
+    The result equals `blockers(traces_of_all(...))`. For speed, only one of the excluded nodes is
+    processed.
+    """
     excluded = tuple([name for name in node_names if name not in traces])
     grouped, combinations = blockers(traces_of_all(traces, narrowed_by, [*traces, *excluded[:1]]))
     if excluded:
@@ -190,7 +200,7 @@ def blockers_of_all(
 
 
 def _folded(by_node: Iterable[Iterable[tuple[str, Cause]]]) -> Mapping[_Key, str]:
-    """One subject for causes that differ in nothing but a value, if there are many of them."""
+    """Map many causes that differ in only one value to a shared subject, so they share a row."""
     subjects: dict[_Key, set[str]] = {}
     for causes in by_node:
         for _, cause in causes:
@@ -211,7 +221,7 @@ def _key(cause: Cause, folded: Mapping[_Key, str]) -> _Key:
 
 
 def _causes(trace: NodeTrace) -> Iterator[tuple[str, Cause]]:
-    """Each cause with its plugin, without the taint that only repeats that the node is cordoned."""
+    """Yield each cause with its plugin, except the redundant taint of a cordoned node."""
     cordoned = NodeCordoned in map(type, trace.causes)
     for verdict in trace.verdicts:
         for cause in verdict.causes:
@@ -249,12 +259,12 @@ def _blocker(subject: str, rejections: Sequence[_Rejection]) -> Blocker:
 
 
 def _distance(cause: Cause) -> tuple[int, ...]:
-    """How far a node is from having enough devices; of other causes nothing."""
+    """Return a sort key for how close a node is to having enough devices; () for other causes."""
     return cause.distance() if isinstance(cause, TooFewDevices) else ()
 
 
 def _importance(blocker: Blocker, node_count: int) -> tuple[bool, bool, bool, int, int, str, str]:
-    """A sort key: the smallest is the most important."""
+    """Return a sort key that puts the most important blocker first."""
     return (
         blocker.cause.code == NodesNotSatisfying.code,
         not blocker.checked,
@@ -269,7 +279,7 @@ def _importance(blocker: Blocker, node_count: int) -> tuple[bool, bool, bool, in
 def node_results(
     traces: Iterable[NodeTrace], scores: Mapping[str, NodeScore], pod: PodView, cluster: ClusterView
 ) -> tuple[NodeResult, ...]:
-    """Nodes that fit come first, the best score first; then those with the fewest causes."""
+    """Return the result for each node, ordered by fewest causes and then by highest score."""
     rows = []
     for trace in traces:
         causes, score = causes_of(trace.verdicts), scores.get(trace.node)
@@ -281,12 +291,12 @@ def node_results(
 
 
 def unchecked_nodes(attempt: Attempt) -> tuple[str, ...]:
-    """Nodes that may or may not fit because some rule could not be checked, in cluster order."""
+    """Return the nodes whose result is unknown because a rule could not be checked."""
     return tuple(n for n, outcome in attempt.outcomes.items() if outcome is NOT_CHECKED)
 
 
 def unchecked_causes(attempt: Attempt) -> tuple[ReportedCause, ...]:
-    """The rules that could not be checked on those nodes, each once."""
+    """Return the distinct causes that leave the result of some node unknown."""
     causes: dict[_Key, ReportedCause] = {}
     for name in unchecked_nodes(attempt):
         for cause in causes_of(attempt.traces[name].verdicts):

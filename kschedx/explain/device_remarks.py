@@ -1,4 +1,4 @@
-"""Remarks about devices: who should report them on a node, and what a claim is made from."""
+"""Remarks about devices: missing drivers or plugins, unhealthy devices and claim templates."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from kschedx.explain.remark import Causes, Remark, remark
 
 _DRIVER: Final = re.compile(r"""device\.driver\s*==\s*['"]([^'"]+)['"]""")
 _FOR_CLAIMS: Final = "dra"
-"""A word in the names of drivers that serve claims (dynamic resource allocation)."""
+"""The word that marks a DaemonSet's name as that of a Dynamic Resource Allocation driver."""
 _MOST_PODS: Final = 256
-"""That can use a claim. Upstream: ResourceClaimReservedForMaxSize."""
+"""The maximum number of pods that can use one claim. Upstream: ResourceClaimReservedForMaxSize."""
 
 
 def device_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """What explains that a node has no devices, or that a claim is missing."""
+    """Yield remarks that explain why nodes lack devices, or why a ResourceClaim is unusable."""
     for cause in attempt.held.causes if attempt.held is not None else ():
         if isinstance(cause, DeviceClaimPending):
             yield from _template(cause, cluster)
@@ -41,7 +41,10 @@ def device_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> It
 
 
 def _silent(cluster: ClusterView, causes: Causes) -> dict[tuple[str, bool], list[NodeView]]:
-    """Nodes where a resource, or the devices of a driver (True), are not reported at all."""
+    """Return the nodes that do not report a needed extended resource or a driver's devices.
+
+    The key is (resource, False) or (driver, True).
+    """
     silent: dict[tuple[str, bool], list[NodeView]] = {}
     for name, short in causes.on_nodes(InsufficientResource):
         node = cluster.nodes[name]
@@ -75,7 +78,10 @@ def _template(cause: DeviceClaimPending, cluster: ClusterView) -> Iterator[Remar
 
 
 def _full_claims(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """The scheduler does not look at this limit: binding fails."""
+    """Yield a remark for each claim that is already used by the maximum number of pods.
+
+    The scheduler does not check this limit, so binding fails.
+    """
     pod = attempt.pod.pod
     for entry in pod.spec.resource_claims:
         key = f"{pod.namespace}/{device_claim_name(pod, entry)}"
@@ -92,7 +98,7 @@ def _full_claims(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _unhealthy(node: NodeView, resource: str) -> Iterator[Remark]:
-    """Devices that the kubelet does not offer."""
+    """Yield a remark if the kubelet reports only some of the node's devices as healthy."""
     there = amount(resource, node.node.status.capacity.get(resource, 0))
     healthy = node.allocatable.get(resource, 0)
     if 0 < healthy < there:
@@ -108,7 +114,7 @@ def _unhealthy(node: NodeView, resource: str) -> Iterator[Remark]:
 
 
 def _drivers(device_class: str, cluster: ClusterView) -> Iterable[str]:
-    """The drivers that the selectors of a class name."""
+    """Return the driver names that appear in the selectors of a DeviceClass."""
     item = cluster.snapshot.get(DeviceClass, device_class)
     selectors = item.spec.selectors if item is not None else ()
     texts = [each.cel.expression for each in selectors if each.cel is not None]
@@ -118,9 +124,10 @@ def _drivers(device_class: str, cluster: ClusterView) -> Iterable[str]:
 def _agent(
     name: str, nodes: list[NodeView], cluster: ClusterView, *, for_claims: bool
 ) -> Iterator[Remark]:
-    """The DaemonSet that should report a resource or a driver's devices on these nodes.
+    """Yield remarks if the DaemonSet that should report the devices is not running on nodes.
 
-    Only names tell: "nvidia-device-plugin" and "nvidia-dra-driver-gpu" belong to nvidia.com.
+    The DaemonSet is guessed from its name: "nvidia-device-plugin" and "nvidia-dra-driver-gpu"
+    belong to nvidia.com.
     """
     domain = name if for_claims else name.partition("/")[0]
     vendor = domain.split(".")[-2] if "." in domain else domain

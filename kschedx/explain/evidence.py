@@ -1,4 +1,4 @@
-"""Evidence: one attempt, and what further replays have shown of the same pod."""
+"""The input of an explanation: a scheduling attempt and the results of follow-up analyses."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kschedx.explain.what_if import NOTHING, WhatIf
 
 
 class Evidence(Record):
-    """What an explanation is made from."""
+    """A scheduling attempt and the follow-up analyses from which an explanation is built."""
 
     attempt: Attempt
     cluster: ClusterView

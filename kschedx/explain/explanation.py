@@ -1,4 +1,4 @@
-"""Explanation: why pods have no node, or why they are where they are."""
+"""The explanation of why a pod is pending, or of its state on the node that it has."""
 
 from __future__ import annotations
 
@@ -51,85 +51,88 @@ from kschedx.fixes.fix import Fixes
 
 
 class Explanation(Record):
-    """Why pods are where they are, or nowhere. All have the same causes as the first of them."""
+    """The explanation of the scheduling state of one or more pods with the same causes."""
 
     pods: tuple[PodReference, ...]
     situation: Situation
     state: Hidden[str]
-    """ "is Pending"; `predicate` says why."""
+    """The pod's state as a phrase, such as "is Pending"."""
     predicate: Hidden[str]
-    """ "no node of 12 can take it"; empty if the state says it all."""
+    """The reason for the state, such as "no node of 12 can take it"; may be empty."""
     scheduler: str
-    """The scheduler that decides about the pods."""
+    """The name of the scheduler that handles the pods."""
     node_count: int
     summary: str = ""
-    """The most important causes in one sentence; empty if the message says it all."""
+    """The most important causes in one sentence; empty if `message` already covers them."""
     feasible: NodeNames = ()
-    """The nodes that fit."""
+    """Names of the nodes that the pod fits."""
     winners: NodeNames = ()
     """The node that the scheduler would choose; several if it may choose any of them."""
     sought: int | None = None
-    """The real scheduler stops after finding this many nodes that fit; null: it checks all."""
+    """The number of feasible nodes after which the real scheduler stops; null if no limit."""
     sought_by: str = ""
-    """The scheduler's setting that limits this."""
+    """The scheduler setting that limits how many feasible nodes it searches for."""
     retry: str = ""
-    """When the scheduler tries the pod again, if it fits now."""
+    """A phrase that says when the scheduler retries the pod; set only if the pod fits now."""
     rejection: tuple[ReportedCause, ...] = ()
-    """What holds or rejects the pod before any node is checked."""
+    """The causes that keep the pod out of the queue or reject it before any node is checked."""
     blockers: tuple[Blocker, ...] = ()
     """The causes that block nodes, the most important first."""
     combinations: tuple[Combination, ...] = ()
-    """Nodes that several causes block at once."""
+    """Groups of nodes that are blocked by the same combination of several causes."""
     fragmentation: tuple[Fragmentation, ...] = ()
-    """Resources that are free in total, but not on a single node."""
+    """Resources of which enough is free across all nodes, but not on any single node."""
     preemption: PreemptionSummary | None = None
-    """Whether evicting pods would help; null if that was not tried."""
+    """The result of trying to fit the pod by evicting others; null if that was not tried."""
     scheduler_message: str = ""
-    """The message that the scheduler itself writes; empty if the pod gets a node."""
+    """The FailedScheduling message that the scheduler would write; empty if the pod fits."""
     agreement: Agreement | None = None
-    """The message recorded in the cluster, compared with the replay; null if not comparable."""
+    """The comparison of the cluster's recorded message with kschedx's; null if none was made."""
     agreements: Mapping[AgreementStatus, int] = field(default_factory=dict)
-    """How the recorded messages of all these pods compare -> how many pods."""
+    """The number of these pods for each result of comparing recorded and computed messages."""
     recorded: RecordedMessage | None = None
-    """What the cluster's own scheduler said; null if the pod was replayed."""
+    """The message that the cluster's scheduler recorded; null if kschedx evaluated the pod."""
     placement: Placement | None = None
-    """The pod's node; null for a pod without one."""
+    """The pod's state on its node; null if the pod has no node."""
     nomination: Nomination | None = None
-    """The node that is reserved for the pod; null if there is none."""
+    """The pod's nominated node; null if it has none."""
     not_modelled: tuple[str, ...] = ()
-    """Plugins and features that affect the pod and are not replayed."""
+    """Plugins and features that affect the pod but that kschedx does not model."""
     otherwise: Explanation | None = None
-    """What would happen if the scheduler tried the pod; null if it does."""
+    """The result that the pod would get if the scheduler tried it; null if it is tried anyway."""
     also_blocked: AlsoBlocked | None = None
-    """What would happen next if `rejection` were resolved; null if nodes are checked."""
+    """The expected result once the causes in `rejection` are fixed; null if nodes are checked."""
     what_if: WhatIf = NOTHING
-    """What the situation is based on, besides the causes."""
+    """Results of scheduling the pod without certain other pods, which help decide `situation`."""
     scale_up: ScaleUp | None = None
-    """What the autoscaler does; null if the pod needs no new node, or if there is no autoscaler."""
+    """The autoscaler's expected reaction; null without an autoscaler or if no node is needed."""
     fixes: Fixes | None = None
-    """Null if none were searched."""
+    """The changes that would let the pod run; null if no search for fixes was made."""
     requests: tuple[ResourceRequest, ...] = ()
-    """What the pod requests, by resource; empty for a pod that has a node."""
+    """The pod's resource requests; empty if the pod already has a node."""
     remarks: tuple[Remark, ...] = ()
-    """Details about the causes, and what a snapshot cannot show."""
+    """Further details about the causes, and notes on what a snapshot cannot show."""
     nodes: tuple[NodeResult, ...] = ()
-    """One per node with --nodes, else empty. First those that fit, then by number of causes."""
+    """The result for each node if --nodes is given; otherwise empty.
+
+    Nodes that fit come first, then those with the fewest causes.
+    """
 
     @property
     def pod(self) -> PodReference:
-        """The pod that was replayed for all of them."""
+        """The pod that was evaluated to represent all pods of this explanation."""
         return self.pods[0]
 
     @published
     def message(self) -> str:
-        """The answer in one sentence."""
+        """The pod's state and the reason for it, in one sentence."""
         why = f": {self.predicate}" if self.predicate else ""
         then = self.scale_up.headline if self.scale_up is not None and why else ""
         return f"{self.pod.key} {self.state}{why}{f', and {then}' if then else ''}"
 
     @published
     def waiting(self) -> str:
-        """Whether to wait, and for what; empty for a pod that needs nothing else."""
+        """Advice on whether waiting helps, and for what to wait; empty if none applies."""
         if self.scale_up is not None and self.scale_up.adds:
             return f"Wait: {self.scale_up.autoscaler} adds a node by itself"
         if self.scale_up is not None and self.scale_up.retries:
@@ -152,7 +155,7 @@ class Explanation(Record):
 
     @property
     def _waiting(self) -> str:
-        """The same without an autoscaler."""
+        """Advice on whether waiting helps, ignoring any autoscaler."""
         terminating = self.what_if.after_terminating
         if self.situation is Situation.WAITING_FOR_TERMINATING and terminating is not None:
             stuck = [p.pod.key for p in terminating.pods if (p.overdue_seconds or 0) > _PATIENCE]
@@ -184,7 +187,7 @@ class Explanation(Record):
 
     @property
     def _but_lost(self) -> str:
-        """A warning if the scheduler evicts pods that do not come back."""
+        """A warning to append if preemption would evict pods that no controller recreates."""
         if self.situation is not Situation.PREEMPTION_WILL_HELP or self.preemption is None:
             return ""
         lost = [victim.pod.key for victim in self.preemption.victims if not victim.pod.owner]
@@ -192,7 +195,7 @@ class Explanation(Record):
 
     @property
     def predicate_for_all(self) -> str:
-        """What `predicate` says, about all pods of the explanation."""
+        """The reason for the pods' state, worded to apply to all pods of the explanation."""
         if self.situation is Situation.FITS_NOW:
             return f"fits now: {self.predicate}"
         if self.situation is Situation.VOLUME_ELSEWHERE:
@@ -204,14 +207,14 @@ class Explanation(Record):
         return self.predicate
 
     def place(self) -> Iterator[TopicParagraph]:
-        """The node that the pod has, or that is reserved for it."""
+        """Yield paragraphs about the pod's assigned or nominated node."""
         if self.placement is not None:
             yield from self.placement.paragraphs(ended=self.situation is Situation.FINISHED)
         if self.nomination is not None:
             yield from self.nomination.paragraphs()
 
     def details(self) -> Iterator[TopicParagraph]:
-        """What explains the causes."""
+        """Yield paragraphs with further details, such as remarks and the scheduler's message."""
         for resource in self.fragmentation:
             yield Topic.ROOM, resource.message
         for remark in self.remarks:
@@ -233,7 +236,7 @@ class Explanation(Record):
             yield Topic.NOT_REPLAYED, f"{', '.join(self.not_modelled)}; this answer ignores them"
 
     def _other_pods(self) -> Iterator[TopicParagraph]:
-        """Pods that leave by themselves, by preemption, or during the pod's own rollout."""
+        """Yield paragraphs about other pods that terminate, are preempted or block a rollout."""
         terminating = self.what_if.after_terminating
         if terminating is not None and self.nomination is None:
             for pod in terminating.pods:
@@ -246,7 +249,7 @@ class Explanation(Record):
 
 
 _PATIENCE: Final = 300
-"""Seconds after its grace period in which a pod may still end by itself."""
+"""Seconds past its grace period after which a terminating pod is considered stuck."""
 _WAITING: Final = {
     Situation.PREEMPTION_WILL_HELP: "Wait: the scheduler makes room by itself",
     Situation.WAITING_FOR_TERMINATING: "Wait until the pods in its way have terminated",
@@ -256,13 +259,16 @@ _WAITING: Final = {
 
 
 def _storage_is_full(blocker: Blocker) -> bool:
-    """Not if the driver does not say how much it has."""
+    """Return whether the cause is exhausted storage, and the driver reports its capacity."""
     cause = blocker.cause
     return cause.code == StorageExhausted.code and cause.facts["capacities"] > 0
 
 
 def _waiting_for_devices(blockers: Iterable[Blocker]) -> str:
-    """If no pod uses a claim whose devices are out of reach, it gets others next time."""
+    """Return advice to wait if an unused claim's devices are inaccessible; otherwise "".
+
+    The scheduler deallocates such a claim and picks other devices on its next attempt.
+    """
     causes = [b.cause for b in blockers if b.cause.code == DevicesElsewhere.code]
     freed = sorted({cause.facts["claim"] for cause in causes if not cause.facts["pods"]})
     if not freed:
@@ -271,7 +277,7 @@ def _waiting_for_devices(blockers: Iterable[Blocker]) -> str:
 
 
 def _recovers(blocker: Blocker) -> bool:
-    """Whether the nodes are cordoned or unhealthy, which may end."""
+    """Return whether the cause may be temporary: nodes are cordoned, unhealthy or starting."""
     key = blocker.cause.facts.get("key", "")
     return blocker.cause.code in (NodeCordoned.code, UntoleratedTaint.code) and (
         not key or key.startswith(UNHEALTHY) or key.endswith(STARTING)
@@ -284,11 +290,11 @@ _IGNORED: Final = (
     Situation.VOLUME_ELSEWHERE,
     Situation.FINISHED,
 )
-"""Pods that no scheduler tries any more."""
+"""The situations in which no scheduler tries the pod any more."""
 
 
 class FurtherReplays(Record):
-    """What only further replays can show."""
+    """Results for an explanation that need more scheduler runs than the first attempt."""
 
     placement: Placement | None = None
     nomination: Nomination | None = None
@@ -299,9 +305,9 @@ class FurtherReplays(Record):
 
 
 def explain_recorded(pod: Pod, scheduler: str, *, forbidden: bool) -> Explanation:
-    """What the cluster's own scheduler said about a pod that cannot be replayed without nodes.
+    """Explain a pod from its recorded scheduler message, for a snapshot that has no nodes.
 
-    `forbidden`: the nodes are missing for lack of rights.
+    `forbidden` means that the nodes are missing because the user may not list them.
     """
     recorded = recorded_message(pod)
     lacks = "no nodes" if recorded is not None else "neither nodes nor a message of the scheduler"
@@ -328,7 +334,7 @@ def explain(
     *,
     with_nodes: bool = False,
 ) -> Explanation:
-    """Everything that one attempt shows. O(nodes)."""
+    """Build the explanation of one scheduling attempt. Runs in O(nodes)."""
     pod, nomination = attempt.pod.pod, further.nomination
     preemption = summarize(attempt, cluster)
     placement = further.placement

@@ -1,4 +1,4 @@
-"""PodOnNode: one pod on one node, rule by rule, and the room there."""
+"""The report on one pod and one node: the result of each rule, and the node's resources."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from kschedx.explain.topic import Topic, TopicParagraph
 
 
 class RuleResult(enum.StrEnum):
-    """What one rule decides about the pod on the node."""
+    """The result of one filter rule for the pod on the node."""
 
     PASSES = "passes"
     REJECTS = "rejects"
@@ -33,7 +33,7 @@ class RuleResult(enum.StrEnum):
 
 
 class NodeRule(Record):
-    """One plugin on the node."""
+    """The result of one filter plugin for the pod on the node, with its causes."""
 
     plugin: str
     result: RuleResult
@@ -41,28 +41,28 @@ class NodeRule(Record):
 
 
 class PodOnNode(Record):
-    """What the scheduler decides about the pod on one node."""
+    """The scheduler's result for the pod on one node, rule by rule."""
 
     node: str
     fits: bool
     room: tuple[NodeRoom, ...]
     rules: tuple[NodeRule, ...]
-    """In the scheduler's order."""
+    """The result of each filter plugin, in the scheduler's order."""
     left_out: bool = False
-    """The scheduler does not check this node: another rule restricts the pod to other nodes."""
+    """Whether the scheduler skips this node because a rule restricts the pod to other nodes."""
     fits_without_nominated: bool = False
-    """The pod would fit if no room were reserved for nominated pods."""
+    """Whether the pod would fit if no capacity were reserved for nominated pods."""
     eviction: str = ""
-    """Whether evicting pods helps on this node; empty if that was not tried."""
+    """A sentence on whether evicting pods helps on this node; empty if that was not tried."""
     victims: tuple[Victim, ...] = ()
     supposes: tuple[str, ...] = ()
-    """What is assumed so that the rules can be checked, such as "claim default/data is bound"."""
+    """Assumptions made so that the rules can be checked, such as "claim default/data is bound"."""
     error: str = ""
-    """The scheduler's own error; then no rule is checked."""
+    """The scheduler's error message if it fails, in which case no rule is checked."""
 
     @published
     def message(self) -> str:
-        """The answer in one sentence."""
+        """One sentence that says whether the pod fits the node."""
         if self.error:
             return f"{self.node}: undecided: the scheduler fails with an internal error"
         if self.fits:
@@ -70,7 +70,7 @@ class PodOnNode(Record):
         return f"{self.node}: the pod does not fit"
 
     def paragraphs(self) -> Iterator[TopicParagraph]:
-        """What explains the rules."""
+        """Yield paragraphs on errors, assumptions and preemption, shown beside the rules."""
         if self.error:
             yield Topic.ERROR, self.error
         if self.supposes:
@@ -88,7 +88,7 @@ class PodOnNode(Record):
 def node_report(
     pod: PodView, node: NodeView, cluster: ClusterView, supposition: Supposition
 ) -> PodOnNode:
-    """Checks every rule on the node. Causes that reject the pod on all nodes count as resolved."""
+    """Check every rule on the node, assuming that causes which reject all nodes are fixed."""
     rejections = tuple(each.rejection for each in supposition.resolved)
     report = PodOnNode(
         node=node.name,
@@ -117,7 +117,7 @@ def node_report(
 def _rules(
     verdicts: Iterable[Verdict], configured: Iterable[str], asked: Iterable[str]
 ) -> tuple[NodeRule, ...]:
-    """All rules of the scheduler, in order; `asked` are those that apply to this pod."""
+    """Return the result of every rule in order; `asked` are the rules that apply to the pod."""
     causes: dict[str, tuple[Cause, ...]] = {}
     for verdict in verdicts:
         causes[verdict.plugin] = (*causes.get(verdict.plugin, ()), *verdict.causes)
@@ -138,7 +138,7 @@ _RESULTS: Final = {
 
 
 def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[Victim, ...]]:
-    """What preemption would do on this node, as text, and the pods that it would evict."""
+    """Return a description of preemption on this node, and the pods that it would evict."""
     if preemption is None or not preemption.eligible:
         return "", ()
     candidate = preemption.candidates.get(node)

@@ -1,4 +1,4 @@
-"""Placement and Nomination: pods that have a node, or for which one is reserved."""
+"""The state of pods that are assigned to a node or have a nominated node."""
 
 from __future__ import annotations
 
@@ -14,22 +14,25 @@ from kschedx.explain.topic import Topic, TopicParagraph
 
 
 class Placement(Record):
-    """A pod on its node."""
+    """The state of a pod that is assigned to a node."""
 
     node: str
     node_known: bool
-    """False: the snapshot does not have the node."""
+    """Whether the snapshot contains the pod's node."""
     drift: tuple[ReportedCause, ...] = ()
-    """Why the pod would not fit this node if it were scheduled now."""
+    """The causes that would keep the pod off this node if it were scheduled again now."""
     drift_unknown: str = ""
-    """Why that could not be checked; empty if it was."""
+    """The reason why the pod could not be rechecked against its node; empty if it was."""
     waits: tuple[str, ...] = ()
-    """What the kubelet or a container reports while the pod is not ready."""
+    """Messages from the pod's status that explain why the pod is not ready."""
     volumes: tuple[AttachedElsewhere, ...] = ()
     """Volumes that keep the pod from starting, because they are attached to other nodes."""
 
     def paragraphs(self, *, ended: bool) -> Iterator[TopicParagraph]:
-        """What the kubelet reports, and whether the pod still fits; not if it has ended."""
+        """Yield paragraphs on the kubelet's status and on whether the pod still fits its node.
+
+        If the pod has `ended`, the note that it still fits is left out.
+        """
         for wait in self.waits:
             yield Topic.KUBELET, wait
         if not self.node_known:
@@ -44,19 +47,19 @@ class Placement(Record):
 
 
 class Nomination(Record):
-    """The node that is reserved for the pod: status.nominatedNodeName."""
+    """The pod's nominated node (status.nominatedNodeName), and what the pod waits for there."""
 
     node: str
     node_known: bool
     victims: tuple[TerminatingPod, ...] = ()
-    """Pods of lower priority there that are terminating."""
+    """The lower-priority pods that are terminating on the nominated node."""
     fits_after: bool | None = None
-    """Whether the pod fits there without them; null if there are none."""
+    """Whether the pod fits the node once the terminating pods are gone; null if there are none."""
     then: tuple[ReportedCause, ...] = ()
-    """Why it does not fit even then."""
+    """The causes that still reject the pod once the terminating pods are gone."""
 
     def paragraphs(self) -> Iterator[TopicParagraph]:
-        """The node, and what has to happen there first."""
+        """Yield paragraphs on the nominated node and the pods that must terminate first."""
         yield Topic.NOMINATED, self.node if self.node_known else f"{self.node}, not in the snapshot"
         for victim in self.victims:
             yield Topic.WAITS_FOR, victim.message
@@ -67,7 +70,7 @@ class Nomination(Record):
 
 
 def terminating_victims(pod: PodView, cluster: ClusterView) -> tuple[PodView, ...]:
-    """Pods of lower priority on the pod's nominated node that are being deleted."""
+    """Return the lower-priority pods that are terminating on the pod's nominated node."""
     node = cluster.nodes.get(pod.pod.status.nominated_node_name)
     if node is None:
         return ()
@@ -77,7 +80,7 @@ def terminating_victims(pod: PodView, cluster: ClusterView) -> tuple[PodView, ..
 
 
 def kubelet_waits(pod: Pod) -> tuple[str, ...]:
-    """Why a pod that has a node is not ready, according to its status."""
+    """Return the messages in a scheduled pod's status that explain why it is not ready."""
     return tuple(dict.fromkeys(_waits(pod)))
 
 

@@ -1,4 +1,4 @@
-"""Remarks about nodes and about the pods that run there: labels, taints, affinity, spreading."""
+"""Remarks about nodes and their pods: labels, taints, affinity and topology spread."""
 
 from __future__ import annotations
 
@@ -32,17 +32,17 @@ _CONDITIONS: Final = {
     "node.kubernetes.io/pid-pressure": ("PIDPressure", "low on process IDs"),
     "node.kubernetes.io/network-unavailable": ("NetworkUnavailable", "without a network"),
 }
-"""Taints that Kubernetes sets by itself: the node condition behind each, and what it means."""
+"""The node condition and its meaning for each taint that Kubernetes sets automatically."""
 _UNINITIALIZED: Final = "node.cloudprovider.kubernetes.io/uninitialized"
 _KUBELET_RESOURCES: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
 """Resources that every kubelet reports."""
 _SYSTEM_PRIORITY: Final = 2_000_000_000
-"""Priorities from here on are reserved for the system."""
+"""The lowest priority that is reserved for system pods."""
 _MOST_DOMAINS: Final = 12
 
 
 def placement_remarks(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """What explains why nodes reject the pod."""
+    """Yield remarks that explain why nodes reject the pod."""
     yield from _labels(pod, cluster, causes)
     yield from _full_but_idle(cluster, causes)
     yield from _unreported_resources(cluster, causes)
@@ -83,7 +83,7 @@ def _labels(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Rema
 
 
 def invalid_comparisons(pod: Pod) -> Iterator[tuple[str, str, str]]:
-    """Key, operator and value of each Gt and Lt in the pod's node affinity without an integer."""
+    """Yield key, operator and value of each Gt or Lt node affinity with a non-integer value."""
     affinity = pod.spec.affinity
     node_affinity = affinity.node_affinity if affinity is not None else None
     required = node_affinity.required if node_affinity is not None else None
@@ -95,7 +95,7 @@ def invalid_comparisons(pod: Pod) -> Iterator[tuple[str, str, str]]:
 
 
 def _similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
-    """A label key that nodes have, if none has the one that the pod requires."""
+    """Yield a remark that names a similar label key, if no node has the required one."""
     keys = {label for node in cluster.nodes.values() for label in node.labels}
     if key in keys:
         return
@@ -113,7 +113,7 @@ def _similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _full_but_idle(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """The first node that lacks nothing but a pod slot, and so looks idle in its usage."""
+    """Yield a remark for the first node that has free cpu and is blocked only by its pod limit."""
     for name, full in causes.on_nodes(TooManyPods):
         if len(causes.by_node[name]) != 1:
             continue
@@ -162,7 +162,10 @@ def _taints(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Rema
 
 
 def _agents(nodes: Sequence[NodeView]) -> str:
-    """DaemonSet pods there that are not Ready: one of them may be the agent."""
+    """Return a note that lists the nodes' unready DaemonSet pods; empty if there are none.
+
+    One of them may be the agent that has to remove a startup taint.
+    """
     unready = [
         f"{pod.key} on {node.name}"
         for node in nodes
@@ -222,7 +225,10 @@ def _taint(pod: PodView, taint: Taint, nodes: Sequence[NodeView]) -> Iterator[Re
 
 
 def node_trouble(taint_key: str, node: Node) -> str:
-    """ "not ready: condition Ready=False"; empty if the taint does not mean a broken node."""
+    """Describe the node problem that a taint indicates; empty if it indicates none.
+
+    An example is "not ready: condition Ready=False".
+    """
     if taint_key == _UNINITIALIZED:
         return "not initialized by the cloud controller manager yet"
     if taint_key not in _CONDITIONS:
@@ -236,7 +242,7 @@ def node_trouble(taint_key: str, node: Node) -> str:
 
 
 def _spreading(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """One remark or more for each topology key that has a node with too many pods."""
+    """Yield remarks for each topology key on which the pod would exceed maxSkew."""
     skews: dict[str, SkewTooLarge] = {}
     for _, cause in causes.on_nodes(SkewTooLarge):
         skews.setdefault(cause.topology_key, cause)
@@ -259,7 +265,10 @@ def _spreading(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[R
 def _emptiest_domain(
     pod: PodView, cluster: ClusterView, causes: Causes, skew: SkewTooLarge
 ) -> Iterator[Remark]:
-    """Why the pod cannot go to the domain with the fewest pods, which limits all others."""
+    """Yield a remark if the domain with the fewest matching pods cannot take the pod.
+
+    That domain's count then limits all other domains.
+    """
     nodes = [
         node
         for node in cluster.nodes.values()
@@ -314,7 +323,7 @@ def _is_cordon(cause: Cause) -> bool:
 
 
 def _pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Remark]:
-    """How many matching pods each domain has, and of which revisions."""
+    """Yield a remark with the number of matching pods in each domain, split by revision."""
     selector = next(
         (
             constraint.label_selector
@@ -363,7 +372,10 @@ def _matches(term: AffinityTerm, pod: PodView, cluster: ClusterView) -> bool:
 
 
 def _not_the_first(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
-    """A pod that matches its own affinity may run anywhere, unless another pod matches as well."""
+    """Yield a remark if the pod matches its own affinity, but is not the first pod that does.
+
+    Only the first such pod may run anywhere.
+    """
     terms = pod.affinity.required
     if not terms or not all(_matches(term, pod, cluster) for term in terms):
         return
@@ -389,7 +401,7 @@ def _not_the_first(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _other_namespace(pod: PodView, cause: RepelledByPod, cluster: ClusterView) -> Iterator[Remark]:
-    """Why the anti-affinity of a pod in another namespace applies to this one."""
+    """Yield a remark on why the anti-affinity of a pod in another namespace applies here."""
     other = cluster.find(cause.pod)
     if other is None or other.namespace == pod.namespace:
         return

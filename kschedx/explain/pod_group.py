@@ -1,4 +1,4 @@
-"""Why a group of pods waits: its queue, its members, and who could make room for it."""
+"""The explanation of why a PodGroup is pending: its queue, its pods and possible evictions."""
 
 from __future__ import annotations
 
@@ -23,36 +23,36 @@ from kschedx.explain.blockers import Blocker, ReportedCause, blockers
 from kschedx.explain.topic import Topic, TopicParagraph
 
 _MOST_NAMED: Final = 8
-"""So many waiting members and protected pods have a line of their own."""
+"""The maximum number of lines shown for pods that are protected from eviction."""
 _FOLLOWS: Final = (GroupIncomplete.code, GroupNotAdmitted.code, OtherMemberFailed.code)
-"""Causes that only say that something else holds the group back."""
+"""Codes of causes that are only a consequence of another cause that blocks the group."""
 _STARTED: Final = ("Running", "Bound", "Succeeded", "Failed", "Releasing")
 
 
 class GroupState(enum.Enum):
-    """What becomes of a group in this session."""
+    """The state of a PodGroup after this scheduling session."""
 
     STARTS = "starts"
-    """Enough of its pods get a node now."""
+    """Enough of the group's pods are bound to nodes in this session."""
     RUNS = "runs"
     FINISHED = "finished"
     ADMITTED = "admitted"
-    """Its queue has let it in; its job creates the pods next."""
+    """The group is admitted to its queue, and its job has yet to create the pods."""
     NOT_ADMITTED = "not-admitted"
-    """It is still Pending: its queue does not let it in."""
+    """The group is still Pending, because its queue has not admitted it."""
     MAKES_ROOM = "makes-room"
-    """Other pods are evicted or terminate: it starts once they are gone."""
+    """The group starts once other pods have been evicted or have terminated."""
     WAITS = "waits"
-    """It was admitted, but its pods do not start."""
+    """The group is admitted to its queue, but its pods cannot start."""
 
     @property
     def finding(self) -> bool:
-        """Something holds the group back."""
+        """Whether the group is blocked, which is reported as a problem."""
         return self in (GroupState.NOT_ADMITTED, GroupState.WAITS)
 
     @property
     def waits(self) -> bool:
-        """Not enough of its pods have started."""
+        """Whether the group is blocked or waits for other pods to terminate."""
         return self.finding or self is GroupState.MAKES_ROOM
 
 
@@ -68,16 +68,16 @@ _VERBS: Final = {
 
 
 class WaitingMember(Record):
-    """A pod of the group that does not run yet."""
+    """A pod of the PodGroup that is not running yet."""
 
     pod: str
-    """ "namespace/name"."""
+    """The pod's "namespace/name"."""
     node: str
-    """Where it has a place; empty if it has none."""
+    """The node that the scheduler found for the pod; empty if it found none."""
     causes: tuple[ReportedCause, ...]
-    """Why it does not start, apart from single nodes."""
+    """Causes that keep the pod from starting and are not specific to one node."""
     blockers: tuple[Blocker, ...]
-    """What keeps it off the nodes; empty if the scheduler did not look for one."""
+    """The causes that block nodes for the pod; empty if the scheduler did not search for one."""
 
     @classmethod
     def of(cls, member: Member) -> WaitingMember:
@@ -87,7 +87,7 @@ class WaitingMember(Record):
 
     @property
     def lack(self) -> str:
-        """What it lacks on the nearest node, such as "lacks 1 nvidia.com/gpu on n4"."""
+        """The pod's shortage on the closest node, such as "lacks 1 nvidia.com/gpu on n4"."""
         nearest = max(self.blockers, key=lambda each: (each.short_by is not None, len(each.alone)))
         if nearest.cause.code == InsufficientResource.code and nearest.short_by is not None:
             resource = nearest.cause.facts["resource"]
@@ -96,7 +96,7 @@ class WaitingMember(Record):
 
     @published
     def message(self) -> str:
-        """Why it waits, in one sentence."""
+        """The reason why the pod is pending, in one sentence."""
         if self.blockers:
             rows = (f"{blocker.subject} on {_nodes(blocker)}" for blocker in self.blockers[:3])
             return f"fits no node: {', '.join(rows)}"
@@ -110,51 +110,51 @@ def _nodes(blocker: Blocker) -> str:
 
 
 class ProtectedPods(Record):
-    """Pods that stand in the way and stay, for one reason."""
+    """Running pods that block the PodGroup and are protected from eviction for the same reason."""
 
     reason: str
     pods: tuple[str, ...]
 
 
 class GroupExplanation(Record):
-    """One group of pods."""
+    """The explanation of one PodGroup's scheduling state."""
 
     name: str
-    """ "namespace/name" of the PodGroup."""
+    """The PodGroup's "namespace/name"."""
     queue: str
     priority: int
     min_member: int
-    """How many pods must start together."""
+    """The number of pods that must start together."""
     pod_count: int
     placed_count: int
-    """Pods that run or have a place."""
+    """The number of the group's pods that run or were assigned a node."""
     phase: str
-    """As the session leaves it: Pending, Inqueue, Running, ..."""
+    """The group's phase after the scheduling session, such as Pending, Inqueue or Running."""
     state: GroupState
     causes: tuple[ReportedCause, ...]
-    """What holds the whole group back."""
+    """The causes that block the whole group."""
     waiting: tuple[WaitingMember, ...]
-    """Its pods that do not run yet, those without a place first."""
+    """The group's pods that are not running yet; those without a node come first."""
     starts: tuple[str, ...]
-    """Nodes on which its pods start now."""
+    """The node of each of the group's pods that starts in this session."""
     ahead: tuple[str, ...]
-    """Groups of the same queue that start now, and come before it."""
+    """Other PodGroups of the same queue that start in this session, ahead of this group."""
     evicted: tuple[str, ...]
-    """Pods that are evicted for it in this session."""
+    """The pods that are evicted for this group in this session."""
     could_go: tuple[str, ...]
-    """Pods that preempt or reclaim may evict for it."""
+    """The pods that the preempt or reclaim action may evict for this group."""
     protected: tuple[ProtectedPods, ...]
-    """Pods where it could run, and why they stay."""
+    """The pods that block this group and cannot be evicted, grouped by the reason."""
     scheduler_message: str
-    """The scheduler's own sentence."""
+    """The scheduler's message about the group."""
     may_refuse: tuple[str, ...]
-    """What is not replayed and may keep a group waiting that starts here."""
+    """Unmodelled features that may block the group even if this result shows it as starting."""
     asked: Hidden[str] = ""
-    """What the reader asked about: a job or a pod of the group; empty for the group itself."""
+    """The job or pod that the user asked about; empty if the user named the group itself."""
 
     @published
     def reason(self) -> str:
-        """Why it waits, or what becomes of it now, in one clause."""
+        """A short clause that says why the group is pending, or what happens to it now."""
         if self.state is GroupState.STARTS:
             count = len(self.starts)
             but = f", but {listed(self.may_refuse)} may refuse" if self.may_refuse else ""
@@ -175,7 +175,7 @@ class GroupExplanation(Record):
         return self._members()
 
     def _members(self) -> str:
-        """How many members have a place, and what the next one lacks."""
+        """Describe how many of the group's pods fit, and what the next pod lacks."""
         lacking = [member for member in self.waiting if not member.node]
         verb = "fits" if self.placed_count == 1 else "fit"
         fit = f"{self.placed_count} of {self.min_member} members {verb}, " * bool(self.placed_count)
@@ -194,13 +194,13 @@ class GroupExplanation(Record):
 
     @published
     def message(self) -> str:
-        """The answer in one sentence."""
+        """The group's state and the reason for it, in one sentence."""
         starts = self.state is GroupState.STARTS
         verb = "may start" if starts and self.may_refuse else _VERBS[self.state]
         return f"{self.asked or f'PodGroup {self.name}'} {verb}: {self.reason}"
 
     def members(self) -> Iterator[tuple[str, str]]:
-        """The pods that do not run yet, those with the same cause together, and why."""
+        """Yield (pod names, reason) for the pending pods, grouping pods with the same reason."""
         rows: dict[str, list[str]] = {}
         for member in self.waiting:
             admitted = all(cause.code != GroupNotAdmitted.code for cause in member.causes)
@@ -211,7 +211,7 @@ class GroupExplanation(Record):
             yield f"{pods[0]}{more}", message
 
     def paragraphs(self) -> Iterator[TopicParagraph]:
-        """What there is to know besides the queue and the members."""
+        """Yield paragraphs on further causes, evictions and the scheduler's message."""
         for cause in self.causes[1:]:
             yield Topic.ALSO, cause.message
         if self.phase == "Unknown":
@@ -232,7 +232,7 @@ class GroupExplanation(Record):
 
 
 def _lack_of_all(cause: ReportedCause) -> str:
-    """ "lacks 1 nvidia.com/gpu: the cluster has 7"."""
+    """Describe a queue or cluster shortage, such as "lacks 1 nvidia.com/gpu: the cluster has 7"."""
     first: Shortage = cause.facts["shortages"][0]
     missing = show(first.resource, first.taken + first.asked - first.limit)
     who = "the cluster has"
@@ -245,7 +245,7 @@ def _lack_of_all(cause: ReportedCause) -> str:
 def explain_group(
     group: Group, batch: Batch, victims: Iterable[Victim], asked: str = ""
 ) -> GroupExplanation:
-    """Everything about one group."""
+    """Build the explanation of one PodGroup from the result of a scheduling session."""
     members = {member.pod for member in group.members}
     starts = tuple(batch.binds[pod] for pod in batch.binds if pod in members)
     evicted = tuple(one.pod for one in batch.evictions if one.for_pod in members)

@@ -1,4 +1,4 @@
-"""PreemptionSummary: whether evicting pods would help, and which ones."""
+"""The summary of a preemption dry run: whether evicting pods would help, and which ones."""
 
 from __future__ import annotations
 
@@ -16,37 +16,37 @@ from kschedx.engine.attempt import Attempt, Candidate, Preemption
 
 
 class PreemptionVerdict(enum.StrEnum):
-    """The result of the dry run."""
+    """The result of a preemption dry run."""
 
     WOULD_EVICT = "would-evict"
     CANNOT_HELP = "cannot-help"
     NOT_ELIGIBLE = "not-eligible"
-    """The pod may not preempt others, or already waits for victims to terminate."""
+    """The pod may not preempt other pods, or is already waiting for its victims to terminate."""
     NOT_CHECKED = "not-checked"
-    """Evictions would make room, but a rule that was not checked may still reject the pod."""
+    """Evictions would free enough capacity, but an unchecked rule may still reject the pod."""
     DISABLED = "disabled"
-    """The scheduler's profile has no preemption."""
+    """Preemption is disabled in the scheduler's profile."""
 
 
 class Victim(Record):
-    """A pod that would be evicted."""
+    """A pod that preemption would evict."""
 
     pod: PodReference
     budgets_violated: tuple[str, ...] = ()
-    """The disruption budgets that its eviction violates, as "namespace/name"."""
+    """The PodDisruptionBudgets ("namespace/name") that evicting the pod would violate."""
     terminating: bool = False
-    """It is already being deleted."""
+    """Whether the pod is already terminating."""
 
     @property
     def text(self) -> str:
-        """ "prod/web-1 (priority 5), violates prod/web"."""
+        """A description of the victim, such as "prod/web-1 (priority 5), violates prod/web"."""
         violates = f", violates {listed(self.budgets_violated)}" if self.budgets_violated else ""
         terminating = ", already terminating" if self.terminating else ""
         return f"{self.pod.key} (priority {self.pod.priority}){violates}{terminating}"
 
 
 def victims_of(candidate: Candidate) -> tuple[Victim, ...]:
-    """The pods that would be evicted from this node, the most important first."""
+    """Return the pods that would be evicted from the candidate node, most important first."""
     return tuple(
         Victim(
             PodReference.of(victim.pod),
@@ -58,32 +58,32 @@ def victims_of(candidate: Candidate) -> tuple[Victim, ...]:
 
 
 class PreemptionSummary(Record):
-    """The dry run of preemption: what would happen if the scheduler evicted pods."""
+    """The result of a preemption dry run: whether evicting pods would let the pod fit."""
 
     verdict: PreemptionVerdict
     why_not: str = ""
-    """The scheduler's own words if the pod is not eligible, or what was not checked."""
+    """The scheduler's message on why the pod may not preempt, or a note on unchecked rules."""
     nodes: NodeNames = ()
-    """The best node; several if they tie and the scheduler may choose any of them."""
+    """The best node for preemption; several if they tie and the scheduler may choose any."""
     victims: tuple[Victim, ...] = ()
-    """On the first of the nodes, the most important first."""
+    """The pods that would be evicted from the first of `nodes`, most important first."""
     equals: tuple[PodReference, ...] = ()
-    """Pods there that may be evicted instead: they have the same priority and start time."""
+    """Pods that may be evicted instead, as they have a victim's priority and start time."""
     decided_by: str = ""
-    """Why this node is better than the other candidates."""
+    """The criterion that makes the chosen node better than the other candidates."""
     candidate_count: int = 0
     budgets_read: bool = True
-    """False: the snapshot has no disruption budgets, so violations are not known."""
+    """Whether the snapshot includes PodDisruptionBudgets; if not, violations are unknown."""
     not_helpful_count: int = 0
-    """Nodes where no eviction can help."""
+    """The number of nodes where evicting pods cannot help."""
     nothing_to_evict_count: int = 0
-    """Nodes without any pod of lower priority."""
+    """The number of nodes that have no lower-priority pod to evict."""
     still_rejected: Mapping[str, int] = field(default_factory=dict)
-    """What rejects the pod even without the pods of lower priority -> on how many nodes."""
+    """The number of nodes on which each cause remains after all lower-priority pods are gone."""
 
     @published
     def message(self) -> str:
-        """The same in one sentence."""
+        """The result of the preemption dry run, in one sentence."""
         match self.verdict:
             case PreemptionVerdict.WOULD_EVICT:
                 return "; ".join(self._evictions())
@@ -96,7 +96,7 @@ class PreemptionSummary(Record):
 
     @property
     def or_equals(self) -> str:
-        """What to say after the victims if the cluster does not decide between them and others."""
+        """A phrase to append to the victims if the scheduler may evict equivalent pods instead."""
         return ", or others there that started at the same time" if self.equals else ""
 
     def _evictions(self) -> Iterator[str]:
@@ -127,7 +127,7 @@ class PreemptionSummary(Record):
 
 
 def summarize(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | None:
-    """None if the scheduler does not get as far as preemption, for example because the pod fits."""
+    """Summarize the attempt's preemption; return None if the scheduler did not get that far."""
     preemption = attempt.preemption
     if preemption is None or attempt.prefilter is not None:
         return None

@@ -1,6 +1,7 @@
-"""The message that the cluster's own scheduler has recorded, in plain words.
+"""Translation of the scheduler message recorded in a pod's status into plain words.
 
-It is all there is where the snapshot has no nodes to replay. Texts: kube-scheduler 1.18 to 1.38.
+This message is the only evidence if the snapshot has no nodes. The patterns cover kube-scheduler
+1.18 to 1.38.
 """
 
 from __future__ import annotations
@@ -208,7 +209,7 @@ _MEANINGS: Final = (
         "kubectl get nodes",
     ),
 )
-"""The scheduler's text, the same in plain words, and what to look at next. The first match counts."""
+"""Known scheduler reasons as (pattern, plain wording, what to inspect); the first match wins."""
 _NOT_ELIGIBLE: Final = {
     "not eligible due to preemptionPolicy=Never": "the pod may not evict others (preemptionPolicy)",
     "not eligible due to a terminating pod on the nominated node": (
@@ -221,32 +222,32 @@ class RecordedReason(Record):
     """One reason in a scheduler's message."""
 
     text: str
-    """The scheduler's words."""
+    """The reason as the scheduler words it."""
     message: str
-    """The same in plain words; the scheduler's own for a text that is not known."""
+    """The reason in plain words, or the scheduler's wording if kschedx does not know it."""
     look_at: str
-    """What to look at next; may be empty."""
+    """A command or field to inspect next; may be empty."""
     nodes: int
-    """How many nodes it excludes; all nodes if none was checked."""
+    """The number of nodes that the reason excludes; all nodes if none was evaluated."""
 
 
 class RecordedMessage(Record):
-    """What the cluster's own scheduler has said about a pod. Nothing of it was replayed."""
+    """The message that the cluster's scheduler recorded for a pod, not verified by kschedx."""
 
     text: str
-    """The scheduler's own message."""
+    """The scheduler's original message."""
     recorded_at: str
-    """When the pod was first found unschedulable; empty if not known."""
+    """The time at which the pod was first marked unschedulable; empty if unknown."""
     node_count: int
-    """How many nodes the cluster had; 0 if the message does not say so."""
+    """The number of nodes according to the message; 0 if the message gives none."""
     reasons: tuple[RecordedReason, ...]
-    """The one that excludes the most nodes first."""
+    """The reasons in the message, starting with the one that excludes the most nodes."""
     preemption: str
-    """What it says about evicting pods; may be empty."""
+    """The message's part about preemption, in plain words; may be empty."""
 
     @property
     def summary(self) -> str:
-        """The first reason, and whether there are more."""
+        """The message's first reason, followed by the number of further reasons."""
         first, *others = self.reasons
         nodes = f" for {first.nodes} of {counted(self.node_count, 'node')}" if first.nodes else ""
         more = f", and {counted(len(others), 'other reason')}" if others else ""
@@ -254,19 +255,19 @@ class RecordedMessage(Record):
 
     @property
     def title(self) -> str:
-        """What the reasons are."""
+        """The heading to show above the list of reasons."""
         since = f" (Pending since {self.recorded_at})" if self.recorded_at else ""
         return f"The scheduler's own message in plain words{since}:"
 
     def paragraphs(self) -> Iterator[Paragraph]:
-        """The message itself, and what it says about preemption."""
+        """Yield paragraphs on preemption and with the scheduler's original message."""
         if self.preemption:
             yield "Preemption", self.preemption
         yield "Scheduler", self.text
 
 
 def recorded_message(pod: Pod) -> RecordedMessage | None:
-    """The message in the pod's PodScheduled condition; None without one."""
+    """Parse the message of the pod's PodScheduled condition; return None if there is none."""
     condition = pod.condition("PodScheduled")
     if condition is None or condition.status != "False" or not condition.message:
         return None
@@ -283,7 +284,7 @@ def recorded_message(pod: Pod) -> RecordedMessage | None:
 
 
 def quoted_reason(pod: Pod) -> str:
-    """The start of what a scheduler has said about the pod, in quotes; empty if none has."""
+    """Return the pod's recorded scheduler message, shortened and quoted; empty if it has none."""
     condition = pod.condition("PodScheduled")
     if condition is None or condition.status != "False" or condition.reason == "SchedulingGated":
         return ""
@@ -296,7 +297,7 @@ def quoted_reason(pod: Pod) -> str:
 
 
 def of_other_scheduler(pod: Pod) -> str:
-    """What a scheduler that is not replayed has said about the pod, and in which queue it waits."""
+    """Describe what an unmodelled scheduler reports about the pod, and the pod's queue."""
     name = pod.spec.scheduler_name
     known = SCHEDULERS.get(name)
     queue = pod.labels.get(known.queue_label) if isinstance(known, Independent) else None

@@ -1,4 +1,4 @@
-"""Remark: one fact that explains a cause, as text, as numbers, and with the objects it is about."""
+"""The Remark type, which adds a detail to an explanation, and functions to build remarks."""
 
 from __future__ import annotations
 
@@ -15,41 +15,44 @@ from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Cause
 
 NAMED_OBJECTS: Final = 20
-"""A remark lists at most this many objects. If there may be more, a fact counts them."""
+"""The maximum number of objects that a remark lists.
+
+If there may be more, a fact of the remark gives their total.
+"""
 
 C = TypeVar("C", bound=Cause)
 
 
 class Remark(Record):
-    """One fact that explains a cause."""
+    """An additional detail that helps to explain why a pod is pending."""
 
     code: str
     message: str
     facts: Facts = field(default_factory=dict)
-    """The message as plain values. The name of a number ends with its unit."""
+    """The values in the message, for programs to read. The key of an amount ends with its unit."""
     objects: tuple[ObjectIdentity, ...] = ()
-    """The objects in the message, as far as the snapshot contains them."""
+    """The objects that the message mentions, as far as the snapshot contains them."""
 
 
 def remark(code: str, message: str, *objects: Object | None, **facts: Any) -> Remark:
-    """A remark. Missing objects (None) and all after the first NAMED_OBJECTS are left out."""
+    """Create a remark, skipping objects that are None and keeping at most NAMED_OBJECTS."""
     existing = islice((item for item in objects if item is not None), NAMED_OBJECTS)
     return Remark(code, message, facts, tuple(dict.fromkeys(map(ObjectIdentity.of, existing))))
 
 
 def ignores(scheduler: str, fields: Sequence[str]) -> str:
-    """The sentence about a pod's fields that its scheduler does not know."""
+    """Return the sentence which says that the scheduler ignores these pod fields."""
     return f"{scheduler} ignores {', '.join(fields)}"
 
 
 def measured(name: str, resource: str, value: int) -> dict[str, int]:
-    """An amount as a fact: "request" of cpu is {"request_milli": value}."""
+    """Return an amount as a fact whose key ends with its unit, such as {"request_milli": 500}."""
     suffix = unit(resource)
     return {f"{name}_{suffix}" if suffix else name: value}
 
 
 def each_once(remarks: Iterable[Remark]) -> tuple[Remark, ...]:
-    """Without remarks that repeat an earlier message."""
+    """Return the remarks without those that repeat an earlier code and message."""
     by_message: dict[tuple[str, str], Remark] = {}
     for item in remarks:
         by_message.setdefault((item.code, item.message), item)
@@ -57,11 +60,11 @@ def each_once(remarks: Iterable[Remark]) -> tuple[Remark, ...]:
 
 
 class Causes:
-    """All causes of an attempt, by node and by type."""
+    """An index of a scheduling attempt's causes, by node and by type."""
 
     def __init__(self, attempt: Attempt) -> None:
         self.by_node = {trace.node: trace.causes for trace in attempt.traces.values()}
-        """Each node that the scheduler checked."""
+        """The causes on each node that the scheduler evaluated, by node name."""
         self._early = attempt.prefilter.causes if attempt.prefilter is not None else ()
         self._pairs: list[tuple[str, Any]] = [
             (node, cause) for node, causes in self.by_node.items() for cause in causes
@@ -69,11 +72,11 @@ class Causes:
         self._types = {type(cause) for _, cause in self._pairs}
 
     def on_nodes(self, kind: type[C]) -> list[tuple[str, C]]:
-        """The causes of this type, each with its node."""
+        """Return (node name, cause) for each cause of this type."""
         types = {each for each in self._types if issubclass(each, kind)}  # usually empty
         return [pair for pair in self._pairs if type(pair[1]) in types] if types else []
 
     def all(self, kind: type[C]) -> list[C]:
-        """The causes of this type on single nodes, then those that exclude all nodes at once."""
+        """Return all causes of this type: first those on single nodes, then PreFilter's."""
         early = [cause for cause in self._early if isinstance(cause, kind)]
         return [cause for _, cause in self.on_nodes(kind)] + early

@@ -1,4 +1,4 @@
-"""Remarks: facts that explain the causes, and what a snapshot cannot show."""
+"""Remarks that add details to an explanation, or say what a snapshot cannot show."""
 
 from __future__ import annotations
 
@@ -47,13 +47,13 @@ from kschedx.snapshot.kinds import ALL
 _DEVICES: Final = frozenset(
     kind.__name__ for kind in (ResourceClaim, ResourceClaimTemplate, ResourceSlice, DeviceClass)
 )
-"""Whoever lacks one of them probably lacks all."""
+"""Device-related kinds, which are suggested together if the snapshot lacks one of them."""
 _QUEUES: Final = frozenset(kind.__name__ for kind in (PodGroup, Queue))
-"""The same."""
+"""Batch-scheduling kinds, which are suggested together if the snapshot lacks one of them."""
 
 
 def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
-    """Everything that explains an attempt, without repetitions."""
+    """Return all remarks about a scheduling attempt, without duplicates."""
     causes = Causes(attempt)
     return each_once(
         [
@@ -74,7 +74,7 @@ def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
 
 
 def _unread(causes: Causes) -> Iterator[Remark]:
-    """How to add kinds that the snapshot lacks."""
+    """Yield a remark with the kubectl command that fetches the kinds that the snapshot lacks."""
     missing = {cause.kind for cause in causes.all(SnapshotLacks)}
     for together in (_DEVICES, _QUEUES):
         if missing & together:
@@ -99,7 +99,7 @@ def _unknown_fields(attempt: Attempt) -> Iterator[Remark]:
 
 
 def _partners(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """Pods that this one must be near, and that wait themselves."""
+    """Yield a remark if the pod has affinity to pods that are pending themselves."""
     waiting = cluster.waiting_partners(pod) if causes.on_nodes(NoPodToBeNear) else ()
     if waiting:
         yield remark(
@@ -111,7 +111,7 @@ def _partners(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Re
 
 
 def _paused(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
-    """Why no change of the template is proposed."""
+    """Yield a remark if the pod's Deployment is paused, so template changes would not apply."""
     workload = template_owner(pod.pod, cluster.snapshot)
     if isinstance(workload, Deployment) and workload.spec.paused:
         yield remark(
@@ -149,7 +149,7 @@ def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
 
 
 def _init_order(pod: PodView, resource: str, amount: int) -> Iterator[Remark]:
-    """An init container adds to the request of sidecars that start before it."""
+    """Yield a remark if running init containers before sidecars would lower the pod's request."""
     edit = InitStepsFirst.of(pod.pod)
     if edit is None:
         return
@@ -169,7 +169,7 @@ def _init_order(pod: PodView, resource: str, amount: int) -> Iterator[Remark]:
 
 
 def _never_tried(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """Who has to act if the scheduler does not try the pod."""
+    """Yield remarks on who has to act for a gated pod, or for one of another scheduler."""
     pod = attempt.pod.pod
     for cause in attempt.held.causes if attempt.held is not None else ():
         if isinstance(cause, SchedulingGated):
@@ -198,7 +198,7 @@ def _never_tried(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _similar_name(cause: SchedulerNotServed, cluster: ClusterView) -> Iterator[Remark]:
-    """A schedulerName that differs by a typo from one that other pods have."""
+    """Yield a remark if the pod's schedulerName looks like a typo of a name that is in use."""
     own = cause.scheduler_name
     pods = cluster.snapshot.all(Pod).values()
     if any(pod.spec.node_name and pod.spec.scheduler_name == own for pod in pods):
@@ -262,7 +262,7 @@ def _allowed(key: str, budget: PodDisruptionBudget) -> str:
 
 
 def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """Why a pod that is tied to its node cannot evict anything there."""
+    """Yield a remark if the pod is tied to nodes whose lowest pod priority equals its own."""
     if attempt.narrowed_to is None or attempt.preemption is None:
         return
     names, own = attempt.preemption.no_victims, attempt.pod.priority
@@ -280,7 +280,7 @@ def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _never_preempts(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """Where the pod's preemptionPolicy comes from: admission copies it from the PriorityClass."""
+    """Yield a remark if the pod gets preemptionPolicy Never from its PriorityClass."""
     spec, preemption = attempt.pod.pod.spec, attempt.preemption
     if preemption is None or preemption.eligible or spec.preemption_policy != PREEMPT_NEVER:
         return
@@ -297,7 +297,7 @@ def _never_preempts(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _nomination(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
-    """Pods that wait because room is reserved for this one."""
+    """Yield a remark on the pending pods that cannot use the capacity reserved for this pod."""
     node = cluster.nodes.get(pod.pod.status.nominated_node_name)
     if node is None:
         return
@@ -320,7 +320,7 @@ def _nomination(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _recorded_message(attempt: Attempt, *, supposed: bool) -> Iterator[Remark]:
-    """Why a pod that fits may still have a message that it does not."""
+    """Yield a remark if the pod fits, but its recorded message says that it does not."""
     condition = attempt.pod.pod.condition("PodScheduled")
     recorded = parse_fit_error(condition.message) if condition is not None else None
     if recorded is None or recorded.reasons is None or not attempt.winners or supposed:

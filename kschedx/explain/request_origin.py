@@ -1,4 +1,4 @@
-"""Who decided how much a container requests, if its workload did not."""
+"""The origin of a container's request, if it differs from that in the workload's template."""
 
 from __future__ import annotations
 
@@ -12,15 +12,16 @@ from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.views import ClusterView
 
 _AUTOSCALED: Final = "vpaUpdates"
-"""Annotation of the VerticalPodAutoscaler's webhook: "Pod resources updated by NAME: ..."."""
+"""The annotation that the VerticalPodAutoscaler sets: "Pod resources updated by NAME: ..."."""
 _DEFAULTED: Final = "kubernetes.io/limit-ranger"
-"""Annotation of the LimitRanger: "... set: cpu, memory request for container NAME; ..."."""
+"""The annotation that LimitRanger sets: "... set: cpu, memory request for container NAME"."""
 
 
 def request_origin(pod: Pod, resource: str, cluster: ClusterView) -> str:
-    """Such as "its limit, as no request is set"; empty if the workload's template has the request.
+    """Describe where the pod's request comes from, such as "its limit, as no request is set".
 
-    Of several containers only the one that requests most is looked at.
+    The text is empty if the request is written in the workload's template. Only the container with
+    the largest request is considered.
     """
     container = max(pod.spec.containers, key=lambda each: _request(each, resource), default=None)
     if container is None or not _request(container, resource):
@@ -52,7 +53,7 @@ def request_origin(pod: Pod, resource: str, cluster: ClusterView) -> str:
 
 
 def autoscaler_of(pod: Pod) -> str:
-    """The VerticalPodAutoscaler that changed the pod's requests; empty if none did."""
+    """Return the name of the VerticalPodAutoscaler that changed the pod's requests, or ""."""
     text = pod.metadata.annotations.get(_AUTOSCALED, "")
     found = re.match(r"Pod resources updated by ([^:\s]+):", text)
     return found[1] if found is not None else ""

@@ -1,4 +1,4 @@
-"""What a pod requests: which containers need how much, and whether the cluster has it in total."""
+"""The breakdown of a pod's requests by container, and the fragmentation of free resources."""
 
 from __future__ import annotations
 
@@ -20,46 +20,52 @@ _MANY_MILLI: Final = 100_000
 
 
 class PartKind(enum.StrEnum):
-    """Where a part of a request comes from."""
+    """The source of one part of a pod's resource request."""
 
     CONTAINER = "container"
     SIDECAR = "sidecar"
-    """An init container that keeps running."""
+    """A sidecar, which is an init container that keeps running."""
     INIT_CONTAINER = "init-container"
     POD_LEVEL = "pod-level"
-    """spec.resources, which replaces the requests of the containers."""
+    """The pod-level spec.resources, which replaces the requests of the containers."""
     OVERHEAD = "overhead"
 
 
 class RequestPart(Record):
-    """One of the amounts that add up to a request."""
+    """One part of a pod's resource request, such as the request of one container."""
 
     kind: PartKind
     name: str
-    """The container or RuntimeClass; empty for spec.resources."""
+    """The name of the container or RuntimeClass; empty for spec.resources."""
     amount: int
-    """Cpu in milli, everything else in whole units, rounded up."""
+    """The requested amount, rounded up: cpu in millicores, other resources in whole units."""
 
 
 class ResourceRequest(Record):
-    """How much of one resource the pod requests, and why that much."""
+    """A pod's total request for one resource, and the parts that it consists of."""
 
     resource: str
     amount: int
     parts: tuple[RequestPart, ...]
     """The amounts that add up to the request."""
     containers: int
-    """What all containers need together, even if something else replaces it."""
+    """The effective request of all containers, even if pod-level resources replace it."""
     init_container: str = ""
-    """The init container that needs more than the running pod; empty if none does."""
+    """The init container that determines the request, as it needs more than the running pod.
+
+    Empty if there is none.
+    """
 
     @property
     def plain(self) -> bool:
-        """Whether it is just the request of one container."""
+        """Whether the request consists only of the request of one regular container."""
         return len(self.parts) <= 1 and all(p.kind is PartKind.CONTAINER for p in self.parts)
 
     def sum(self) -> str:
-        """Such as "200m init container setup + 100m sidecar proxy"; only the largest of many."""
+        """Format the request as a sum, such as "200m container app + 100m sidecar proxy".
+
+        If there are many parts, only the largest are named.
+        """
         if len(self.parts) <= _MOST_PARTS:
             return " + ".join(map(self._show, self.parts))
         largest = sorted(self.parts, key=lambda part: -part.amount)
@@ -81,12 +87,12 @@ class ResourceRequest(Record):
 
 
 def resource_requests(pod: PodView) -> tuple[ResourceRequest, ...]:
-    """Every resource that the pod requests, by name."""
+    """Return the pod's request for each resource that it needs, sorted by resource name."""
     return tuple(resource_request(pod, name) for name, value in sorted(pod.asked.items()) if value)
 
 
 def resource_request(pod: PodView, resource: str) -> ResourceRequest:
-    """The request as the scheduler counts it. Upstream: PodRequests."""
+    """Break down the pod's request for a resource as the scheduler does. Upstream: PodRequests."""
     spec = pod.pod.spec
     parts = [_part(PartKind.CONTAINER, c, resource) for c in spec.containers]
     parts += [_part(PartKind.SIDECAR, c, resource) for c in spec.init_containers if c.restartable]
@@ -112,7 +118,7 @@ def resource_request(pod: PodView, resource: str) -> ResourceRequest:
 
 
 def _during_init(containers: tuple[Container, ...], resource: str) -> Iterator[list[RequestPart]]:
-    """What is needed while each init container runs, including the sidecars before it."""
+    """Yield, for each init container, its request and those of the sidecars started before it."""
     sidecars: list[RequestPart] = []
     for container in containers:
         if container.restartable:
@@ -127,9 +133,10 @@ def _part(kind: PartKind, container: Container, resource: str) -> RequestPart:
 
 
 class Fragmentation(Record):
-    """Enough of a resource is free in total, but not on a single node.
+    """A resource of which enough is free across all nodes, but not on any single node.
 
-    Counts only nodes that lack nothing but room. Cpu in milli, everything else in whole units.
+    Only nodes that are blocked by nothing but capacity are counted. Amounts of cpu are in
+    millicores, all others in whole units.
     """
 
     resource: str
@@ -137,12 +144,12 @@ class Fragmentation(Record):
     free_in_total: int
     most_on_one_node: int
     node: str
-    """The node with the most."""
+    """The node with the largest free amount of the resource."""
     node_count: int
 
     @published
     def message(self) -> str:
-        """The same in one sentence."""
+        """The needed and the free amounts of the resource, in one sentence."""
         total = self.free_in_total
         if self.resource == CPU and total >= _MANY_MILLI:
             total -= total % 1000
@@ -155,7 +162,7 @@ class Fragmentation(Record):
 
 
 def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentation, ...]:
-    """The resources that are free in total but not on a single node, by name. O(nodes)."""
+    """Return the resources of which enough is free in total, but not on any single node."""
     nodes = [
         cluster.nodes[trace.node]
         for trace in attempt.traces.values()

@@ -1,4 +1,4 @@
-"""Who holds a node's room, and how much of it a pod can never get."""
+"""The resource usage of a node: which pods use it, and how much is never available to a pod."""
 
 from __future__ import annotations
 
@@ -13,26 +13,26 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.room import InsufficientResource
 
 _MOST_HOLDERS: Final = 3
-"""So many are named; the rest is one sum."""
+"""The number of largest resource consumers to name if there are many; the rest are summed."""
 
 
 class NodeRoom(Record):
-    """One resource: what the pod needs and what the node has; cpu in milli."""
+    """The pod's request for one resource and the node's usage of it; cpu is in millicores."""
 
     resource: str
     need: int
     used: int
     allocatable: int
     daemon_sets: int = 0
-    """Used by DaemonSet pods and static pods."""
+    """The amount requested by DaemonSet pods and static pods on the node."""
     workload: int = 0
-    """Used by other pods of the same workload."""
+    """The amount requested on the node by other pods of the same workload."""
     reserved: int = 0
-    """Free, but kept for nominated pods."""
+    """The amount that is reserved on the node for nominated pods."""
 
     @published
     def free(self) -> int:
-        """Negative if the pods there request more than the node has."""
+        """The node's unrequested amount; negative if its pods request more than is allocatable."""
         return self.allocatable - self.used
 
     @published
@@ -41,14 +41,14 @@ class NodeRoom(Record):
 
     @property
     def message(self) -> str:
-        """Such as "needs 9 cpu, 3 of 12 free"."""
+        """The needed and the free amount as text, such as "needs 9 cpu, 3 of 12 free"."""
         return InsufficientResource(
             self.resource, self.need, self.used, self.allocatable
         ).sentence()
 
     @property
     def shares(self) -> dict[str, int]:
-        """Who has how much of it."""
+        """The node's amount of the resource, split into kinds of consumers, reserved and free."""
         return {
             "DaemonSets and static pods": self.daemon_sets,
             "this workload": self.workload,
@@ -59,7 +59,7 @@ class NodeRoom(Record):
 
 
 def room(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[NodeRoom, ...]:
-    """The resources that the pod requests, and the node's limit on the number of pods."""
+    """Return the node's usage of each resource that the pod requests, and of its pod slots."""
     residents, siblings = [], []
     for other in node.pods:
         if is_one_per_node(other.pod):
@@ -102,17 +102,20 @@ def _same_workload(pod: Pod, other: Pod, cluster: ClusterView) -> bool:
 
 
 def resident(node: NodeView, resource: str) -> int:
-    """What DaemonSet pods and static pods use: no other pod ever gets it."""
+    """Return the amount that the node's DaemonSet and static pods request.
+
+    Other pods can never use this amount.
+    """
     return sum(pod.requests.get(resource, 0) for pod in node.pods if is_one_per_node(pod.pod))
 
 
 def holders(
     node: NodeView, resource: str, pod: PodView, cluster: ClusterView, *, residents: bool = False
 ) -> str:
-    """Such as "2500m DaemonSet log-agent + 1 web-7"; empty if nothing is used.
+    """Describe who uses a resource on the node, such as "2500m DaemonSet log-agent + 1 web-7".
 
-    Pods of one workload are one holder. Room that the scheduler keeps for nominated pods counts.
-    `residents`: only pods that every node like this one runs.
+    The text is empty if nothing is used. Pods of one workload are summed, and reservations for
+    nominated pods are included. If `residents` is set, only DaemonSet and static pods are listed.
     """
     amounts: dict[str, int] = {}
     names: dict[str, list[PodView]] = {}
@@ -141,7 +144,7 @@ def holders(
 
 
 def _workload(pod: Pod, cluster: ClusterView) -> str:
-    """The workload's kind and key; empty for a pod without a controller."""
+    """Return the pod's workload as "Kind namespace/name"; empty if the pod has no controller."""
     item = template_owner(pod, cluster.snapshot)
     if item is not None:
         return f"{type(item).__name__} {item.namespace}/{item.name}"
@@ -164,7 +167,7 @@ def _holder(key: str, pods: list[PodView], namespace: str) -> str:
 
 
 def is_resized(pod: Pod) -> bool:
-    """Whether the pod's requests were changed while it runs, and its kubelet has not followed yet.
+    """Return whether the pod has an in-place resize that its kubelet has not applied yet.
 
     The scheduler counts the new requests already, or the old ones if they are larger.
     """
@@ -184,5 +187,5 @@ def is_resized(pod: Pod) -> bool:
 
 
 def _short(key: str, namespace: str) -> str:
-    """A name without its namespace, if that is the pod's own."""
+    """Return the key without its namespace prefix, if that is the given namespace."""
     return key.removeprefix(f"{namespace}/")

@@ -1,4 +1,4 @@
-"""ScaleUp: would the autoscaler add a node for a pod, and if not, why not?"""
+"""The report on whether an autoscaler would add a node for a pod, and why not."""
 
 from __future__ import annotations
 
@@ -12,42 +12,42 @@ from kschedx.fixes.fix import Fix
 KARPENTER: Final = "Karpenter"
 CLUSTER_AUTOSCALER: Final = "Cluster Autoscaler"
 OTHERS: Final = "(others)"
-"""In place of a name: groups that the snapshot does not show."""
+"""The placeholder name for node groups that the snapshot does not show."""
 LEAVES_DAEMONS: Final = "it leaves pods of DaemonSets and static pods alone"
 
 
 class GroupAnswer(Record):
-    """What one NodePool or node group would do for the pod."""
+    """The autoscaler's result for the pod in one NodePool or node group."""
 
     name: str
     reason: str
-    """Why it adds no node; empty if it does."""
+    """The reason why this group adds no node for the pod; empty if it adds one."""
     decided: bool = True
-    """False: the snapshot does not show enough of it."""
+    """Whether the snapshot has enough information about the group to decide."""
     remedy: str = ""
-    """A change with which it would add a node, tried in a replay; empty if none was found."""
+    """A change, verified by simulation, that makes the group add a node; empty if none is known."""
     fix: Hidden[Fix | None] = None
-    """The same as a fix of the pod; None if it does not change the cluster."""
+    """The remedy as a fix for the pod; None if the remedy does not change the cluster."""
     closeness: Hidden[int] = 0
-    """How much of what the autoscaler checks the pod passes: the highest tells most."""
+    """A measure of how far the pod gets in the autoscaler's checks; higher is more relevant."""
 
 
 class NewNode(Record):
-    """The node that would come."""
+    """The node that the autoscaler would add."""
 
     group: str
     instance_types: tuple[str, ...] = ()
-    """Those that it may get, the cheapest first; empty if the group decides."""
+    """The possible instance types, cheapest first; empty if the node group determines the type."""
     price: float = 0.0
-    """In US dollars an hour, for the cheapest, on demand; 0 if it is not known."""
+    """The hourly on-demand price of the cheapest instance type in US dollars; 0 if unknown."""
     pods: tuple[str, ...] = ()
-    """Other pods that would share it."""
+    """Other pending pods that would run on the same new node."""
     starting: str = ""
-    """The NodeClaim or node that is starting already; empty for a node that is still to come."""
+    """The name of the NodeClaim or node if it is already starting; otherwise empty."""
 
     @property
     def message(self) -> str:
-        """Such as "NodePool default, m5.xlarge or 11 other types"."""
+        """The new node as text, such as "NodePool default, m5.xlarge or 11 other types"."""
         text = f"{self.starting} of {self.group}" if self.starting else self.group
         if self.instance_types:
             first, *others = self.instance_types
@@ -62,30 +62,30 @@ class NewNode(Record):
 
 
 class ScaleUp(Record):
-    """What the cluster's autoscaler does for a pod that fits no node."""
+    """The expected reaction of the cluster's autoscaler to a pod that fits no node."""
 
     autoscaler: str
-    """ "Karpenter" or "Cluster Autoscaler"."""
+    """The autoscaler's name: "Karpenter" or "Cluster Autoscaler"."""
     groups: Hidden[str]
-    """What it has: "NodePool" or "node group"."""
+    """The autoscaler's term for a group of nodes: "NodePool" or "node group"."""
     reported: bool = True
-    """False: it runs, but the snapshot does not show which groups it may enlarge."""
+    """Whether the snapshot shows which node groups the autoscaler may scale up."""
     node: NewNode | None = None
-    """Null if none would come, or if that is not known."""
+    """The node that the autoscaler would add; null if it adds none, or if that is unknown."""
     trouble: str = ""
-    """Why the node may never run the pod; mostly empty."""
+    """The reason why the new node may never run the pod; usually empty."""
     retries: Hidden[bool] = False
-    """It tried to add a node and failed; it will try again."""
+    """Whether the autoscaler has failed to add a node and will try again."""
     answers: tuple[GroupAnswer, ...] = ()
-    """Of each NodePool or node group, in the order in which they are tried; empty if a node comes."""
+    """The result for each NodePool or node group, in the order tried; empty if a node is added."""
     reason: str = ""
-    """Why the autoscaler looks at no NodePool or node group for the pod; mostly empty."""
+    """The reason why the autoscaler considers no group at all for the pod; usually empty."""
     notes: tuple[str, ...] = ()
-    """Where its own messages mislead, and what this answer is based on."""
+    """Notes on what this result is based on, and on misleading messages of the autoscaler."""
 
     @published
     def adds(self) -> bool | None:
-        """Whether a node would come and run the pod; null if that is not certain."""
+        """Whether the autoscaler would add a node that runs the pod; null if that is uncertain."""
         if self.node is not None:
             return True if self.reported and not self.trouble else None
         undecided = any(not answer.decided for answer in self.answers)
@@ -93,12 +93,12 @@ class ScaleUp(Record):
 
     @property
     def undecided(self) -> bool:
-        """Whether too little is known of the autoscaler. A known failure is not that."""
+        """Whether the result is uncertain for lack of information, not due to a known failure."""
         return self.adds is None and not self.trouble
 
     @published
     def message(self) -> str:
-        """The answer in one sentence."""
+        """One sentence that says whether the autoscaler would add a node."""
         if self.node is not None and not self.reported:
             return self.headline
         if self.node is not None:
@@ -115,7 +115,10 @@ class ScaleUp(Record):
 
     @property
     def headline(self) -> str:
-        """Completes "no node of 12 can take it, and ..."; empty if there is nothing to say."""
+        """The autoscaler's reaction as a clause for the explanation's first line; may be empty.
+
+        It follows a text such as "no node of 12 can take it, and".
+        """
         if self.node is not None:
             if not self.reported:
                 return (

@@ -1,4 +1,4 @@
-"""Situation: what happens to a pod, and which kind of problem it has."""
+"""The classification of a pod's scheduling state, which names the kind of problem it has."""
 
 from __future__ import annotations
 
@@ -25,21 +25,24 @@ from kschedx.explain.room import resident
 
 
 class Situation(enum.StrEnum):
-    """What happens to a pod. Lists of Pending pods are in this order, the worst first."""
+    """The classification of a pod's scheduling state.
+
+    Lists of Pending pods use this order, with the most severe first.
+    """
 
     REJECTED_BEFORE_NODES = "rejected-before-nodes"
     """The pod is rejected before any node is checked, mostly because of its claims."""
     NO_NODES = "no-nodes"
     PLACEMENT_EXCLUDES_ALL = "placement-excludes-all"
-    """Placement rules exclude every node, however much room there is."""
+    """Placement rules exclude every node, regardless of free capacity."""
     TOO_SMALL = "too-small"
-    """The nodes that the pod may use are too small for it, even when empty."""
+    """The nodes that the pod may use are too small for it, even without other workloads."""
     FULL_NOW = "full-now"
-    """Some nodes lack only room, which other pods use."""
+    """Some nodes would fit the pod, but other pods currently use their capacity."""
     ROLLOUT_DEADLOCK = "rollout-deadlock"
     """The pod and the old pods of its workload wait for each other."""
     VOLUME_ELSEWHERE = "volume-elsewhere"
-    """The pod has a node, but cannot start: a volume that it needs is attached to another one."""
+    """The pod has a node, but cannot start because a volume is attached to another node."""
     PREEMPTION_BY_HAND = "preemption-by-hand"
     """Deleting pods of lower priority would help, but the scheduler does not evict them."""
     PREEMPTION_WILL_HELP = "preemption-will-help"
@@ -48,7 +51,7 @@ class Situation(enum.StrEnum):
     SCHEDULER_NOT_SERVED = "scheduler-not-served"
     HELD_BY_GATES = "held-by-gates"
     NOT_CHECKED = "not-checked"
-    """The verdict depends on something that the snapshot lacks or that is not replayed."""
+    """The result depends on something that the snapshot lacks or that kschedx does not model."""
     WAITING_FOR_TERMINATING = "waiting-for-terminating"
     """The pod fits once other pods have terminated."""
     BEING_DELETED = "being-deleted"
@@ -58,12 +61,12 @@ class Situation(enum.StrEnum):
 
     @property
     def finding(self) -> bool:
-        """Whether something stands in the pod's way."""
+        """Whether the situation is a problem to report, as the pod cannot run now."""
         return self not in (Situation.FITS_NOW, Situation.ALREADY_PLACED, Situation.FINISHED)
 
     @property
     def rank(self) -> int:
-        """0 for the worst."""
+        """The situation's position in the order of severity, with 0 for the most severe."""
         return list(Situation).index(self)
 
 
@@ -76,7 +79,7 @@ FITS_NO_NODE: Final = (
     Situation.PREEMPTION_WILL_HELP,
     Situation.WAITING_FOR_TERMINATING,
 )
-"""Every node was checked, and every one rejects the pod."""
+"""The situations in which every node was evaluated and rejects the pod."""
 
 _ROOM: Final = (
     InsufficientResource,
@@ -87,7 +90,7 @@ _ROOM: Final = (
     DiskInUse,
     StorageExhausted,
 )
-"""Something is in use, as opposed to not allowed."""
+"""The causes which mean that something is in use, as opposed to forbidden by a rule."""
 ROOM_CODES: Final = frozenset(cause.code for cause in _ROOM)
 _HELD: Final[dict[type[Cause], Situation]] = {
     SchedulerNotServed: Situation.SCHEDULER_NOT_SERVED,
@@ -96,7 +99,7 @@ _HELD: Final[dict[type[Cause], Situation]] = {
 
 
 def situation_of(evidence: Evidence) -> Situation:
-    """What happens to the pod."""
+    """Classify the pod's scheduling state from the attempt and its follow-up analyses."""
     attempt, placement = evidence.attempt, evidence.placement
     pod = attempt.pod.pod
     if pod.terminal:
@@ -132,7 +135,7 @@ def _of_tried(evidence: Evidence) -> Situation:
 
 
 def _without_node(evidence: Evidence) -> Situation:
-    """What would help comes before what is missing."""
+    """Classify a pod that fits no node: by what would help if known, else by what is missing."""
     preemption, what_if = evidence.preemption, evidence.what_if
     if preemption is not None and preemption.nodes:
         return Situation.PREEMPTION_WILL_HELP
@@ -171,7 +174,7 @@ def _is_room(cause: Cause) -> bool:
 
 
 def _too_small(node: NodeView, causes: Sequence[Cause]) -> bool:
-    """Whether the node could not run the pod even with nothing but its DaemonSet pods."""
+    """Return whether the node is too small for the pod even if it ran only its DaemonSet pods."""
     return any(
         (
             isinstance(cause, InsufficientResource)

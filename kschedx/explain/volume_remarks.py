@@ -1,4 +1,4 @@
-"""Remarks about claims, volumes and StorageClasses."""
+"""Remarks about PersistentVolumeClaims, PersistentVolumes and StorageClasses."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ _MOST_VOLUMES: Final = 3
 
 
 def volume_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """What explains causes that are about volumes, and problems that only the kubelet notices."""
+    """Yield remarks on volume causes, and on volume problems that only the kubelet notices."""
     yield from _unbound_claims(attempt, causes, cluster)
     yield from _deleted_claims(causes, cluster)
     yield from _lost_disks(causes, cluster)
@@ -59,7 +59,7 @@ def volume_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> It
 
 
 def placed_remarks(pod: Pod, cluster: ClusterView) -> tuple[Remark, ...]:
-    """Why a pod with a node may still be Pending."""
+    """Return remarks on why a pod that has a node may still be Pending."""
     if pod.status.phase != "Pending" or not pod.spec.node_name:
         return ()
     remarks = []
@@ -89,7 +89,7 @@ def placed_remarks(pod: Pod, cluster: ClusterView) -> tuple[Remark, ...]:
 
 
 def _claims(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVolumeClaim]]:
-    """The pod's claims that exist, with "namespace/name"."""
+    """Yield ("namespace/name", claim) for each of the pod's claims that exists."""
     for volume in pod.spec.volumes:
         key = f"{pod.namespace}/{claim_name(pod, volume)}"
         claim = snapshot.get(PersistentVolumeClaim, key)
@@ -98,7 +98,7 @@ def _claims(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVolum
 
 
 def _unbound_claims(attempt: Attempt, causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
-    """Which StorageClasses exist, if the claim has none or one that does not exist."""
+    """Yield a remark listing the StorageClasses, if a claim has no class or an unknown one."""
     classes = cluster.snapshot.all(StorageClass)
     existing = f"StorageClasses in the snapshot: {listed(sorted(classes)) or 'none'}"
     for cause in causes.all(ClaimNotBound):
@@ -132,7 +132,7 @@ def _unbound_claims(attempt: Attempt, causes: Causes, cluster: ClusterView) -> I
 
 
 def _inaccessible_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
-    """From which nodes a volume is accessible, and why the pod does not fit those."""
+    """Yield remarks on which nodes can access a volume, and why the pod does not fit them."""
     volumes: dict[str, tuple[VolumeOutOfReach, set[str]]] = {}
     for name, cause in causes.on_nodes(VolumeOutOfReach):
         volumes.setdefault(cause.volume, (cause, set()))[1].add(name)
@@ -177,7 +177,7 @@ def _inaccessible_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Rema
 
 
 def _immediate_class(key: str, snapshot: Snapshot) -> Iterator[Remark]:
-    """The volume was placed without regard to the pod."""
+    """Yield a remark if the claim's StorageClass binds immediately, regardless of the pod."""
     claim = snapshot.get(PersistentVolumeClaim, key)
     storage_class = snapshot.get(StorageClass, class_of(claim)) if claim is not None else None
     if storage_class is not None and storage_class.volume_binding_mode in (None, IMMEDIATE):
@@ -195,13 +195,13 @@ def _immediate_class(key: str, snapshot: Snapshot) -> Iterator[Remark]:
 
 
 Difference = tuple[str, dict[str, Any]]
-"""Why a volume does not match a claim, as text and as facts."""
+"""One reason why a volume does not match a claim, as text and as facts."""
 
 
 def nearest_volumes(
     cause: NoVolumeToBind, cluster: ClusterView
 ) -> Iterator[tuple[PersistentVolume, list[Difference]]]:
-    """The volumes of the claim's class that do not match it, those with fewest differences first."""
+    """Yield the non-matching volumes of the claim's class, with the fewest differences first."""
     claim = cluster.snapshot.get(PersistentVolumeClaim, cause.claim)
     if claim is None:
         return
@@ -239,7 +239,7 @@ def _differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Iter
 
 
 def _deleted_claims(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
-    """A claim that is being deleted stays while a pod uses it."""
+    """Yield a remark for each terminating claim that remains because pods still use it."""
     for cause in causes.all(ClaimBeingDeleted):
         users = users_of_deleted(cause, cluster)
         if users:
@@ -255,7 +255,7 @@ def _deleted_claims(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def users_of_deleted(cause: Cause, cluster: ClusterView) -> tuple[Pod, ...]:
-    """The pods on nodes that use a claim that is being deleted; none for another cause."""
+    """Return the scheduled pods that use the cause's terminating claim; () for other causes."""
     if not isinstance(cause, ClaimBeingDeleted):
         return ()
     by_node = cluster.pods_in_namespace(cause.claim.partition("/")[0])
@@ -268,7 +268,7 @@ def users_of_deleted(cause: Cause, cluster: ClusterView) -> tuple[Pod, ...]:
 
 
 def loses_data(claim: str, cluster: ClusterView) -> bool:
-    """Whether the claim's volume is deleted with it."""
+    """Return whether deleting the claim also deletes its volume."""
     volume = volume_of(claim, cluster.snapshot)
     return volume is not None and volume.spec.persistent_volume_reclaim_policy == "Delete"
 
@@ -290,7 +290,7 @@ def _lost_disks(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def missing_hosts(volume: str, cluster: ClusterView) -> tuple[str, ...]:
-    """The nodes whose disk the volume is on, if none of them exists."""
+    """Return the hostnames to which the volume is tied, if none of these nodes exists."""
     affinity = cluster.snapshot.all(PersistentVolume)[volume].spec.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
     rules = [rule for term in terms for rule in term.match_expressions if rule.key == HOSTNAME]
@@ -342,7 +342,10 @@ def _capacity(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _used_on_another_node(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """The scheduler ignores where a volume is attached, but the pod could not start."""
+    """Yield a remark if the pod fits, but its volume is attached to another node.
+
+    The scheduler ignores attachments, so the pod would be scheduled but could not start.
+    """
     found = unattachable(attempt.pod.pod, attempt.winners, cluster)
     if not found or len(found) < len(attempt.winners):
         return
@@ -359,7 +362,10 @@ def _used_on_another_node(attempt: Attempt, cluster: ClusterView) -> Iterator[Re
 
 
 def _unregistered_drivers(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """On a node where a CSI driver has not registered yet, the scheduler knows no volume limit."""
+    """Yield a remark if a CSI driver that the pod needs is not registered on a chosen node.
+
+    The scheduler then knows no volume limit for that node.
+    """
     snapshot = cluster.snapshot
     registered = {
         (driver.name, entry.name)

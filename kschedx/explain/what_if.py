@@ -1,4 +1,4 @@
-"""WhatIf: whether a pod that fits no node would fit without certain other pods."""
+"""What-if checks of whether a pod that fits no node would fit without certain other pods."""
 
 from __future__ import annotations
 
@@ -20,32 +20,32 @@ from kschedx.fixes.edits.deletions import DeletePods
 from kschedx.fixes.fix import Fixes
 
 Place = Callable[[PodView, ClusterView], tuple[str, ...]]
-"""Replays the pod on a changed cluster: the node that it gets, several if they tie, or none."""
+"""A function that schedules a pod on a modified cluster and returns its best nodes, if any."""
 
 
 class AfterTerminating(Record):
-    """The pod fits once pods are gone that are already being deleted."""
+    """A what-if result: the pod fits once the pods that are already terminating are gone."""
 
     pods: tuple[TerminatingPod, ...]
     nodes: NodeNames
-    """The node that it then gets; several if the scheduler may choose any of them."""
+    """The node that the pod gets afterwards; several if the scheduler may choose any of them."""
 
 
 class Deadlock(Record):
-    """The pod fits only without pods of an older revision, which stay until it is Ready."""
+    """A rollout deadlock: the new pod fits only without old pods, which stay until it is Ready."""
 
     workload: ObjectName
-    """The Deployment."""
+    """The Deployment whose rollout is stuck."""
     max_unavailable: int
-    """How many pods may be missing during the rollout, rounded as the controller does."""
+    """The number of pods that may be unavailable in the rollout, rounded as the controller does."""
     pods: tuple[PodReference, ...]
-    """The older pods."""
+    """The Deployment's running pods of older revisions."""
     nodes: NodeNames
-    """The node that the pod gets without them."""
+    """The node that the pod would get without the older pods; several if they tie."""
 
     @published
     def message(self) -> str:
-        """The same in one sentence."""
+        """The rollout deadlock, described in one sentence."""
         older = "pod" if len(self.pods) == 1 else "pods"
         names = listed([pod.key for pod in self.pods])
         used_up = ", used up" if self.max_unavailable else ""
@@ -57,28 +57,28 @@ class Deadlock(Record):
 
     @published
     def command(self) -> str:
-        """Simulates the rollout step by step."""
+        """The kschedx command that simulates the rollout step by step."""
         return simulation(self.workload)
 
 
 class Outdated(Record):
-    """The pod has an old revision, and its StatefulSet does not replace it while it waits."""
+    """A pending pod of an old revision, which its StatefulSet does not replace automatically."""
 
     workload: ObjectName
-    """The StatefulSet."""
+    """The StatefulSet that owns the pod."""
     revision: str
     current_revision: str
     """The revision that the pod gets if it is recreated."""
     nodes: NodeNames
-    """The node that it then gets."""
+    """The node that the recreated pod would get; several if they tie."""
     rollout_completes: bool
-    """Whether the whole rollout then completes."""
+    """Whether the whole rollout completes once the pod is recreated."""
     partition: int = 0
-    """The partition that keeps the pod at its revision; 0 if none does."""
+    """The StatefulSet's partition if it keeps the pod at the old revision; otherwise 0."""
 
     @published
     def message(self) -> str:
-        """The same in one sentence."""
+        """One sentence on why the pod keeps its old revision, and where the new one would fit."""
         if self.partition:
             return (
                 f"StatefulSet {self.workload.name} keeps it at the old revision {self.revision} "
@@ -93,29 +93,32 @@ class Outdated(Record):
 
     @published
     def command(self) -> str:
-        """Simulates the rollout step by step."""
+        """The kschedx command that simulates the rollout step by step."""
         return simulation(self.workload)
 
 
 def simulation(workload: ObjectName) -> str:
-    """The command that simulates a workload's rollout."""
+    """Return the kschedx command that simulates a workload's rollout."""
     place = f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
     return kschedx("simulate-upgrade", place)
 
 
 class ByHand(Record):
-    """The pod fits without pods of lower priority that the scheduler does not evict."""
+    """A what-if result: the pod fits if lower-priority pods are deleted manually.
+
+    The scheduler does not preempt these pods.
+    """
 
     pods: tuple[str, ...]
-    """As "namespace/name"."""
+    """The pods ("namespace/name") that would have to be deleted."""
     nodes: NodeNames
-    """The node that the pod then gets."""
+    """The node that the pod would get after the deletions; several if they tie."""
     near: tuple[str, ...] = ()
-    """Pods that it must be near, and that preemption would evict as well."""
+    """Pods that the pending pod's affinity requires, but that preemption would evict too."""
 
 
 class WhatIf(Record):
-    """What replays on a slightly different cluster show; null if they show nothing."""
+    """Results of scheduling the pod without certain other pods; each is null if not applicable."""
 
     after_terminating: AfterTerminating | None = None
     deadlock: Deadlock | None = None
@@ -127,7 +130,7 @@ NOTHING = WhatIf()
 
 
 def what_if(attempt: Attempt, cluster: ClusterView, place: Place) -> WhatIf:
-    """Replays the pod without terminating pods, and without older pods of its own workload."""
+    """Try to schedule the pod without terminating pods, and without its workload's old pods."""
     if attempt.held is not None or attempt.prefilter is not None or attempt.winners:
         return NOTHING
     return WhatIf(
@@ -172,7 +175,7 @@ def _unready(pod: Pod) -> bool:
 
 
 def by_hand(attempt: Attempt, cluster: ClusterView, fixes: Fixes | None) -> ByHand | None:
-    """The first fix that only deletes or moves pods of lower priority."""
+    """Return the first fix that only deletes or moves lower-priority pods, if there is one."""
     pod = attempt.pod
     for fix in (*fixes.items, *fixes.avoid) if fixes is not None else ():
         deletions = [edit for edit in fix.edits if isinstance(edit, DeletePods)]
@@ -186,7 +189,7 @@ def by_hand(attempt: Attempt, cluster: ClusterView, fixes: Fixes | None) -> ByHa
 
 
 def _partners(attempt: Attempt, node: str, cluster: ClusterView) -> tuple[str, ...]:
-    """Pods that the dry run of preemption removes although this pod must run next to them."""
+    """Return the pods that preemption would remove although the pod's affinity requires them."""
     preemption = attempt.preemption
     if preemption is None or node not in nodes_without_partner(preemption):
         return ()
