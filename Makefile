@@ -59,6 +59,7 @@ generated: $(VENV)/.installed-dev
 	$(VENV)/bin/python -m tests.render.test_schema
 	$(VENV)/bin/python -m tests.render.test_screens
 	$(VENV)/bin/python -m tests.render.test_schedulers_page
+	$(VENV)/bin/python -m tests.gate.test_rule_table
 	$(VENV)/bin/python -m pytest -q tests/render tests/cases tests/simulate tests/compatibility --update-goldens
 
 picture: $(VENV)/.installed

@@ -13,12 +13,14 @@ from kschedx.api.words import listed
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.base import against_base
-from kschedx.gate.check import Replays, findings_of, in_both
+from kschedx.gate.check import Simulators, in_both, run_rules
 from kschedx.gate.delivery import ManifestChange, deliver, doubt_about
-from kschedx.gate.findings import UNCHECKED, Checked, Finding, worse_than
+from kschedx.gate.findings import Checked, Finding, worse_than
+from kschedx.gate.rules.cannot_lose_a_node import CannotLoseANode
+from kschedx.gate.rules.table import RULE
 from kschedx.gate.settings import Settings
 from kschedx.gate.targets import NEW
-from kschedx.gate.unchecked import custom_resources, not_rendered, unread
+from kschedx.gate.unchecked import UncheckedInput
 from kschedx.gate.volcano_jobs import new_jobs
 from kschedx.reports.check import CheckReport
 from kschedx.reports.upgrade import RolloutReport
@@ -48,21 +50,18 @@ def check(
         return simulate_upgrade(cluster, steps, setup, options, control_plane)
 
     settings = settings or Settings()
-    replays = Replays(control_plane, simulate)
-    node_loss = settings.node_loss and "cannot-lose-a-node" not in settings.disabled
-    find = partial(findings_of, replays=replays, with_node_loss=node_loss)
+    simulators = Simulators(control_plane, simulate)
+    node_loss = settings.node_loss and CannotLoseANode.code not in settings.disabled
+    find = partial(run_rules, simulators=simulators, with_node_loss=node_loss)
     delivery = deliver(change, snapshot, control_plane.server)
     manifests = delivery.manifests
-    findings, applied = find(delivery)
+    findings, applied = find(delivery, unchecked_input=UncheckedInput.of(change))
+    about_input = [finding for finding in findings if finding.about_input]
+    findings = [finding for finding in findings if not finding.about_input]
     if (doubt := doubt_about(delivery, change)) is not None:
         findings = in_both(findings, find(doubt.removing, with_fixes=False)[0], doubt)
     new, in_base = against_base(findings, change, delivery, find)
-    new = [
-        *new,
-        *not_rendered(manifests),
-        *unread(manifests),
-        *custom_resources(manifests, change.base),
-    ]
+    new += about_input
     judged = settings.judged(new)
     reported = worse_than(judged, accepted)
     targets = (Checked(t.shown, t.place, t.change) for t in applied.targets)
@@ -84,7 +83,7 @@ def check(
         accepted=len(judged) - len(reported),
         in_base=len(settings.judged(in_base)),
         compared_to_base=change.base is not None,
-        not_checked=tuple(sorted({f.object for f in new if f.rule in UNCHECKED})),
+        not_checked=tuple(sorted({f.object for f in new if RULE[f.rule].leaves_unchecked})),
         deleted=tuple(sorted(map(ObjectName.of, delivery.pruned))),
         seem_unchanged=delivery.seem_unchanged,
         skipped=manifests.skipped,

@@ -13,9 +13,9 @@ from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import with_objects_of
 from kschedx.gate.delivery import Delivery, ManifestChange, deliver, doubt_about
-from kschedx.gate.immutable import conflict, immutable
+from kschedx.gate.refusals import conflict_message, refusal_message, refused_fields
 from kschedx.gate.targets import NEW, Target
-from kschedx.gate.unchecked import custom_resources
+from kschedx.gate.unchecked import UncheckedInput
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
@@ -54,7 +54,9 @@ def simulate_manifests(
     answer = _simulated(delivery, chosen, selection, setup, options)
     completing = {name for name, outcome in _outcomes(answer).items() if not outcome.stops}
     reasons = {
-        t.shown: conflict(t) for t in delivery.targets if t.conflicts and t.shown in completing
+        t.shown: conflict_message(t)
+        for t in delivery.targets
+        if t.conflicts and t.shown in completing
     }
     if doubt is not None:
         quick = replace(options, fixes=False, undo=False)
@@ -62,7 +64,9 @@ def simulate_manifests(
         refused = next((each[0] for each in refusals if each), "")
         for name, reason in _differences(answer, other, refused):
             reasons[name] = " ".join((reason, *doubt.reasons))
-    custom = (finding.object for finding in custom_resources(change.manifests, change.base))
+    custom = (
+        ObjectName(c.kind, c.namespace, c.name) for c in UncheckedInput.of(change).custom_resources
+    )
     return replace(_not_checked(answer, reasons), not_checked=(*_run_once(delivery), *custom))
 
 
@@ -108,9 +112,9 @@ def _chosen(ways: Sequence[Delivery], change: ManifestChange, selection: Selecti
 
 def _refusals(delivery: Delivery, selection: Selection) -> Iterator[str]:
     named = None if selection.stored is None else ObjectName.of(selection.stored)
-    for finding in immutable(delivery):
-        if finding.rule == "immutable-field" and named in (None, finding.object):
-            yield f"{finding.object}: {finding.message}"
+    for name, refused in refused_fields(delivery):
+        if named in (None, name):
+            yield f"{name}: {refusal_message(refused)}"
 
 
 def _simulated(

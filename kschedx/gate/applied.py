@@ -62,7 +62,7 @@ class Applied(Record, dict=True):
     """What applying the manifests comes to."""
 
     delivery: Delivery
-    written: Snapshot
+    with_non_workloads: Snapshot
     """Today's cluster with the deletions, and with everything of the manifests that has no pods."""
     refused: Mapping[ObjectName, tuple[Refusal, ...]]
     """What the API server would not take."""
@@ -75,8 +75,8 @@ class Applied(Record, dict=True):
     """Whether to search fixes. Findings that are only compared with others need none."""
 
     @property
-    def today(self) -> Snapshot:
-        return self.delivery.today
+    def before(self) -> Snapshot:
+        return self.delivery.before
 
     @property
     def targets(self) -> tuple[Target, ...]:
@@ -99,7 +99,7 @@ class Applied(Record, dict=True):
         return {live.key: target for target in self.targets for live in self.pods(target)}
 
     @property
-    def played(self) -> Iterator[Target]:
+    def new_or_scaled(self) -> Iterator[Target]:
         """Targets whose pods were placed here."""
         for target in self.targets:
             if target.change in (NEW, SCALED) and target.shown not in self.refused:
@@ -131,7 +131,7 @@ class Applied(Record, dict=True):
     @cached_property
     def for_new_pods(self) -> Applied:
         """This, or `rolled_out` if rollouts free what new pods need, and do not need it themselves."""
-        if self._all_run(self.played) or all(map(only_grows, self.changed)):
+        if self._all_run(self.new_or_scaled) or all(map(only_grows, self.changed)):
             return self
         return self.rolled_out if self.rolled_out._all_run(self.changed) else self
 
@@ -179,15 +179,17 @@ def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool =
 def _simulated(start: Applied, rolling: Sequence[Target] = ()) -> Applied:
     """`rolling`: changed workloads that are written too, after the new ones."""
     control_plane, release = start.control_plane, start.control_plane.server
-    world = _AppliedWorld(control_plane, start.written, Timing()) if rolling else start.world
+    world = (
+        _AppliedWorld(control_plane, start.with_non_workloads, Timing()) if rolling else start.world
+    )
     claims = start.delivery.manifests.objects.all(PersistentVolumeClaim).values()
     world.create_claims(defaulted(claim, release) for claim in claims)
     simulation = Simulation(world)
     simulation.start()
-    new = list(start.played)
+    new = list(start.new_or_scaled)
     jobs = {t.owner: pods_of_job(t.item) for t in new if isinstance(t.item, Job)}
     world.active_at_first = {**world.active_at_first, **jobs}
-    admission = Admission(start.written, release)
+    admission = Admission(start.with_non_workloads, release)
     for target in new:
         if isinstance(target.item, Pod):
             world.create(admitted(target.item, admission, f"applied-{target.item.key}"), None)

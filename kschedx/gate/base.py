@@ -8,7 +8,8 @@ from kschedx.api.record import replace
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.delivery import Delivery, ManifestChange, deliver
-from kschedx.gate.findings import RULE, UNCHECKED, Finding, is_error, worse_than
+from kschedx.gate.findings import Finding, worse_than
+from kschedx.gate.rules.table import RULE, is_error
 from kschedx.gate.targets import CHANGED
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import key_of
@@ -23,7 +24,7 @@ def against_base(
     """The findings that are new, and those that are no worse than with the base."""
     if change.base is None:
         return list(findings), []
-    base = deliver(ManifestChange(change.base), delivery.today, delivery.applier.server)
+    base = deliver(ManifestChange(change.base), delivery.before, delivery.applier.server)
     known, with_base = find(base, with_fixes=False)
     new = worse_than(findings, _known(known, base, delivery.manifests))
     excused = [finding for finding in findings if finding not in new]
@@ -48,7 +49,7 @@ def _known(findings: Sequence[Finding], base: Delivery, manifests: Manifests) ->
         finding
         for finding in findings
         if not (finding.object in anew and is_error(finding))
-        and not (finding.object in changed and finding.rule in UNCHECKED)
+        and not (finding.object in changed and RULE[finding.rule].leaves_unchecked)
     ]
 
 

@@ -2,69 +2,47 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Sequence
 
 from kschedx.api.record import Record, replace
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied, apply
 from kschedx.gate.delivery import Delivery, Doubt
-from kschedx.gate.drains import drains, node_loss
-from kschedx.gate.findings import RULE, Finding, is_error
-from kschedx.gate.hooks import hooks
-from kschedx.gate.immutable import immutable
-from kschedx.gate.next_rollout import NEXT_ROLLOUT, next_rollouts
-from kschedx.gate.pending import (
-    at_named_node,
-    evicting,
-    not_replayed,
-    over_quota,
-    refused,
-    unknown_fields,
-    without_node,
-    without_volume,
-)
-from kschedx.gate.rollouts import Simulate, rollouts
-from kschedx.gate.volcano_jobs import volcano_jobs
+from kschedx.gate.findings import Finding
+from kschedx.gate.hooks import check_hooks
+from kschedx.gate.next_rollout import NEXT_ROLLOUT
+from kschedx.gate.rollouts import Simulate
+from kschedx.gate.rules.not_checked import NotChecked
+from kschedx.gate.rules.rule import CheckContext
+from kschedx.gate.rules.table import RULES, is_error
+from kschedx.gate.unchecked import UncheckedInput
 from kschedx.simulate.control_plane import ControlPlane
 
 
-class Replays(Record):
-    """Whom to ask what would happen."""
+class Simulators(Record):
+    """The control plane and the rollout simulation that the rules use."""
 
     control_plane: ControlPlane
     simulate: Simulate
 
 
-PENDING: tuple[Callable[[Applied], Iterator[Finding]], ...] = (
-    refused,
-    over_quota,
-    without_node,
-    at_named_node,
-    without_volume,
-    evicting,
-    unknown_fields,
-    not_replayed,
-)
-"""Rules that look at new pods."""
-
-
-def findings_of(
-    delivery: Delivery, replays: Replays, *, with_node_loss: bool = False, with_fixes: bool = True
+def run_rules(
+    delivery: Delivery,
+    simulators: Simulators,
+    *,
+    unchecked_input: UncheckedInput | None = None,
+    with_node_loss: bool = False,
+    with_fixes: bool = True,
 ) -> tuple[list[Finding], Applied]:
-    """All that is wrong with one set, not judged yet, each with its place."""
-    applied = apply(delivery, replays.control_plane, with_fixes=with_fixes)
-    findings = [finding for rule in PENDING for finding in rule(applied.for_new_pods)]
-    findings += drains(applied)
-    findings += rollouts(applied, replays.simulate)
-    stuck = {finding.object for finding in findings if RULE[finding.rule].stops_pods}
-    findings += next_rollouts(applied, replays.simulate, stuck)
-    findings += hooks(applied, PENDING)
-    findings += immutable(delivery)
-    findings += volcano_jobs(applied, delivery.manifests)
-    if with_node_loss:
-        findings += node_loss(applied)
+    """Simulate the change and run all rules. The findings have places, but no severities yet."""
+    applied = apply(delivery, simulators.control_plane, with_fixes=with_fixes)
+    rules = sorted(RULES, key=lambda rule: rule.scope)
+    context = CheckContext(
+        applied, simulators.simulate, rules, unchecked_input or UncheckedInput(), with_node_loss
+    )
     places = {ObjectName.of(i): delivery.manifests.source(i) for i in delivery.manifests.items}
-    return [replace(f, place=places.get(f.object, f.place)) for f in findings], applied
+    findings = (*context.findings(), *check_hooks(context))
+    return [replace(f, place=f.place or places.get(f.object)) for f in findings], applied
 
 
 def in_both(keeping: Sequence[Finding], removing: Sequence[Finding], doubt: Doubt) -> list[Finding]:
@@ -72,7 +50,7 @@ def in_both(keeping: Sequence[Finding], removing: Sequence[Finding], doubt: Doub
 
     An error of only one way is not checked, unless the other way fails for that object too.
     """
-    found = {f.key: f for f in removing if f.rule == "not-checked"}
+    found = {f.key: f for f in removing if f.rule == NotChecked.code}
     found |= {f.key: f for f in keeping if not is_error(f)}
     ways = ("stays", keeping, removing), ("is removed", removing, keeping)
     for what, own, other in ways:
@@ -88,7 +66,7 @@ def in_both(keeping: Sequence[Finding], removing: Sequence[Finding], doubt: Doub
             else:
                 details, place = tuple(doubt.reasons), finding.place
                 reported = Finding(
-                    "not-checked", finding.object, message, details, about="removals", place=place
+                    NotChecked.code, finding.object, message, details, about="removals", place=place
                 )
             found.setdefault(reported.key, reported)
     return list(found.values())

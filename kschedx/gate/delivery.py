@@ -13,14 +13,14 @@ from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume
 from kschedx.api.words import listed
-from kschedx.api.workloads import Namespace
+from kschedx.api.workloads import Job, Namespace
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deliverers import ARGO_CD, ARGO_CD_HOOK, UNKNOWN, has_option, release_of
 from kschedx.gate.deletion import being_deleted
 from kschedx.gate.targets import SAME, Target, targets
 from kschedx.snapshot.admission.apply import Applier, has_all_fields
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners
-from kschedx.snapshot.files.hooks import HookRules
+from kschedx.snapshot.files.hooks import Hook, HookRules
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.kinds import APPLIED, ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot, key_of
@@ -44,7 +44,7 @@ class ManifestChange(Record):
 class Delivery(Record, dict=True):
     """One way in which a change may be applied."""
 
-    today: Snapshot
+    before: Snapshot
     manifests: Manifests
     applier: Applier
     targets: tuple[Target, ...]
@@ -57,7 +57,7 @@ class Delivery(Record, dict=True):
     def cluster(self) -> Snapshot:
         """Today's cluster once the deletions are sent: their pods are still stopping."""
         recreated = (target.replaces for target in self.targets if target.replaces is not None)
-        return being_deleted(self.today, (*self.pruned, *recreated))
+        return being_deleted(self.before, (*self.pruned, *recreated))
 
     @property
     def seem_unchanged(self) -> tuple[ObjectName, ...]:
@@ -68,9 +68,16 @@ class Delivery(Record, dict=True):
             for target in self.targets
             if isinstance(target.before, ROLLED_OUT)
             and target.change == SAME
-            and not has_all_fields(target.before, self.today)
+            and not has_all_fields(target.before, self.before)
             and base.get(type(target.before), key_of(target.before)) is None
         )
+
+    def earlier_run(self, hook: Hook) -> Job | None:
+        """Return the finished Job of the hook's earlier run, if the delete policy keeps it."""
+        job = self.before.get(type(hook.item), key_of(hook.item))
+        if not hook.keeps_earlier_run or not isinstance(job, Job) or job.status.active:
+            return None
+        return job if job.status.succeeded or job.status.failed else None
 
     def notes(self) -> Iterator[str]:
         """What is deleted, and what is assumed about the stored workloads."""
@@ -129,7 +136,7 @@ def _applied_last(change: ManifestChange, today: Snapshot) -> list[Object]:
 def _pruned(change: ManifestChange, last: Sequence[Object], delivery: Delivery) -> Iterator[Object]:
     for item in last:
         kind, key = type(item), key_of(item)
-        stored = delivery.today.get(kind, key)
+        stored = delivery.before.get(kind, key)
         if (
             stored is None
             or isinstance(stored, _OUTLIVE_DELETION)
@@ -137,7 +144,7 @@ def _pruned(change: ManifestChange, last: Sequence[Object], delivery: Delivery) 
             or delivery.manifests.hook_rules.events(item)
         ):
             continue
-        owners = field_owners(stored, delivery.today)
+        owners = field_owners(stored, delivery.before)
         deliverer = (owners if isinstance(stored, APPLIED) else delivery.release).deliverer
         # Without a base, the manifests may be only a part of their release.
         certain = deliverer.keeps_releases and change.base is not None
@@ -158,7 +165,7 @@ class Doubt(Record):
 
 def doubt_about(keeping: Delivery, change: ManifestChange) -> Doubt | None:
     """None if it is known what the change removes."""
-    removing = deliver(change, keeping.today, keeping.applier.server, removes_in_doubt=True)
+    removing = deliver(change, keeping.before, keeping.applier.server, removes_in_doubt=True)
     pairs = zip(keeping.targets, removing.targets, strict=False)
     changed = [str(one.shown) for one, other in pairs if one != other]
     pruned = [str(ObjectName.of(item)) for item in removing.pruned if item not in keeping.pruned]

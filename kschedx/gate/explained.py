@@ -18,7 +18,7 @@ from kschedx.fixes.fix import Fix
 from kschedx.fixes.search import fixes_for_pod
 
 VOLUME_PLUGINS: Final = frozenset({"VolumeBinding", "VolumeRestrictions", "VolumeZone"})
-_MOST_LINES: Final = 6
+_MAX_CAUSE_LINES: Final = 6
 
 
 class Diagnosis(Record):
@@ -28,7 +28,7 @@ class Diagnosis(Record):
     explanation: Explanation
 
     @property
-    def undecided(self) -> str:
+    def unknown_reason(self) -> str:
         """Why the scheduler's verdict is not known; empty where it is."""
         attempt = self.attempt
         if attempt.held is not None or attempt.error:
@@ -59,13 +59,13 @@ class Diagnosis(Record):
         """What rules the nodes out, most nodes first; whether eviction would help."""
         explanation = self.explanation
         blockers = explanation.blockers
-        for blocker in blockers[:_MOST_LINES]:
+        for blocker in blockers[:_MAX_CAUSE_LINES]:
             message = blocker.cause.message
             closest = f"closest {blocker.nearest}: {message}" if len(blocker.nodes) > 1 else message
             names = counted(len(blocker.nodes), "node")
             yield f"{names}: {blocker.subject} ({closest})"
-        if len(blockers) > _MOST_LINES:
-            yield f"and {counted(len(blockers) - _MOST_LINES, 'more cause')}"
+        if len(blockers) > _MAX_CAUSE_LINES:
+            yield f"and {counted(len(blockers) - _MAX_CAUSE_LINES, 'more cause')}"
         for remark in explanation.remarks:
             if remark.code == "claim-template":
                 yield remark.message
@@ -76,13 +76,13 @@ class Diagnosis(Record):
             yield f"scheduler message: {explanation.scheduler_message}"
 
 
-def explained(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Diagnosis:
+def diagnose(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Diagnosis:
     """Every rule asked on every node."""
     attempt = scheduler.attempt(pod, cluster)
     return Diagnosis(attempt, explain(attempt, cluster))
 
 
-def proven_fix(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Fix | None:
+def find_fix(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Fix | None:
     """The cheapest fix that gets the pod a node; None if none was found."""
     if not fixable(attempt):
         return None

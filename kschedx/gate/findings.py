@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from enum import StrEnum
-from types import MappingProxyType
-from typing import Final
 
-from kschedx.api.published import published
-from kschedx.api.record import Record
+from kschedx.api.published import Hidden, published
+from kschedx.api.record import Record, replace
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix
 from kschedx.gate.targets import Change
@@ -36,54 +34,6 @@ class FailOn(StrEnum):
     NOT_CHECKED = "not-checked"
     NEVER = "never"
 
-    def fails(self, finding: Finding) -> bool:
-        if self is FailOn.NOT_CHECKED:
-            return finding.rule in UNCHECKED or FailOn.WARNING.fails(finding)
-        return self is not FailOn.NEVER and finding.severity.at_least(Severity(self.value))
-
-
-class Rule(Record):
-    """One kind of finding."""
-
-    code: str
-    """Kebab-case, names the cause; never changes."""
-    severity: Severity
-    meaning: str
-    stops_pods: bool = False
-    """The workload's pods do not all run, so it has no next rollout to check."""
-
-
-RULES: Final[tuple[Rule, ...]] = (
-    Rule("unschedulable", Severity.ERROR, "Replicas that no node can take", stops_pods=True),
-    Rule("not-created", Severity.ERROR, "Pods that the API server would refuse", stops_pods=True),
-    Rule("immutable-field", Severity.ERROR, "A change that the API server would refuse"),
-    Rule("field-conflict", Severity.ERROR, "A change of a field that somebody else has set"),
-    Rule(
-        "claim-unusable",
-        Severity.ERROR,
-        "Pods that wait for a volume that they cannot use",
-        stops_pods=True,
-    ),
-    Rule("not-rendered", Severity.ERROR, "A kustomization or Helm chart that was not rendered"),
-    Rule(
-        "rollout-deadlock",
-        Severity.ERROR,
-        "A change that stops and never completes",
-        stops_pods=True,
-    ),
-    Rule("can-never-roll", Severity.ERROR, "A workload that runs but can never be updated"),
-    Rule("rollout-at-risk", Severity.WARNING, "A change that stops in some order of events"),
-    Rule("preempts", Severity.WARNING, "Pods that would evict others"),
-    Rule("blocks-drain", Severity.WARNING, "A disruption budget that keeps a node from draining"),
-    Rule("cannot-lose-a-node", Severity.WARNING, "Pods without a place if their node is lost"),
-    Rule("steals-slot", Severity.WARNING, "A waiting pod that takes the room of a rolling set"),
-    Rule("unknown-field", Severity.NOTE, "A field that the scheduler does not know, and ignores"),
-    Rule("not-checked", Severity.NOTE, "What could not be decided"),
-)
-RULE: Final[Mapping[str, Rule]] = MappingProxyType({rule.code: rule for rule in RULES})
-UNCHECKED: Final = frozenset({"not-checked", "not-rendered"})
-"""The rules that say that an object was not checked."""
-
 
 class Finding(Record):
     """One rule that one object violates."""
@@ -108,6 +58,12 @@ class Finding(Record):
     """What the cause does to this object, such as "2 of 3 pods get no node"."""
     cause: tuple[str, ...] = ()
     """Message and details that other objects may share; empty if they concern this one alone."""
+    about_input: Hidden[bool] = False
+    """Whether the finding is about input that could not be checked. A base never hides it."""
+
+    def as_hook(self, event: str) -> Finding:
+        """Return the finding with a message that says that its object is a hook of this event."""
+        return replace(self, message=f"as a {event} hook: {self.message}")
 
     @property
     def key(self) -> tuple[str, str, str]:
@@ -142,11 +98,6 @@ class Checked(Record):
     """Where it begins in the manifests."""
     change: Change
     """Compared with the cluster."""
-
-
-def is_error(finding: Finding) -> bool:
-    """Whether its rule is an error, unless the settings say otherwise."""
-    return RULE[finding.rule].severity is Severity.ERROR
 
 
 def position(place: Source | None) -> str:

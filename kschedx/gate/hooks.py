@@ -2,101 +2,86 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
 from kschedx.api.meta import Object
 from kschedx.api.record import replace
-from kschedx.api.workloads import Job
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.deliverers import ARGO_CD, UNKNOWN
-from kschedx.gate.applied import Applied, apply
+from kschedx.ecosystem.deliverers import UNKNOWN
+from kschedx.gate.applied import apply
 from kschedx.gate.deletion import being_deleted
 from kschedx.gate.delivery import Delivery
 from kschedx.gate.findings import Finding
+from kschedx.gate.rules.rollout_at_risk import RolloutAtRisk
+from kschedx.gate.rules.rule import CheckContext, RuleScope
+from kschedx.gate.rules.unschedulable import Unschedulable
 from kschedx.gate.targets import WITH_PODS, targets
 from kschedx.snapshot.admission.apply import Applier
-from kschedx.snapshot.admission.validation import immutable_in_workload
 from kschedx.snapshot.files.hooks import Hook, HookRules
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
-Rules = Sequence[Callable[[Applied], Iterator[Finding]]]
-
 _NO_HOOKS: Final = HookRules(replace(UNKNOWN, hooks=()))
 
 
-def hooks(applied: Applied, rules: Rules) -> Iterator[Finding]:
-    """The findings of these rules about the pods of hooks, and hooks that cannot be created."""
-    delivery = applied.delivery
+def check_hooks(context: CheckContext) -> Iterator[Finding]:
+    """Run the rules about pods for each group of hooks, on the cluster as it is at that time."""
+    delivery = context.applied.delivery
     for _, group in groupby(delivery.manifests.hooks, key=lambda hook: hook.group):
-        running = []
-        for hook in group:
-            earlier = delivery.today.get(type(hook.item), key_of(hook.item))
-            if hook.keeps_earlier_run and isinstance(earlier, Job) and _has_ended(earlier):
-                yield from _beside_earlier_run(hook, earlier, delivery)
-            else:
-                running.append(hook)
-        if running and running[0].before:
-            yield from _findings(applied, delivery.today, running, rules)
-        elif running:
-            yield from _after(applied, running, rules)
+        hooks = [hook for hook in group if delivery.earlier_run(hook) is None]
+        if hooks and hooks[0].before:
+            yield from _check_group(context, delivery.before, hooks)
+        elif hooks:
+            yield from _check_post_hooks(context, hooks)
 
 
-def _has_ended(job: Job) -> bool:
-    return not job.status.active and bool(job.status.succeeded or job.status.failed)
+def _check_post_hooks(context: CheckContext, hooks: Sequence[Hook]) -> Iterator[Finding]:
+    """Check hooks that start after the manifests are applied.
 
-
-def _beside_earlier_run(hook: Hook, earlier: Job, delivery: Delivery) -> Iterator[Finding]:
-    """Helm 3 creates a hook. The others apply it, which does nothing to an equal Job."""
-    applies = delivery.release.server_side or delivery.manifests.hook_rules.deliverer is ARGO_CD
-    update = delivery.applier.update(earlier, hook.item)
-    if not (applies and earlier.status.succeeded) or any(immutable_in_workload(earlier, update)):
-        sentence = "it still exists from an earlier run, and its delete policy keeps it"
-        yield _at(hook.event, Finding("not-created", ObjectName.of(earlier), sentence))
-
-
-def _after(applied: Applied, running: Sequence[Hook], rules: Rules) -> Iterator[Finding]:
-    """Argo CD and helm --wait start these hooks after the rollouts. Otherwise they start at once."""
-    late = _findings(applied, applied.rolled_out.after, running, rules)
+    Argo CD and helm --wait start them after the rollouts. Otherwise they start at once.
+    """
+    applied = context.applied
+    late = _check_group(context, applied.rolled_out.after, hooks)
     at_once = late
-    if late and applied.rolled_out is not applied and running[0].alone:
-        at_once = _findings(applied, applied.after, running, rules)
+    if late and applied.rolled_out is not applied and hooks[0].alone:
+        at_once = _check_group(context, applied.after, hooks)
     keys = {finding.key for finding in at_once}
     for finding in late:
-        if finding.key in keys or finding.rule != "unschedulable":
+        if finding.key in keys or finding.rule != Unschedulable.code:
             yield finding
         else:
             message = f"if it starts after the rollouts, as with helm --wait: {finding.message}"
-            yield replace(finding, rule="rollout-at-risk", message=message, cause=())
+            yield replace(finding, rule=RolloutAtRisk.code, message=message, cause=())
 
 
-def _findings(
-    applied: Applied, start: Snapshot, running: Sequence[Hook], rules: Rules
-) -> list[Finding]:
-    earlier = (start.get(type(hook.item), key_of(hook.item)) for hook in running)
+def _check_group(context: CheckContext, start: Snapshot, hooks: Sequence[Hook]) -> list[Finding]:
+    """Create the hooks in the cluster `start`, and return the findings about their pods."""
+    applied = context.applied
+    earlier = (start.get(type(hook.item), key_of(hook.item)) for hook in hooks)
     start = being_deleted(start, [item for item in earlier if item is not None])
-    manifests = _only(applied.delivery.manifests, running)
+    manifests = _only(applied.delivery.manifests, hooks)
     applier = Applier(start, manifests.written, applied.control_plane.server)
     delivery = Delivery(start, manifests, applier, targets(manifests, applier))
-    moment = apply(delivery, applied.control_plane, with_fixes=applied.with_fixes)
-    events = {ObjectName.of(hook.item): hook.event for hook in running}
-    found = (finding for rule in rules for finding in rule(moment))
-    return [_at(events[finding.object], finding) for finding in found if finding.object in events]
+    with_hooks = apply(delivery, applied.control_plane, with_fixes=applied.with_fixes)
+    rules = [
+        rule
+        for rule in context.rules
+        if rule.scope in (RuleScope.POD_CREATION, RuleScope.PLACEMENT)
+    ]
+    findings = CheckContext(with_hooks, context.simulate, rules).findings()
+    events = {ObjectName.of(hook.item): hook.event for hook in hooks}
+    return [f.as_hook(events[f.object]) for f in findings if f.object in events]
 
 
-def _at(event: str, finding: Finding) -> Finding:
-    return replace(finding, message=f"as a {event} hook: {finding.message}")
-
-
-def _only(manifests: Manifests, running: Sequence[Hook]) -> Manifests:
+def _only(manifests: Manifests, hooks: Sequence[Hook]) -> Manifests:
     """These hooks and the objects without pods, such as claims, that are hooks too."""
     objects: dict[type[Object], dict[str, Object]] = {
         kind: {key: item for key, item in items.items() if manifests.hook_rules.events(item)}
         for kind, items in manifests.objects.objects.items()
         if kind not in WITH_PODS
     }
-    for hook in running:
+    for hook in hooks:
         objects.setdefault(type(hook.item), {})[key_of(hook.item)] = hook.item
     return Manifests(Snapshot(objects, sources=manifests.written.sources), hook_rules=_NO_HOOKS)

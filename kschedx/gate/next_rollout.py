@@ -12,16 +12,16 @@ from typing import Final
 from kschedx.api.change import replaced
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, Volume
-from kschedx.api.record import replace
+from kschedx.api.record import Record, replace
 from kschedx.api.workloads import DaemonSet, Deployment
 from kschedx.cluster.ownership import ONE_PER_NODE, WORKLOADS, Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.replicas import deployment_limits, replicas_of
 from kschedx.cluster.views import PodView
+from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import Applied
-from kschedx.gate.explained import for_manifests
 from kschedx.gate.findings import Finding
-from kschedx.gate.rollouts import RolloutResult, Simulate, proved
+from kschedx.gate.rollouts import Simulate, first_complete_fix, proved
 from kschedx.gate.targets import CHANGED, SAME, Target, strategy_of
 from kschedx.simulate.autoscaler import node_doubt, scale_up
 from kschedx.simulate.scenarios.rollout.change import Rollable, touched
@@ -32,10 +32,25 @@ NEXT_ROLLOUT: Final = "next rollout"
 """What the findings of this module are about."""
 
 
-def next_rollouts(
+class NextRolloutProblem(Record):
+    """A workload whose pods run, but that lacks the capacity for the extra pod of a rollout."""
+
+    target: Target
+    outcome: RolloutOutcome
+    """DEADLOCK if the rollout stops even without other workloads, else AT_RISK or NOT_CHECKED."""
+    reason: str
+    fix: Fix | None = None
+
+    def finding(self, code: str, headline: str) -> Finding:
+        """Return the finding about the next rollout, for the rule with this code."""
+        message = f"{headline}: {self.reason}"
+        return Finding(code, self.target.shown, message, fix=self.fix, about=NEXT_ROLLOUT)
+
+
+def next_rollout_problems(
     applied: Applied, simulate: Simulate, stuck: Collection[ObjectName]
-) -> Iterator[Finding]:
-    """`stuck`: workloads that already do not get as far as a next rollout."""
+) -> Iterator[NextRolloutProblem]:
+    """Yield the workloads whose next rollout may stop, except those that are `stuck` already."""
     for target in applied.targets:
         item = target.item
         start = applied if target.change == CHANGED else applied.for_new_pods
@@ -63,7 +78,7 @@ def _needs_room(item: Rollable) -> bool:
 
 def _next(
     applied: Applied, target: Target, item: Rollable, simulate: Simulate
-) -> Iterator[Finding]:
+) -> Iterator[NextRolloutProblem]:
     steps = [touched(item)]
     if target.change == CHANGED:
         steps.insert(0, item)
@@ -75,12 +90,13 @@ def _next(
         lacks = now.worst.reason if now.outcome.finding else ""
     else:  # the same answer without a simulation
         lacks = _lacks(applied, target)
-    if lacks and (doubt := _doubt(applied, target)):
-        sentence = f"its next rollout needs one more pod: {doubt}"
-        yield Finding("not-checked", target.shown, sentence, about=NEXT_ROLLOUT)
+    if lacks and (unknown_reason := _doubt(applied, target)):
+        yield NextRolloutProblem(target, RolloutOutcome.NOT_CHECKED, unknown_reason)
     elif lacks:
         alone = simulate(_alone(applied, target.owner), *steps, with_fixes=applied.with_fixes)
-        yield _finding(target, alone, lacks)
+        outcome = alone.outcome if alone.outcome.finding else RolloutOutcome.AT_RISK
+        reason = alone.worst.reason if alone.outcome.finding else lacks
+        yield NextRolloutProblem(target, outcome, reason, first_complete_fix(alone))
 
 
 def _has_claim(volume: Volume) -> bool:
@@ -117,26 +133,6 @@ def _lacks(applied: Applied, target: Target) -> str:
             why = f", and {new_node.headline}" if new_node is not None and new_node.headline else ""
             return f"no node has room for one more pod{why}"
     return ""
-
-
-def _finding(target: Target, alone: RolloutResult, lacks: str) -> Finding:
-    """`alone`: the rollout if nothing else took room. `lacks`: why it stops as things are."""
-    never = alone.outcome is RolloutOutcome.DEADLOCK
-    if alone.outcome.finding:
-        lacks = alone.worst.reason
-    sentence = (
-        "its pods can run, but no later rollout can complete"
-        if never
-        else "with the cluster as it is now, its next rollout would get stuck"
-    )
-    fix = next((for_manifests(fix) for fix in alone.fixes if fix.complete), None)
-    return Finding(
-        "can-never-roll" if never else "rollout-at-risk",
-        target.shown,
-        f"{sentence}: {lacks}",
-        fix=fix,
-        about=NEXT_ROLLOUT,
-    )
 
 
 def _alone(applied: Applied, owner: Owner) -> Snapshot:

@@ -8,7 +8,8 @@ from typing import Any, Final
 
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.record import Record, field, replace
-from kschedx.gate.findings import RULE, FailOn, Finding, Severity
+from kschedx.gate.findings import FailOn, Finding, Severity
+from kschedx.gate.rules.table import RULE
 
 FILE: Final = ".kschedx.yaml"
 _FIELDS: Final = ("severity", "disable", "failOn", "baseline", "nodeLoss")

@@ -1,53 +1,34 @@
-"""not-rendered and not-checked: what makes pods in the manifests, but could not be checked."""
+"""The parts of the input that lead to pods but cannot be checked."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Sequence
 from typing import Final
 
-from kschedx.cluster.references import ObjectName
-from kschedx.fixes.commands import check_output_of
-from kschedx.gate.findings import Finding
-from kschedx.snapshot.files.manifests import Manifests
+from kschedx.api.record import Record
+from kschedx.gate.delivery import ManifestChange
+from kschedx.snapshot.files.custom_resources import CustomResource
+from kschedx.snapshot.files.manifest_builder import Unread
+from kschedx.snapshot.files.unrendered import Unrendered
 
-_UNRENDERED: Final = "not checked, because it must be rendered first"
-_OF_OPERATOR: Final = "the pods that an operator creates for a custom resource are not checked"
-
-
-def not_rendered(manifests: Manifests) -> Iterator[Finding]:
-    """Known findings never hide these: nobody knows what is in them."""
-    for item in manifests.unrendered:
-        yield Finding(
-            "not-rendered",
-            ObjectName(item.tool, "", item.folder),
-            _UNRENDERED,
-            cause=(_UNRENDERED,),
-            place=item.source,
-            command=check_output_of(item.arguments),
-        )
+MUST_BE_RENDERED: Final = "not checked, because it must be rendered first"
 
 
-def unread(manifests: Manifests) -> Iterator[Finding]:
+class UncheckedInput(Record):
+    """The parts of the input that lead to pods but cannot be checked."""
+
+    unrendered: Sequence[Unrendered] = ()
+    """The kustomizations and Helm charts."""
+    skipped: Sequence[Unread] = ()
     """The patches and templates that --skip-other-files has skipped."""
-    for item in manifests.unread:
-        name, message = ObjectName(item.kind, item.namespace, item.name), item.why
-        yield Finding(
-            "not-checked", name, message, about="skipped", cause=(message,), place=item.source
-        )
+    custom_resources: Sequence[CustomResource] = ()
+    """The custom resources that create pods, except those that are the same in the base."""
 
-
-def custom_resources(manifests: Manifests, base: Manifests | None = None) -> Iterator[Finding]:
-    """The custom resources that make pods, unless they are the same in the base."""
-    same = [] if base is None else [item.value for item in base.custom]
-    for item in manifests.custom:
-        if item.makes_pods and item.value not in same:
-            message = _UNRENDERED if item.renderer else _OF_OPERATOR
-            yield Finding(
-                "not-checked",
-                ObjectName(item.kind, item.namespace, item.name),
-                message,
-                about="custom resource",
-                cause=(message,),
-                place=item.source,
-                command=check_output_of(item.renderer) if item.renderer else "",
-            )
+    @classmethod
+    def of(cls, change: ManifestChange) -> UncheckedInput:
+        manifests = change.manifests
+        in_base = [] if change.base is None else [item.value for item in change.base.custom]
+        custom = [
+            item for item in manifests.custom if item.makes_pods and item.value not in in_base
+        ]
+        return cls(manifests.unrendered, manifests.unread, custom)

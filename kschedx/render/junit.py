@@ -44,7 +44,7 @@ def _case(
     case = ElementTree.Element("testcase", {"name": _clean(str(name)), "classname": where})
     others = []
     for finding in findings:
-        if report.fail_on.fails(finding):
+        if report.fails(finding):
             attributes = {"type": finding.rule, "message": _clean(finding.message)}
             failure = ElementTree.SubElement(case, "failure", attributes)
             failure.text = _clean(_body(finding))

@@ -11,7 +11,9 @@ from urllib.parse import quote
 
 import msgspec
 
-from kschedx.gate.findings import RULES, Finding, Rule
+from kschedx.gate.findings import Finding
+from kschedx.gate.rules.rule import CheckRule
+from kschedx.gate.rules.table import RULES
 from kschedx.reports.check import CheckReport
 from kschedx.snapshot.snapshot import Source
 
@@ -46,11 +48,11 @@ def render_sarif(report: CheckReport, version: str) -> str:
     return msgspec.json.format(msgspec.json.encode(log), indent=2).decode() + "\n"
 
 
-def _rule(rule: Rule) -> dict[str, Any]:
+def _rule(rule: CheckRule) -> dict[str, Any]:
     return {
         "id": rule.code,
         "name": "".join(part.capitalize() for part in rule.code.split("-")),
-        "shortDescription": {"text": rule.meaning},
+        "shortDescription": {"text": rule.summary},
         "defaultConfiguration": {"level": rule.severity.value},
         "properties": {"tags": ["kubernetes", "scheduling"], "precision": "very-high"},
     }

@@ -122,11 +122,13 @@ class CheckReport(Report, kw_only=True):
     @published
     def message(self) -> str:
         """Such as "2 errors and 1 warning in 5 workloads, checked against 12 nodes"."""
+        from kschedx.gate.rules.not_checked import NotChecked  # slow, and only `check` needs it
+
         new = "new " if self.compared_to_base else ""
         counts = Counter(
             finding.severity
             for finding in self.findings
-            if finding.rule != "not-checked" or finding.severity is not Severity.NOTE
+            if finding.rule != NotChecked.code or finding.severity is not Severity.NOTE
         )
         problems = [counted(counts[each], f"{new}{each}") for each in Severity if counts[each]]
         found = " and ".join(", ".join(problems).rsplit(", ", 1))
@@ -148,7 +150,19 @@ class CheckReport(Report, kw_only=True):
     @property
     def failing(self) -> tuple[Finding, ...]:
         """The findings that make the check fail."""
-        return tuple(f for f in self.findings if self.fail_on.fails(f))
+        return tuple(filter(self.fails, self.findings))
+
+    def fails(self, finding: Finding) -> bool:
+        """Return whether this finding makes the check fail."""
+        from kschedx.gate.rules.table import RULE  # slow, and only `check` needs it
+
+        if self.fail_on is FailOn.NOT_CHECKED:
+            return RULE[finding.rule].leaves_unchecked or finding.severity.at_least(
+                Severity.WARNING
+            )
+        return self.fail_on is not FailOn.NEVER and finding.severity.at_least(
+            Severity(self.fail_on.value)
+        )
 
     @property
     def left_out(self) -> tuple[str, ...]:

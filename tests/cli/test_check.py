@@ -12,7 +12,7 @@ import pytest
 import xmlschema
 
 from kschedx.cli.main import run
-from kschedx.gate.findings import RULES
+from kschedx.gate.rules.table import RULES
 from kschedx.render.github import render_github
 from kschedx.render.markdown import render_markdown
 from tests.gate.sets import (

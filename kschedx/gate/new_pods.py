@@ -1,0 +1,179 @@
+"""The result of the simulation for the pods of new and scaled-up workloads."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property
+
+from kschedx.api.record import Record
+from kschedx.api.words import counted, listed
+from kschedx.api.workloads import DaemonSet, StatefulSet
+from kschedx.cluster.attachments import AttachedElsewhere
+from kschedx.cluster.replicas import replicas_of
+from kschedx.engine.scheduler import Scheduler
+from kschedx.explain.situation import Situation
+from kschedx.fixes.fix import Fix
+from kschedx.gate.applied import Applied
+from kschedx.gate.explained import Diagnosis, diagnose
+from kschedx.gate.findings import Finding, part_of
+from kschedx.gate.targets import Target
+from kschedx.simulate.autoscaler import node_doubt, why_no_node
+from kschedx.simulate.controllers.daemonset import nodes_for
+from kschedx.simulate.live_pod import LivePod
+
+
+class PendingPods(Record):
+    """The pods of one workload that have no node when the simulation ends."""
+
+    target: Target
+    pods: Sequence[LivePod]
+    scheduler: Scheduler
+    diagnosis: Diagnosis
+    """The reason why the first of the pods has no node."""
+    unknown_reason: str
+    """The reason why it is unknown whether the pods get a node. Empty if that is known."""
+
+    @property
+    def held_reason(self) -> str:
+        """The reason why the scheduler does not try to place the pods, such as a gate, or ""."""
+        held, situation = self.diagnosis.attempt.held, self.diagnosis.explanation.situation
+        if held is None or situation is Situation.REJECTED_BEFORE_NODES:
+            return ""
+        return held.causes[0].sentence()
+
+    @property
+    def rejected(self) -> bool:
+        """Whether the scheduler certainly tries to place the pods and finds no node."""
+        return not self.unknown_reason and not self.held_reason
+
+
+class PartlySimulated(Record):
+    """A workload with more pods than the simulation creates. All simulated pods got a node."""
+
+    target: Target
+    simulated: int
+    wanted: int
+    capacity: int
+    """The number of such pods that the nodes could hold if they were empty."""
+
+
+class BlockedVolume(Record):
+    """A volume that keeps pods of a workload from starting, because another node uses it."""
+
+    target: Target
+    volume: AttachedElsewhere
+    blocked: int
+    """The number of the workload's pods that wait for this or another such volume."""
+    wanted: int
+
+    def finding(self, code: str) -> Finding:
+        """Return the finding about this volume for the rule with this code."""
+        name, pods = self.target.shown, part_of(self.blocked, self.wanted, "pod")
+        message = f"{pods} cannot start: {self.volume.sentence(name.namespace)}"
+        about = f"volume of {self.volume.claim}"
+        return Finding(code, name, message, about=about, amount=self.blocked)
+
+
+class NewPods(Record, dict=True):
+    """The new pods that do not run when the simulation ends, grouped by the kind of reason."""
+
+    applied: Applied
+    """The simulation in which the new pods were placed."""
+
+    @cached_property
+    def pending(self) -> Sequence[PendingPods]:
+        """The pods without a node, for each workload that has any."""
+        return [
+            self._diagnose(target, pods)
+            for target in self.applied.new_or_scaled
+            if (pods := self._without_node(target))
+        ]
+
+    @cached_property
+    def partly_simulated(self) -> Sequence[PartlySimulated]:
+        """The workloads that were too large to simulate fully and have no Pending pod."""
+        applied, workloads = self.applied, []
+        for target in applied.new_or_scaled:
+            pods = applied.pods(target) if applied.world.not_simulated(target.owner) else []
+            if pods and not self._without_node(target):
+                nodes = applied.world.cluster.nodes.values()
+                capacity = sum(node.most_of(pods[0].view) for node in nodes)
+                wanted = wanted_pods(applied, target)
+                workloads.append(PartlySimulated(target, len(pods), wanted, capacity))
+        return workloads
+
+    @cached_property
+    def blocked_volumes(self) -> Sequence[BlockedVolume]:
+        """The first volume of each workload that is attached to another node than its pod's."""
+        applied, world, blocked = self.applied, self.applied.world, []
+        for target in applied.new_or_scaled:
+            volumes = [
+                attached[0]
+                for live in applied.pods(target)
+                if live.node and (attached := world.attachments.elsewhere(live.pod, world.snapshot))
+            ]
+            if volumes:
+                wanted = wanted_pods(applied, target)
+                blocked.append(BlockedVolume(target, volumes[0], len(volumes), wanted))
+        return blocked
+
+    def no_node_finding(self, code: str, pending: PendingPods, fix: Fix | None = None) -> Finding:
+        """Return the finding that pods get no node, for the rule with this code."""
+        target, diagnosis = pending.target, pending.diagnosis
+        wanted, missing = wanted_pods(self.applied, target), len(pending.pods)
+        if target.pod:
+            effect = "the pod gets no node"
+        elif isinstance(target.item, DaemonSet):
+            effect = f"its pod does not fit {missing} of {counted(wanted, 'node')}"
+        else:
+            missing += _not_created_yet(self.applied, target, wanted)
+            verb = "gets" if missing == 1 else "get"
+            effect = f"{part_of(missing, wanted, 'pod')} {verb} no node"
+        lines = list(diagnosis.lines())
+        cause = (diagnosis.shared, *lines)
+        if no_node := why_no_node(self.applied.world, list(pending.pods)):
+            lines.append(no_node)
+        if isinstance(target.item, StatefulSet) and len(pending.pods) != missing:
+            names = listed([live.pod.name for live in pending.pods])
+            lines.insert(0, f"the other pods are only created once {names} is Ready")
+        message = f"{effect}: {diagnosis.explanation.predicate or diagnosis.attempt.error}"
+        return Finding(
+            code,
+            target.shown,
+            message,
+            tuple(lines),
+            fix,
+            amount=missing,
+            effect=effect,
+            cause=cause,
+        )
+
+    def _without_node(self, target: Target) -> list[LivePod]:
+        return [live for live in self.applied.pods(target) if not live.node and not live.terminal]
+
+    def _diagnose(self, target: Target, pods: Sequence[LivePod]) -> PendingPods:
+        world, first = self.applied.world, pods[0]
+        scheduler = self.applied.control_plane.scheduler_for(first.pod)
+        diagnosis = diagnose(first.view, world.cluster, scheduler)
+        unknown_reason = (
+            world.not_checked.get(first.key)
+            or diagnosis.unknown_reason
+            or node_doubt(world, first.view)
+        )
+        return PendingPods(target, pods, scheduler, diagnosis, unknown_reason)
+
+
+def wanted_pods(applied: Applied, target: Target) -> int:
+    """Return the number of pods that the workload should have."""
+    if isinstance(target.item, DaemonSet):
+        return len(nodes_for(applied.world, target.item))
+    return replicas_of(target.item)
+
+
+def _not_created_yet(applied: Applied, target: Target, wanted: int) -> int:
+    """Pods of a StatefulSet that are created only after the Pending one, or too many to simulate."""
+    if not isinstance(target.item, StatefulSet):
+        return applied.world.not_simulated(target.owner)
+    if target.owner in applied.world.blocked.reasons:
+        return 0
+    return max(wanted - len(applied.pods(target)), 0)

@@ -1,0 +1,199 @@
+"""The rule blocks-drain: a disruption budget that keeps a node from draining."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.api.meta import Object, ObjectMeta
+from kschedx.api.pod import Pod
+from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.record import Record
+from kschedx.api.words import counted, listed
+from kschedx.api.workloads import Job
+from kschedx.cluster.budgets import BudgetIndex, health, never_allows, rule
+from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, template_of
+from kschedx.cluster.references import ObjectName
+from kschedx.cluster.replicas import replicas_of
+from kschedx.gate.applied import Applied
+from kschedx.gate.findings import Finding, Severity, part_of
+from kschedx.gate.rules.rule import CheckContext, CheckRule
+from kschedx.gate.targets import CHANGED, SAME, Target
+from kschedx.simulate.scenarios.drain.description import describe
+from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
+from kschedx.simulate.scenarios.drain.maintenance import Maintenance
+from kschedx.simulate.scenarios.drain.report import BlockedPod, DrainOutcome, DrainRun
+from kschedx.snapshot.snapshot import key_of
+
+MAX_DRAINED_NODES: Final = 10
+"""So many nodes are drained for each budget, those with the most of its pods first."""
+_OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
+
+
+class _Budget(Record):
+    """A budget that covers a workload of the manifests."""
+
+    item: PodDisruptionBudget
+    subject: ObjectName
+    """The object that a finding blames: the budget if the manifests hold it."""
+    targets: tuple[Target, ...]
+    """The workloads of the manifests that it covers."""
+    workloads: tuple[Object, ...]
+    """All workloads in the cluster that it covers."""
+
+    @property
+    def pods(self) -> int:
+        """How many pods there should be."""
+        return sum(map(replicas_of, self.workloads))
+
+
+class BlocksDrain(CheckRule):
+    """Reports disruption budgets that never allow an eviction, or that block the drain of a node."""
+
+    code = "blocks-drain"
+    severity = Severity.WARNING
+    summary = "A disruption budget that keeps a node from draining"
+    description = (
+        "a disruption budget that never allows an eviction or also selects the pods of a Job, or "
+        "a node that can no longer be drained"
+    )
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        yield from self._over_jobs(context.applied)
+        drains = _Drains(context.applied)
+        for key, budget in sorted(_budgets(context.applied).items()):
+            if not never_allows(budget.item.spec, budget.pods):
+                yield from self._blocked_nodes(budget, drains, key)
+                continue
+            name = ObjectName.of(budget.item)
+            named = "" if budget.subject == name else f"{name} "
+            workloads = listed([str(ObjectName.of(item)) for item in budget.workloads])
+            pods = counted(budget.pods, "pod")
+            sentence = (
+                f"{named}never allows an eviction: {rule(budget.item.spec)}, {pods} in {workloads}"
+            )
+            yield Finding(self.code, budget.subject, sentence, about=budget.item.name)
+
+    def _over_jobs(self, applied: Applied) -> Iterator[Finding]:
+        """Budgets that need a number of replicas, and also select the pods of a Job, which has none.
+
+        Upstream: pkg/controller/disruption/disruption.go getExpectedScale (v1.35.4).
+        """
+        budgets = applied.with_non_workloads.all(PodDisruptionBudget)
+        index = BudgetIndex(budgets, ())
+        own = {ObjectName.of(budget) for budget in applied.manifest_budgets}
+        ours: dict[ObjectName, Object] = {
+            t.shown: t.item for t in applied.targets if isinstance(t.item, Job)
+        }
+        ours |= {ObjectName.of(hook.item): hook.item for hook in applied.delivery.manifests.hooks}
+        stored = applied.with_non_workloads.all(Job).values() if own else ()
+        jobs = {
+            ObjectName(*(owner_of(job.metadata) or Owner.of(job))): job for job in stored
+        } | ours
+        selected: dict[str, list[ObjectName]] = {}
+        for name, job in jobs.items():
+            for key in index.of(_pod_like(job)) if isinstance(job, Job) else ():
+                if name in ours or ObjectName.of(budgets[key]) in own:
+                    selected.setdefault(key, []).append(name)
+        for key, names in sorted(selected.items()):
+            spec, budget = budgets[key].spec, ObjectName.of(budgets[key])
+            if spec.max_unavailable is not None or isinstance(spec.min_available, str):
+                sentence = (
+                    f"{'it' if budget in own else budget} also selects the pods of "
+                    f"{listed(sorted(map(str, names)))}: with {rule(spec)} it allows no eviction while "
+                    f"one of them exists, finished or not"
+                )
+                subject = budget if budget in own else names[0]
+                yield Finding(self.code, subject, sentence, about=f"jobs {budget.name}")
+
+    def _blocked_nodes(self, budget: _Budget, drains: _Drains, key: str) -> Iterator[Finding]:
+        """Nodes on which pods stay because of the budget."""
+        if any(target.change == CHANGED for target in budget.targets):
+            return  # where its pods are is known only after the rollout
+        there = drains.uncertain(budget)
+        blocked: dict[str, list[BlockedPod]] = {}
+        for node in sorted(there, key=lambda node: (-there[node], node))[:MAX_DRAINED_NODES]:
+            run = drains.run(node)
+            stay = [each for each in run.blocked if key in each.budgets]
+            if stay and run.outcome is DrainOutcome.STUCK:
+                blocked[node] = stay
+        if not blocked:
+            return
+        worst = max(blocked, key=lambda node: (len(blocked[node]), node))
+        sentence = f"{worst} cannot be drained: {blocked[worst][0].message}"
+        lines = [
+            f"{node}: {part_of(len(stay), there[node], 'pod')} {'stays' if len(stay) == 1 else 'stay'}"
+            for node, stay in sorted(blocked.items())
+        ]
+        details = (*drains.run(worst).held_by, *lines)
+        about = f"nodes {budget.item.name}"
+        yield Finding(self.code, budget.subject, sentence, details, None, about, len(blocked))
+
+
+def _pod_like(item: Object) -> Pod:
+    """A pod with the namespace and the labels of a workload's pods."""
+    labels = template_of(item).metadata.labels
+    return Pod(metadata=ObjectMeta(namespace=item.namespace, labels=labels))
+
+
+def _budgets(applied: Applied) -> dict[str, _Budget]:
+    """Budgets of the manifests, and others that cover a workload that the manifests change."""
+    index = BudgetIndex(applied.with_non_workloads.all(PodDisruptionBudget), ())
+    targets = {target.owner: target for target in applied.targets}
+    items = [target.item for target in applied.targets]
+    items += [
+        item
+        for owner, item in applied.world.workloads.items()
+        if owner not in targets and owner_of(item.metadata) is None
+    ]
+    covered: dict[str, list[Object]] = {}
+    for item in items:
+        if replicas_of(item) and not isinstance(item, Job):
+            for key in index.of(_pod_like(item)):
+                covered.setdefault(key, []).append(item)
+    own = {ObjectName.of(budget) for budget in applied.manifest_budgets}
+    budgets = {}
+    for key, workloads in covered.items():
+        of_manifests = [targets[o] for item in workloads if (o := Owner.of(item)) in targets]
+        changed = [
+            target for target in of_manifests if target.change != SAME or _is_smaller(target)
+        ]
+        item = applied.with_non_workloads.all(PodDisruptionBudget)[key]
+        name = ObjectName.of(item)
+        if name in own or changed:
+            subject = name if name in own else of_manifests[0].shown
+            budgets[key] = _Budget(item, subject, tuple(of_manifests), tuple(workloads))
+    return budgets
+
+
+def _is_smaller(target: Target) -> bool:
+    return target.before is not None and replicas_of(target.item) < replicas_of(target.before)
+
+
+class _Drains:
+    """The cluster after the manifests, with one of its nodes drained."""
+
+    def __init__(self, applied: Applied) -> None:
+        self._applied = applied
+        self._runs: dict[str, DrainRun] = {}
+
+    def uncertain(self, budget: _Budget) -> Counter[str]:
+        """How many pods of the budget each node has, without nodes from which all may go at once."""
+        state = self._applied.control_plane.initial_state(self._applied.after)
+        index, spec = state.budgets, budget.item.spec
+        pods = [state.pods[key] for key in index.pods.get(key_of(budget.item), ())]
+        pods = [live for live in pods if live.node and live.active]
+        healthy = sum(live.ready for live in pods)
+        allowed = health(spec, healthy, budget.pods).allowed
+        if any(is_one_per_node(live.pod) or len(index.of(live.pod)) > 1 for live in pods):
+            allowed = 0  # the API server refuses every eviction, whatever the numbers say
+        there = Counter(live.node for live in pods)
+        return Counter({node: count for node, count in there.items() if count > allowed})
+
+    def run(self, node: str) -> DrainRun:
+        """How its drain goes; it is simulated once for all budgets."""
+        if node not in self._runs:
+            plan = Maintenance(self._applied.control_plane, self._applied.after, (node,), _OPTIONS)
+            self._runs[node] = describe(plan.simulate())
+        return self._runs[node]

@@ -1,0 +1,29 @@
+"""The rule can-never-roll: a workload that runs but can never be updated."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+
+
+class CanNeverRoll(CheckRule):
+    """Reports workloads whose next rollout stops even if they have the nodes to themselves."""
+
+    code = "can-never-roll"
+    severity = Severity.ERROR
+    summary = "A workload that runs but can never be updated"
+    description = (
+        "a workload that can be created but never updated, such as one pod on each node with "
+        "`maxSurge: 1`"
+    )
+    scope = RuleScope.ROLLOUT
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        for problem in context.next_rollouts:
+            if problem.outcome is RolloutOutcome.DEADLOCK:
+                yield problem.finding(
+                    self.code, "its pods can run, but no later rollout can complete"
+                )

@@ -1,0 +1,71 @@
+"""The rule cannot-lose-a-node: pods without a place if their node is lost."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.api.pod import Pod
+from kschedx.api.record import Record
+from kschedx.api.workloads import DaemonSet
+from kschedx.cluster.references import ObjectName
+from kschedx.gate.applied import Applied
+from kschedx.gate.findings import Finding, Severity, part_of
+from kschedx.gate.rules.rule import CheckContext, CheckRule
+from kschedx.gate.targets import Target
+from kschedx.simulate.scenarios.drain.node_loss import lose
+
+
+class _Loss(Record):
+    """What the loss of one node does to a workload."""
+
+    node: str
+    pods: int
+    """Its pods on the node."""
+    unplaced: int
+    """Those that get no other node."""
+
+
+class CannotLoseANode(CheckRule):
+    """Reports, for each workload, the node whose loss leaves the most of its pods Pending."""
+
+    code = "cannot-lose-a-node"
+    severity = Severity.WARNING
+    summary = "Pods without a place if their node is lost"
+    description = "with `--node-loss`: pods that do not fit elsewhere if their node fails"
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        if not context.node_loss:
+            return
+        by_workload: dict[ObjectName, list[_Loss]] = {}
+        for node in sorted(context.applied.world.cluster.nodes):
+            for name, loss in _losses(context.applied, node):
+                if loss.unplaced > 0:
+                    by_workload.setdefault(name, []).append(loss)
+        for name, losses in by_workload.items():
+            worst = max(losses, key=lambda loss: loss.unplaced)
+            pods = part_of(worst.unplaced, worst.pods, "pod")
+            verb = "fits" if worst.unplaced == 1 else "fit"
+            message = f"if {worst.node} is lost, {pods} there {verb} no other node"
+            details = (
+                (f"the same is true for any of {len(losses)} nodes",) if len(losses) > 1 else ()
+            )
+            yield Finding(self.code, name, message, details, amount=worst.unplaced)
+
+
+def _losses(applied: Applied, node: str) -> Iterator[tuple[ObjectName, _Loss]]:
+    """The workloads of the manifests with pods on the node, if controllers recreate them."""
+    there: dict[ObjectName, Target] = {}
+    for pod in applied.world.cluster.nodes[node].pods:
+        target = applied.by_pod.get(pod.key)
+        if target is not None and not isinstance(target.item, Pod | DaemonSet):
+            there[target.shown] = target
+    if not there:
+        return
+    after = lose(applied.control_plane, applied.after, node)
+    for subject, target in there.items():
+        before = [live for live in applied.pods(target) if live.active]
+        here = sum(live.node == node for live in before)
+        new = after.pods_of_workload(target.owner)
+        placed = sum(bool(live.node) or not after.scheduler.serves(live.view) for live in new)
+        unplaced = sum(bool(live.node) for live in before) - placed
+        yield subject, _Loss(node, here, min(unplaced, here))

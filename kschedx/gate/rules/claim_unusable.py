@@ -1,0 +1,27 @@
+"""The rule claim-unusable: pods that wait for a volume that they cannot use."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+
+
+class ClaimUnusable(CheckRule):
+    """Reports new pods that get no node, or cannot start on it, because of a volume."""
+
+    code = "claim-unusable"
+    severity = Severity.ERROR
+    summary = "Pods that wait for a volume that they cannot use"
+    description = "pods whose volume claim has no usable volume, or one that another node uses"
+    scope = RuleScope.PLACEMENT
+    stops_pods = True
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        for pending in context.new_pods.pending:
+            if pending.rejected and pending.diagnosis.by_volumes:
+                yield context.new_pods.no_node_finding(self.code, pending)
+        for blocked in context.new_pods.blocked_volumes:
+            if not blocked.volume.driver:
+                yield blocked.finding(self.code)

@@ -1,0 +1,26 @@
+"""The rule field-conflict: a change of a field that somebody else has set."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.refusals import conflict_message
+from kschedx.gate.rules.rule import CheckContext, CheckRule
+
+
+class FieldConflict(CheckRule):
+    """Reports workloads whose server-side apply fails because another manager owns a field."""
+
+    code = "field-conflict"
+    severity = Severity.ERROR
+    summary = "A change of a field that somebody else has set"
+    description = (
+        "a field that an autoscaler or a person has set, and that Helm's server-side apply would "
+        "change. Disable it if you use `--force-conflicts`"
+    )
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        for target in context.applied.targets:
+            if target.conflicts:
+                yield Finding(self.code, target.shown, conflict_message(target))

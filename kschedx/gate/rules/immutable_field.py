@@ -1,0 +1,25 @@
+"""The rule immutable-field: a change that the API server would refuse."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.refusals import refusal_message, refused_fields
+from kschedx.gate.rules.rule import CheckContext, CheckRule
+
+
+class ImmutableField(CheckRule):
+    """Reports each field whose new value the API server would reject."""
+
+    code = "immutable-field"
+    severity = Severity.ERROR
+    summary = "A change that the API server would refuse"
+    description = (
+        "a change that the API server would reject: a selector, the template of a Job, any part "
+        "of a claim template, a strategy that contradicts itself"
+    )
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        for name, refused in refused_fields(context.applied.delivery):
+            yield Finding(self.code, name, refusal_message(refused), about=refused.field)

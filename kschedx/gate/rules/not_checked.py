@@ -1,0 +1,121 @@
+"""The rule not-checked: what could not be decided."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from kschedx.api.pod import Pod
+from kschedx.api.record import replace
+from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
+from kschedx.api.words import listed
+from kschedx.cluster.references import ObjectName
+from kschedx.fixes.commands import check_output_of
+from kschedx.gate.applied import Applied
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.new_pods import NewPods
+from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+from kschedx.gate.targets import Target
+from kschedx.gate.unchecked import MUST_BE_RENDERED, UncheckedInput
+from kschedx.gate.volcano_jobs import JobOutcome
+from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+
+_CREATED_BY_OPERATOR: Final = (
+    "the pods that an operator creates for a custom resource are not checked"
+)
+
+
+class NotChecked(CheckRule):
+    """Reports everything that the other rules could not decide, with the reason."""
+
+    code = "not-checked"
+    severity = Severity.NOTE
+    summary = "What could not be decided"
+    description = "something that could not be checked, and why"
+    scope = RuleScope.PLACEMENT
+    leaves_unchecked = True
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        yield from self._new_pods(context.new_pods)
+        yield from self._unmodelled(context.new_pods.applied)
+        yield from self._rollouts(context)
+        yield from self._volcano_jobs(context.volcano_jobs)
+        yield from self._input(context.unchecked_input)
+
+    def _new_pods(self, new_pods: NewPods) -> Iterator[Finding]:
+        for pending in new_pods.pending:
+            name, pod = pending.target.shown, pending.pods[0].pod.name
+            if reason := pending.unknown_reason:
+                yield Finding(self.code, name, f"{pod}: {reason}", about="placing", cause=(reason,))
+            elif reason := pending.held_reason:
+                yield Finding(self.code, name, f"{pod} is not scheduled: {reason}", about="held")
+        for workload in new_pods.partly_simulated:
+            if workload.wanted <= workload.capacity:
+                message = f"only {workload.simulated} of its {workload.wanted} pods were simulated"
+                yield Finding(self.code, workload.target.shown, message, about="placing")
+        for blocked in new_pods.blocked_volumes:
+            if blocked.volume.driver:
+                yield blocked.finding(self.code)
+
+    def _unmodelled(self, applied: Applied) -> Iterator[Finding]:
+        """Report unmodelled plugins, unknown classes, and a simulation that does not end."""
+        for target in applied.targets:
+            pod = Pod(metadata=target.item.metadata, spec=target.template.spec)
+            scheduler = applied.control_plane.scheduler_for(pod)
+            if plugins := scheduler.not_modelled(applied.world.cluster.view(pod)):
+                verb = "affects" if len(plugins) == 1 else "affect"
+                message = f"{listed(plugins)} {verb} placement but cannot be replayed"
+                yield self._shared_finding(target.shown, message, "not-modelled")
+            for kind, name in _unread_classes(applied, target):
+                message = f"the snapshot has no {kind} objects, so {name} is unknown"
+                yield self._shared_finding(target.shown, message, f"{kind} {name}")
+        if not applied.settled:
+            for target in applied.new_or_scaled:
+                message = "the simulation of its pods never settles"
+                yield self._shared_finding(target.shown, message, "endless")
+
+    def _rollouts(self, context: CheckContext) -> Iterator[Finding]:
+        for problem in context.rollouts:
+            if problem.result.outcome is RolloutOutcome.NOT_CHECKED:
+                message = f"its rollout could not be decided: {problem.result.worst.reason}"
+                yield Finding(self.code, problem.target.shown, message, about="rollout")
+        for later in context.next_rollouts:
+            if later.outcome is RolloutOutcome.NOT_CHECKED:
+                yield later.finding(self.code, "its next rollout needs one more pod")
+
+    def _volcano_jobs(self, jobs: Sequence[JobOutcome]) -> Iterator[Finding]:
+        for job in jobs:
+            if job.group is None:
+                yield self._shared_finding(job.name, job.unknown_reason, "placing")
+            elif job.group.may_refuse and not job.group.state.finding:
+                plugins = listed(job.group.may_refuse)
+                message = f"{plugins} may keep it waiting and cannot be replayed"
+                yield self._shared_finding(job.name, message, "not-modelled")
+
+    def _input(self, unchecked: UncheckedInput) -> Iterator[Finding]:
+        """Report skipped patches and templates, and custom resources that create pods."""
+        for skipped in unchecked.skipped:
+            name = ObjectName(skipped.kind, skipped.namespace, skipped.name)
+            finding = self._shared_finding(name, skipped.why, "skipped")
+            yield replace(finding, place=skipped.source, about_input=True)
+        for item in unchecked.custom_resources:
+            name = ObjectName(item.kind, item.namespace, item.name)
+            message = MUST_BE_RENDERED if item.renderer else _CREATED_BY_OPERATOR
+            command = check_output_of(item.renderer) if item.renderer else ""
+            finding = self._shared_finding(name, message, "custom resource")
+            yield replace(finding, place=item.source, command=command, about_input=True)
+
+    def _shared_finding(self, name: ObjectName, message: str, about: str) -> Finding:
+        """Return a finding that the report groups with others that have the same message."""
+        return Finding(self.code, name, message, about=about, cause=(message,))
+
+
+def _unread_classes(applied: Applied, target: Target) -> Iterator[tuple[str, str]]:
+    snapshot, spec = applied.with_non_workloads, target.template.spec
+    name = spec.priority_class_name
+    unknown = name and name not in SYSTEM_PRIORITIES and not snapshot.get(PriorityClass, name)
+    if unknown and not snapshot.read(PriorityClass):
+        yield "PriorityClass", name
+    runtime = spec.runtime_class_name
+    if runtime and not snapshot.get(RuntimeClass, runtime) and not snapshot.read(RuntimeClass):
+        yield "RuntimeClass", runtime

@@ -1,0 +1,83 @@
+"""The rule not-created: pods that the API server would refuse."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.api.pod import Pod
+from kschedx.cluster.ownership import owner_of
+from kschedx.cluster.references import ObjectName
+from kschedx.ecosystem.deliverers import ARGO_CD
+from kschedx.gate.applied import Applied
+from kschedx.gate.delivery import Delivery
+from kschedx.gate.findings import Finding, Severity, part_of
+from kschedx.gate.new_pods import wanted_pods
+from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+from kschedx.snapshot.admission.validation import immutable_in_workload
+
+
+class PodsNotCreated(CheckRule):
+    """Reports pods and hooks that the API server would not create."""
+
+    code = "not-created"
+    severity = Severity.ERROR
+    summary = "Pods that the API server would refuse"
+    description = (
+        "pods that the API server would reject: quota, LimitRange, missing PriorityClass or "
+        "RuntimeClass, request above the limit"
+    )
+    scope = RuleScope.POD_CREATION
+    stops_pods = True
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        yield from self._invalid_pods(context.applied)
+        yield from self._pods_over_quota(context.new_pods.applied)
+        yield from self._existing_hooks(context.applied.delivery)
+
+    def _invalid_pods(self, applied: Applied) -> Iterator[Finding]:
+        """Report pods that the API server rejects no matter which other pods exist."""
+        for target in applied.targets:
+            for refusal in applied.refused.get(target.shown, ()):
+                cause = (refusal.message,)
+                yield Finding(self.code, target.shown, *cause, about=refusal.about, cause=cause)
+
+    def _pods_over_quota(self, applied: Applied) -> Iterator[Finding]:
+        world = applied.world
+        for target in applied.new_or_scaled:
+            if isinstance(target.item, Pod) and not applied.pods(target):
+                refusal = world.quota_refusal(world.cluster.view(world.admitted(target.item)))
+                message = "the API server refuses it" if refusal is None else refusal.message
+                yield Finding(self.code, target.shown, message, about="quota")
+            for owner, why in sorted(world.blocked.reasons.items()):
+                item = world.workloads.get(owner)
+                parent = owner_of(item.metadata) if item is not None else None
+                if target.owner in (owner, parent):
+                    wanted = wanted_pods(applied, target)
+                    missing = wanted - len(applied.pods(target))
+                    effect = f"{part_of(missing, wanted, 'pod')} cannot be created"
+                    yield Finding(
+                        self.code,
+                        target.shown,
+                        f"{effect}: {why.message}",
+                        about="quota",
+                        amount=missing,
+                        effect=effect,
+                        cause=(why.message,),
+                    )
+
+    def _existing_hooks(self, delivery: Delivery) -> Iterator[Finding]:
+        """Report hooks that cannot be created because the Job of an earlier run still exists.
+
+        Helm 3 creates a hook. Other tools apply it, which does nothing if the Job is unchanged.
+        """
+        applies = delivery.release.server_side or delivery.manifests.hook_rules.deliverer is ARGO_CD
+        for hook in delivery.manifests.hooks:
+            earlier = delivery.earlier_run(hook)
+            if earlier is None:
+                continue
+            update = delivery.applier.update(earlier, hook.item)
+            if not (applies and earlier.status.succeeded) or any(
+                immutable_in_workload(earlier, update)
+            ):
+                message = "it still exists from an earlier run, and its delete policy keeps it"
+                yield Finding(self.code, ObjectName.of(earlier), message).as_hook(hook.event)

@@ -1,0 +1,33 @@
+"""The rule not-rendered: a kustomization or Helm chart that was not rendered."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.cluster.references import ObjectName
+from kschedx.fixes.commands import check_output_of
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.rules.rule import CheckContext, CheckRule
+from kschedx.gate.unchecked import MUST_BE_RENDERED
+
+
+class NotRendered(CheckRule):
+    """Reports kustomizations and Helm charts in the input, with the command that renders them."""
+
+    code = "not-rendered"
+    severity = Severity.ERROR
+    summary = "A kustomization or Helm chart that was not rendered"
+    description = "a kustomization or Helm chart, which must be rendered first"
+    leaves_unchecked = True
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        for item in context.unchecked_input.unrendered:
+            yield Finding(
+                self.code,
+                ObjectName(item.tool, "", item.folder),
+                MUST_BE_RENDERED,
+                cause=(MUST_BE_RENDERED,),
+                place=item.source,
+                command=check_output_of(item.arguments),
+                about_input=True,
+            )

@@ -1,0 +1,67 @@
+"""The rule preempts: pods that would evict others."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.words import counted, listed
+from kschedx.cluster.references import ObjectName
+from kschedx.gate.applied import Applied
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+from kschedx.simulate.events import Event
+
+
+class Preempts(CheckRule):
+    """Reports new pods and Volcano jobs that get their nodes by evicting other pods."""
+
+    code = "preempts"
+    severity = Severity.WARNING
+    summary = "Pods that would evict others"
+    description = "pods that would evict others, and the disruption budgets that this would violate"
+    scope = RuleScope.PLACEMENT
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        yield from self._preempting_pods(context.new_pods.applied)
+        for job in context.volcano_jobs:
+            if job.group is not None and not job.group.state.finding and job.group.evicted:
+                message = f"would evict {listed(job.group.evicted)}"
+                yield Finding(self.code, job.name, message, amount=len(job.group.evicted))
+
+    def _preempting_pods(self, applied: Applied) -> Iterator[Finding]:
+        new = {target.shown for target in applied.new_or_scaled}
+        preemptions: dict[ObjectName, list[Event]] = {}
+        for event in applied.world.events:
+            target = applied.by_pod.get(event.pod.key) if event.code == "preempts" else None
+            if target is not None and target.shown in new:
+                preemptions.setdefault(target.shown, []).append(event)
+        for name, events in preemptions.items():
+            nodes = {victim: e.node for e in events for victim in e.facts["victims"]}
+            budgets = sorted({budget for e in events for budget in e.facts["budgets"]})
+            lines = [f"{victim} on {node}" for victim, node in sorted(nodes.items())]
+            if budgets:
+                violated = counted(len(budgets), "disruption budget")
+                lines.append(f"violates {violated}: {listed(budgets)}")
+            if not applied.with_non_workloads.read(PodDisruptionBudget):
+                lines.append("disruption budgets are missing in the snapshot and were not checked")
+            lines += _left_pending(applied, nodes.keys())
+            message = f"would evict {listed(sorted(nodes))}"
+            yield Finding(self.code, name, message, tuple(lines), amount=len(nodes))
+
+
+def _left_pending(applied: Applied, victims: Collection[str]) -> Iterator[str]:
+    """Successors of evicted pods that have no node at the end."""
+    world = applied.world
+    owners = {
+        event.pod.owner
+        for event in world.events
+        if event.code == "deleted" and event.pod.key in victims
+    } - {None}
+    pending = [
+        live.key
+        for live in world.pods.values()
+        if not live.node and not live.terminal and live.owner in owners and live.created > 0
+    ]
+    if pending:
+        yield f"{listed(sorted(pending))} then {'stays' if len(pending) == 1 else 'stay'} Pending"

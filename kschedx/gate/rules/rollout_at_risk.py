@@ -1,0 +1,34 @@
+"""The rule rollout-at-risk: a change that stops in some order of events."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+
+
+class RolloutAtRisk(CheckRule):
+    """Reports rollouts that stop in some orders of events, and next rollouts that lack capacity now.
+
+    `gate/hooks.py` also uses this rule, for hooks that get a node only before the rollouts.
+    """
+
+    code = "rollout-at-risk"
+    severity = Severity.WARNING
+    summary = "A change that stops in some order of events"
+    description = (
+        "a rollout that gets stuck in some orders of events, or a next one that has no room at "
+        "the moment"
+    )
+    scope = RuleScope.ROLLOUT
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        for problem in context.rollouts:
+            if problem.result.outcome is RolloutOutcome.AT_RISK:
+                yield problem.finding(self.code, "its rollout may stop")
+        for later in context.next_rollouts:
+            if later.outcome is RolloutOutcome.AT_RISK:
+                headline = "with the cluster as it is now, its next rollout would get stuck"
+                yield later.finding(self.code, headline)

@@ -1,0 +1,28 @@
+"""The rule rollout-deadlock: a change that stops and never completes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+
+
+class RolloutDeadlock(CheckRule):
+    """Reports changed workloads whose rollout stops in every order of events."""
+
+    code = "rollout-deadlock"
+    severity = Severity.ERROR
+    summary = "A change that stops and never completes"
+    description = (
+        "a changed workload whose rollout gets stuck; for `OnDelete`, once its pods are deleted "
+        "one by one"
+    )
+    scope = RuleScope.ROLLOUT
+    stops_pods = True
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        for problem in context.rollouts:
+            if problem.result.outcome is RolloutOutcome.DEADLOCK:
+                yield problem.finding(self.code, "its rollout stops")

@@ -1,0 +1,95 @@
+"""The contract for the rules of `check`, and the context that each rule receives."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Mapping, Sequence
+from enum import IntEnum, auto
+from functools import cached_property
+from typing import ClassVar
+
+from kschedx.api.record import Record
+from kschedx.gate.applied import Applied
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.new_pods import NewPods
+from kschedx.gate.next_rollout import NextRolloutProblem, next_rollout_problems
+from kschedx.gate.rollouts import RolloutProblem, Simulate, rollout_problems
+from kschedx.gate.unchecked import UncheckedInput
+from kschedx.gate.volcano_jobs import JobOutcome, schedule_new_jobs
+
+
+class RuleScope(IntEnum):
+    """The part of a change that a rule checks. Rules run in this order."""
+
+    POD_CREATION = auto()
+    PLACEMENT = auto()
+    ROLLOUT = auto()
+    OTHER = auto()
+
+
+class CheckRule(ABC):
+    """One kind of finding, with the logic that finds it."""
+
+    code: ClassVar[str]
+    """The public name of the rule, in kebab-case. It never changes."""
+    severity: ClassVar[Severity]
+    """The severity of the findings, unless the settings give another one."""
+    summary: ClassVar[str]
+    """A short title of the rule, for SARIF."""
+    description: ClassVar[str]
+    """The text of the rule's row in docs/ci.md."""
+    scope: ClassVar[RuleScope] = RuleScope.OTHER
+    """The part of the change that the rule checks. POD_CREATION and PLACEMENT include hooks."""
+    stops_pods: ClassVar[bool] = False
+    """Whether a finding means that some pods of the workload do not run.
+
+    The next rollout of such a workload is not checked, so the rule must not use `next_rollouts`.
+    """
+    leaves_unchecked: ClassVar[bool] = False
+    """Whether a finding means that its object was not checked."""
+
+    @abstractmethod
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        """Yield the findings of this rule. The caller adds their places and severities."""
+
+
+class CheckContext(Record, dict=True):
+    """The input of all rules. An analysis that several rules need runs once, on first use."""
+
+    applied: Applied
+    simulate: Simulate
+    rules: Sequence[CheckRule]
+    """The rules to run, in order."""
+    unchecked_input: UncheckedInput = UncheckedInput()
+    node_loss: bool = False
+    """Whether the user asked to check the loss of each node."""
+
+    def findings(self) -> Iterator[Finding]:
+        """Yield the findings of all rules."""
+        for rule in self.rules:
+            yield from self._stopping_findings[rule] if rule.stops_pods else rule.find(self)
+
+    @cached_property
+    def new_pods(self) -> NewPods:
+        """The result for the pods of new and scaled-up workloads."""
+        return NewPods(self.applied.for_new_pods)
+
+    @cached_property
+    def rollouts(self) -> Sequence[RolloutProblem]:
+        """The rollouts of changed workloads that stop, may stop or could not be decided."""
+        return list(rollout_problems(self.applied, self.simulate))
+
+    @cached_property
+    def next_rollouts(self) -> Sequence[NextRolloutProblem]:
+        """The workloads whose pods run after this change, but whose next rollout may stop."""
+        stuck = {f.object for findings in self._stopping_findings.values() for f in findings}
+        return list(next_rollout_problems(self.applied, self.simulate, stuck))
+
+    @cached_property
+    def volcano_jobs(self) -> Sequence[JobOutcome]:
+        """Volcano's decision about each new Volcano job."""
+        return schedule_new_jobs(self.applied)
+
+    @cached_property
+    def _stopping_findings(self) -> Mapping[CheckRule, list[Finding]]:
+        return {rule: list(rule.find(self)) for rule in self.rules if rule.stops_pods}

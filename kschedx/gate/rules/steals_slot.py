@@ -1,0 +1,66 @@
+"""The rule steals-slot: a waiting pod that takes the room of a rolling set."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.cluster.ownership import Owner
+from kschedx.cluster.references import ObjectName
+from kschedx.gate.applied import Applied
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.rollouts import Simulate
+from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+from kschedx.gate.targets import is_rolling
+from kschedx.simulate.scenarios.rollout.change import rollables
+from kschedx.simulate.scenarios.rollout.report import RolloutRun
+
+
+class StealsSlot(CheckRule):
+    """Reports new pods that take the resources which a rollout frees, so that the rollout stops."""
+
+    code = "steals-slot"
+    severity = Severity.WARNING
+    summary = "A waiting pod that takes the room of a rolling set"
+    description = "a new pod that would take the resources that a rollout frees"
+    scope = RuleScope.ROLLOUT
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        applied = context.applied
+        for problem in context.rollouts:
+            if problem.result.outcome.finding:
+                yield from self._takers(applied, problem.target.shown, problem.result.worst)
+        for rolling, run in _stopped_running_rollouts(applied, context.simulate):
+            yield from self._takers(applied, rolling, run)
+
+    def _takers(self, applied: Applied, rolling: ObjectName, run: RolloutRun) -> Iterator[Finding]:
+        """Report the workloads of the manifests whose pods took what this rollout freed."""
+        by_workload: dict[ObjectName, list[str]] = {}
+        for thief in run.thieves:
+            target = applied.by_pod.get(thief.pod)
+            if target is not None and target.shown != rolling:
+                line = f"{thief.pod} takes {thief.takes} on {thief.node}"
+                by_workload.setdefault(target.shown, []).append(line)
+        message = f"it takes the room that the rollout of {rolling} frees, which then gets stuck"
+        for name, lines in by_workload.items():
+            yield Finding(
+                self.code, name, message, tuple(lines), about=str(rolling), amount=len(lines)
+            )
+
+
+def _stopped_running_rollouts(
+    applied: Applied, simulate: Simulate
+) -> Iterator[tuple[ObjectName, RolloutRun]]:
+    """Yield the rollouts in progress in the cluster that a Pending pod of the manifests stops."""
+    if all(applied.world.pods[key].node for key in applied.by_pod):
+        return
+    in_manifests = {target.owner for target in applied.targets}
+    for item in filter(is_rolling, rollables(applied.with_non_workloads)):
+        if Owner.of(item) in in_manifests:
+            continue
+        result = simulate(applied.after, item)
+        if (
+            result.outcome.finding
+            and any(thief.pod in applied.by_pod for thief in result.worst.thieves)
+            and not simulate(applied.before, item).outcome.finding
+        ):
+            yield ObjectName.of(item), result.worst

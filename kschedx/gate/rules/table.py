@@ -1,0 +1,51 @@
+"""The table of all rules. SARIF, the settings and docs/ci.md take their lists from it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from types import MappingProxyType
+from typing import Final
+
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.rules.blocks_drain import BlocksDrain
+from kschedx.gate.rules.can_never_roll import CanNeverRoll
+from kschedx.gate.rules.cannot_lose_a_node import CannotLoseANode
+from kschedx.gate.rules.claim_unusable import ClaimUnusable
+from kschedx.gate.rules.field_conflict import FieldConflict
+from kschedx.gate.rules.immutable_field import ImmutableField
+from kschedx.gate.rules.not_checked import NotChecked
+from kschedx.gate.rules.not_created import PodsNotCreated
+from kschedx.gate.rules.not_rendered import NotRendered
+from kschedx.gate.rules.preempts import Preempts
+from kschedx.gate.rules.rollout_at_risk import RolloutAtRisk
+from kschedx.gate.rules.rollout_deadlock import RolloutDeadlock
+from kschedx.gate.rules.rule import CheckRule
+from kschedx.gate.rules.steals_slot import StealsSlot
+from kschedx.gate.rules.unknown_field import UnknownField
+from kschedx.gate.rules.unschedulable import Unschedulable
+
+RULES: Final[tuple[CheckRule, ...]] = (
+    Unschedulable(),
+    PodsNotCreated(),
+    ImmutableField(),
+    FieldConflict(),
+    ClaimUnusable(),
+    NotRendered(),
+    RolloutDeadlock(),
+    CanNeverRoll(),
+    RolloutAtRisk(),
+    Preempts(),
+    BlocksDrain(),
+    CannotLoseANode(),
+    StealsSlot(),
+    UnknownField(),
+    NotChecked(),
+)
+"""All rules, in the order in which SARIF and the docs list them."""
+RULE: Final[Mapping[str, CheckRule]] = MappingProxyType({rule.code: rule for rule in RULES})
+"""All rules by their code."""
+
+
+def is_error(finding: Finding) -> bool:
+    """Return whether the finding's rule is an error by default."""
+    return RULE[finding.rule].severity is Severity.ERROR

@@ -1,0 +1,29 @@
+"""The rule unknown-field: a field that the scheduler does not know, and ignores."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.api.pod import Pod
+from kschedx.explain.remark import ignores
+from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+
+
+class UnknownField(CheckRule):
+    """Reports the fields of a pod template that the scheduler ignores."""
+
+    code = "unknown-field"
+    severity = Severity.NOTE
+    summary = "A field that the scheduler does not know, and ignores"
+    description = "with `--scheduler legacy`: a field that the scheduler does not know, and ignores"
+    scope = RuleScope.PLACEMENT
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        applied = context.new_pods.applied
+        scheduler = applied.control_plane.scheduler
+        for target in applied.targets:
+            pod = Pod(metadata=target.item.metadata, spec=target.template.spec)
+            if fields := scheduler.unknown_fields(applied.world.cluster.view(pod)):
+                message = ignores(scheduler.name, fields)
+                yield Finding(self.code, target.shown, message, cause=(message,))

@@ -1,0 +1,69 @@
+"""The rule can-never-roll."""
+
+import pytest
+
+from tests.gate.rules.cases import APART, OF_X, TWO, Case, quota
+from tests.gate.sets import (
+    cluster,
+    found,
+    node,
+    running,
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "all fits, but not one pod more": (
+        TWO,
+        [workload("Deployment", "x", 2, "3")],
+        [
+            (
+                "can-never-roll",
+                "Deployment prod/x",
+                "its pods can run, but no later rollout can complete: "
+                "x-ac2bcf1a52-aaaaf stays Pending, 0 of 2 nodes: 2 insufficient cpu",
+            ),
+        ],
+    ),
+    "a change that rolls out once": (
+        cluster(
+            node("a"),
+            node("b"),
+            workload("Deployment", "x", 2, "1", metadata={"uid": "x"}),
+            workload("ReplicaSet", "x-1", 2, "1", metadata=OF_X),
+            running("x-1-1", "1", "a", ("ReplicaSet", "x-1"), labels={"app": "x"}),
+            running("x-1-2", "1", "b", ("ReplicaSet", "x-1"), labels={"app": "x"}),
+        ),
+        [
+            workload("Deployment", "x", 2, "1", affinity=APART).replace(
+                '{"labels": {"app": "x"}}', '{"labels": {"app": "x", "rev": "2"}}'
+            )
+        ],
+        [
+            (
+                "can-never-roll",
+                "Deployment prod/x",
+                "its pods can run, but no later rollout can complete: "
+                "x-09a1bce8ea-aaaaf stays Pending, 0 of 2 nodes: 2 pod anti-affinity by kubernetes.io/hostname",
+            )
+        ],
+    ),
+    "a quota that the manifests raise": (
+        cluster(node("a"), quota(pods="1")),
+        [quota(pods="2"), workload("Deployment", "x", 2, "1")],
+        [
+            (
+                "can-never-roll",
+                "Deployment prod/x",
+                "its pods can run, but no later rollout can complete: "
+                "ResourceQuota q: 2 of 2 pods used, the next pod needs 1",
+            ),
+        ],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected

@@ -1,0 +1,37 @@
+"""The rule cannot-lose-a-node."""
+
+import pytest
+
+from tests.gate.rules.cases import TWO, Case
+from tests.gate.sets import (
+    found,
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "the other node has no capacity": (
+        TWO,
+        [workload("Deployment", "x", 2, "3")],
+        [
+            (
+                "can-never-roll",
+                "Deployment prod/x",
+                "its pods can run, but no later rollout can complete: "
+                "x-ac2bcf1a52-aaaaf stays Pending, 0 of 2 nodes: 2 insufficient cpu",
+            ),
+            (
+                "cannot-lose-a-node",
+                "Deployment prod/x",
+                "if a is lost, its only pod there fits no other node",
+            ),
+        ],
+    ),
+    "the other node has capacity": (TWO, [workload("Deployment", "x", 2, "1")], []),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts, node_loss=True) == expected

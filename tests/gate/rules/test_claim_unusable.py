@@ -1,0 +1,78 @@
+"""The rule claim-unusable."""
+
+import pytest
+
+from tests.gate.rules.cases import TWO, USES_CLAIM, Case, claim, storage_class, volume
+from tests.gate.sets import (
+    cluster,
+    document,
+    found,
+    node,
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "two nodes for one disk": (
+        cluster(
+            node("a"),
+            node("b"),
+            storage_class("WaitForFirstConsumer"),
+            document("storage.k8s.io/v1", "CSIDriver", {"name": "disk.csi.example.com"}, spec={}),
+        ),
+        [claim(), workload("Deployment", "x", 2, "3", volumes=USES_CLAIM)],
+        [
+            (
+                "claim-unusable",
+                "Deployment prod/x",
+                "1 of 2 pods cannot start: the volume of claim c is attached to a, where "
+                "x-9cfa0b4584-aaaac uses it, and only one node can use it at a time "
+                "(Multi-Attach error)",
+            )
+        ],
+    ),
+    "a claim that does not exist": (
+        TWO,
+        [workload("Deployment", "x", 1, "1", volumes=USES_CLAIM)],
+        [
+            (
+                "claim-unusable",
+                "Deployment prod/x",
+                "its only pod gets no node: PersistentVolumeClaim prod/c does not exist",
+            )
+        ],
+    ),
+    "a claim whose class does not exist": (
+        TWO,
+        [claim(), workload("Deployment", "x", 1, "1", volumes=USES_CLAIM)],
+        [
+            (
+                "claim-unusable",
+                "Deployment prod/x",
+                "its only pod gets no node: "
+                "PersistentVolumeClaim prod/c is not bound: StorageClass disk does not exist",
+            )
+        ],
+    ),
+    "a claim larger than the only volume": (
+        cluster(
+            node("a"), storage_class("Immediate", "kubernetes.io/no-provisioner"), volume("1Mi")
+        ),
+        [claim(), workload("Deployment", "x", 1, "1", volumes=USES_CLAIM)],
+        [
+            (
+                "claim-unusable",
+                "Deployment prod/x",
+                "its only pod gets no node: "
+                "PersistentVolumeClaim prod/c is not bound yet, although StorageClass disk "
+                "binds immediately",
+            )
+        ],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected

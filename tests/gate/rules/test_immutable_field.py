@@ -1,0 +1,68 @@
+"""The rule immutable-field."""
+
+import pytest
+
+from tests.gate.rules.cases import TWO, Case, claims
+from tests.gate.sets import (
+    cluster,
+    existing_set,
+    found,
+    node,
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "another selector": (
+        cluster(node("a"), workload("Deployment", "x", 0, "1", metadata={"uid": "x"})),
+        [workload("Deployment", "x", 0, "1").replace('"app": "x"', '"app": "y"')],
+        [
+            (
+                "immutable-field",
+                "Deployment prod/x",
+                "the API server refuses it: spec.selector cannot be changed; recreate the object",
+            )
+        ],
+    ),
+    "a selector for other pods": (
+        TWO,
+        [workload("Deployment", "x", 0, "1", own={"selector": {"matchLabels": {"app": "y"}}})],
+        [
+            (
+                "immutable-field",
+                "Deployment prod/x",
+                "the API server refuses it: spec.selector does not match the labels of the template",
+            )
+        ],
+    ),
+    "a larger claim of a StatefulSet": (
+        cluster(node("a"), existing_set("db", "1", "a", own=claims("1Gi"))),
+        [workload("StatefulSet", "db", 1, "1", own=claims("2Gi"))],
+        [
+            (
+                "immutable-field",
+                "StatefulSet prod/db",
+                "the API server refuses it: spec.volumeClaimTemplates cannot be changed; "
+                "recreate the object",
+            )
+        ],
+    ),
+    "another image of a Job that exists": (
+        cluster(node("a"), workload("Job", "x", None, "1", metadata={"uid": "x"})),
+        [workload("Job", "x", None, "1", image="app:2")],
+        [
+            (
+                "immutable-field",
+                "Job prod/x",
+                "the API server refuses it: spec.template of a Job cannot be changed; "
+                "delete the Job first",
+            )
+        ],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected

@@ -1,0 +1,41 @@
+"""The rule not-rendered."""
+
+from pathlib import Path
+
+import pytest
+
+from kschedx.snapshot.files.manifests import read_manifests
+from tests.gate.rules.cases import TWO
+from tests.gate.sets import (
+    report,
+)
+
+UNRENDERED = "not checked, because it must be rendered first"
+CASES = {
+    "a kustomization": (
+        "kustomization.yaml",
+        "resources: []",
+        [("not-rendered", "kustomization app", UNRENDERED)],
+    ),
+    "a Helm chart": (
+        "Chart.yaml",
+        "apiVersion: v2\nname: app\nversion: 1.0.0",
+        [("not-rendered", "Helm chart app", UNRENDERED)],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+@pytest.mark.parametrize("in_base", [False, True])
+def test_findings(
+    name: str, in_base: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    file, content, expected = CASES[name]
+    monkeypatch.chdir(tmp_path)
+    Path("app").mkdir()
+    Path("app", file).write_text(content)
+    folder = read_manifests(["app"], None)
+
+    findings = report(TWO, folder, base=folder if in_base else None).findings
+
+    assert [(f.rule, str(f.object), f.message) for f in findings] == expected

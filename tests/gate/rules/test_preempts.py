@@ -1,0 +1,50 @@
+"""The rule preempts."""
+
+import pytest
+
+from kschedx.gate.findings import Severity
+from tests.gate.rules.cases import Case, priority_class
+from tests.gate.sets import (
+    budget,
+    cluster,
+    found,
+    manifests,
+    node,
+    report,
+    running,
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "pods that evict others": (
+        cluster(node("a"), running("low", "3", "a")),
+        [
+            priority_class("high", 1000),
+            workload("Deployment", "x", 1, "2", priorityClassName="high"),
+        ],
+        [("preempts", "Deployment prod/x", "would evict prod/low")],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected
+
+
+def test_details_name_the_victims_and_the_violated_budgets() -> None:
+    snapshot = cluster(
+        node("a"),
+        running("low", "3", "a", labels={"app": "low"}),
+        budget("low", "low", minAvailable=1),
+    )
+    new = manifests(
+        priority_class("high", 1000),
+        workload("Deployment", "x", 1, "2", priorityClassName="high"),
+    )
+    (finding,) = report(snapshot, new).findings
+
+    assert finding.severity is Severity.WARNING
+    assert finding.details == ("prod/low on a", "violates 1 disruption budget: prod/low")

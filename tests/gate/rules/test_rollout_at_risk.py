@@ -1,0 +1,60 @@
+"""The rule rollout-at-risk."""
+
+import pytest
+
+from tests.gate.rules.cases import Case
+from tests.gate.sets import (
+    cluster,
+    document,
+    existing_set,
+    found,
+    node,
+    running,
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "room for one pod more only without the others": (
+        cluster(node("a"), running("other", "3", "a")),
+        [workload("Deployment", "x", 1, "1")],
+        [
+            (
+                "rollout-at-risk",
+                "Deployment prod/x",
+                "with the cluster as it is now, its next rollout would get stuck: "
+                "no node has room for one more pod",
+            )
+        ],
+    ),
+    "a change into which a waiting pod steps if the scheduler is idle": (
+        cluster(
+            node("a"),
+            node("b"),
+            document(
+                "scheduling.k8s.io/v1",
+                "PriorityClass",
+                {"name": "calm", "uid": "calm"},
+                value=10,
+                preemptionPolicy="Never",
+            ),
+            existing_set("db", "3", "a", "b", priorityClassName="calm", priority=10),
+            running("w", "3", ""),
+        ),
+        [workload("StatefulSet", "db", 2, "3", image="app:2", priorityClassName="calm")],
+        [
+            (
+                "rollout-at-risk",
+                "StatefulSet prod/db",
+                "its rollout may stop at step 1 of 2: "
+                "db-1 stays Pending, 0 of 2 nodes: 2 insufficient cpu",
+            )
+        ],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected

@@ -1,0 +1,48 @@
+"""The rule rollout-deadlock."""
+
+import pytest
+
+from tests.gate.rules.cases import Case
+from tests.gate.sets import (
+    cluster,
+    existing_set,
+    found,
+    manifests,
+    node,
+    report,
+    running,
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "a change into which a waiting pod steps": (
+        cluster(node("a"), node("b"), existing_set("db", "3", "a", "b"), running("w", "3", "")),
+        [workload("StatefulSet", "db", 2, "3", image="app:2")],
+        [
+            (
+                "rollout-deadlock",
+                "StatefulSet prod/db",
+                "its rollout stops at step 1 of 2: "
+                "db-1 stays Pending, 0 of 2 nodes: 2 insufficient cpu",
+            )
+        ],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected
+
+
+def test_finding_names_the_pod_that_takes_the_freed_resources_and_has_a_fix() -> None:
+    snapshot = cluster(
+        node("a"), node("b"), existing_set("db", "3", "a", "b"), running("w", "3", "")
+    )
+    new = manifests(workload("StatefulSet", "db", 2, "3", image="app:2"))
+    (finding,) = report(snapshot, new).findings
+
+    assert "prod/w takes the room freed on b (3 cpu, priority 0)" in finding.details
+    assert finding.fix is not None

@@ -1,0 +1,31 @@
+"""The rule unknown-field."""
+
+import pytest
+
+from kschedx.answers.check import check
+from kschedx.answers.setup import set_up
+from kschedx.gate.delivery import ManifestChange
+from kschedx.schedulers.factory import Request
+from tests.gate.rules.cases import TWO, Case
+from tests.gate.sets import (
+    manifests,
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "an overhead under kube-scheduler 1.11": (
+        TWO,
+        [workload("Job", "x", None, "1", overhead={"cpu": "1"})],
+        [("unknown-field", "Job prod/x", "kube-scheduler 1.11 ignores spec.overhead")],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+    change = ManifestChange(manifests(*parts))
+
+    findings = check(snapshot, change, set_up(Request("legacy"), snapshot.version)).findings
+
+    assert [(f.rule, str(f.object), f.message) for f in findings] == expected
