@@ -1,1 +1,1 @@
-"""Replays of Karpenter and Cluster Autoscaler: would a new node come for a pod?"""
+"""Models of Karpenter and Cluster Autoscaler that predict whether a pod gets a new node."""

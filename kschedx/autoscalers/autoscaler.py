@@ -1,4 +1,4 @@
-"""The contract between autoscalers and the layers that ask them."""
+"""The interface that all autoscaler models implement, and its settings and result types."""
 
 from __future__ import annotations
 
@@ -16,37 +16,37 @@ from kschedx.explain.scale_up import ScaleUp
 
 
 class AutoscalerSettings(Record):
-    """What is assumed of the autoscaler that the snapshot shows."""
+    """The user's assumptions about the cluster's autoscaler."""
 
     ignored: bool = False
-    """No node is ever added."""
+    """Whether to ignore the autoscaler, so that no node is ever added."""
     instance_types: tuple[InstanceType, ...] = ()
-    """Those that Karpenter can choose from; empty for what is known of them."""
+    """The instance types that Karpenter can choose from; empty to derive them automatically."""
     node_start_seconds: Seconds = 60
-    """From its decision until the new node is ready."""
+    """The time from the autoscaler's decision to add a node until that node is Ready."""
 
 
 class OrderedNode(Record):
-    """A new node of the autoscaler."""
+    """A node that the autoscaler decides to add, and the pods that it is added for."""
 
     node: Node
     like: Node
-    """An existing node with the same static pods, or else the node itself."""
+    """An existing node with the same static pods, or the new node itself if there is none."""
     pods: tuple[str, ...]
-    """The keys of the pods that it is for."""
+    """The keys of the pending pods for which the node is added."""
 
 
 def new_names(cluster: ClusterView) -> Iterator[str]:
-    """Names that no node has: "new-1", "new-2" and so on."""
+    """Yield node names that the cluster does not use yet: "new-1", "new-2" and so on."""
     names = (f"new-{number}" for number in count(1))
     return (name for name in names if name not in cluster.nodes)
 
 
 class Autoscaler(Protocol):
-    """Adds nodes to one cluster for pods that fit none."""
+    """A model of an autoscaler that adds nodes to one cluster for pods that fit no node."""
 
     def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
-        """What it does for one pod. `with_fixes`: and what would help."""
+        """Predict whether a node is added for the pod; `with_fixes` also searches for fixes."""
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
-        """The nodes that it adds for these pods."""
+        """Return the nodes that the autoscaler would add for these pods."""

@@ -1,4 +1,4 @@
-"""The instance types that Karpenter can choose from, as far as they are known."""
+"""The catalogue of instance types that Karpenter can choose from, as far as they are known."""
 
 from __future__ import annotations
 
@@ -28,13 +28,16 @@ _OFFERED: Final = frozenset({CAPACITY_TYPE, ZONE, INSTANCE_TYPE, NODE_POOL})
 
 
 class Catalogue(Record):
-    """Instance types, and where they are from."""
+    """The instance types available to Karpenter, and the source of that information."""
 
     machines: tuple[Machine, ...]
     source: str
-    """Completes "instance types: "."""
+    """The source of the list as a phrase for reports, such as "from your file"."""
     partial: frozenset[str] = frozenset()
-    """The NodePools for which Karpenter knows more of them: that none suits proves nothing."""
+    """Names of the NodePools whose list of instance types is incomplete.
+
+    If no listed type suits a pod, Karpenter may still know one that does.
+    """
 
 
 def catalogue(
@@ -42,9 +45,10 @@ def catalogue(
     ec2: Callable[[], Iterable[InstanceType]],
     given: Sequence[InstanceType] = (),
 ) -> Catalogue:
-    """What is known: the user's list, else the table of EC2 on AWS, else what the nodes show.
+    """Build the catalogue from the user's list, the EC2 table, or the existing nodes' types.
 
-    What nodes report of their type counts more than the table.
+    The first of these sources that applies is used; the EC2 table applies only on AWS. Capacity
+    that existing nodes report overrides the table's.
     """
     node_pools = snapshot.all(NodePool).values()
     on_ec2: dict[tuple[Ec2Types, tuple[str, ...]], list[str]] = {}
@@ -76,13 +80,13 @@ def catalogue(
 
 
 def node_class_of(node_pool: NodePool, snapshot: Snapshot) -> EC2NodeClass | None:
-    """None if it was not read. Those of other providers never are."""
+    """Return the NodePool's EC2NodeClass; None if it was not read or the provider is not AWS."""
     name = node_pool.spec.template.spec.node_class_ref.name
     return snapshot.get(EC2NodeClass, name) if node_pool.provider == AWS else None
 
 
 def _zones(node_pool: NodePool, snapshot: Snapshot) -> tuple[str, ...]:
-    """The zones of the NodePool's subnets, else those of its nodes; empty if neither is known."""
+    """Return the zones of the NodePool's subnets or, if unknown, those of the cluster's nodes."""
     node_class = node_class_of(node_pool, snapshot)
     zones = {own.zone for own in node_class.status.subnets} if node_class is not None else set()
     if not zones:
@@ -96,7 +100,7 @@ def _is_sold(item: InstanceType, sold: Ec2Types) -> bool:
 
 
 def _as_sold(item: InstanceType, sold: Ec2Types) -> InstanceType:
-    """With the provider's labels and its limit for pods."""
+    """Return the instance type with the provider's label names and pod limit applied."""
     if sold.max_pods is not None and item.allocatable is not None:
         pods = min(whole(item.allocatable.get("pods", sold.max_pods)), sold.max_pods)
         item = replaced(item, allocatable={**item.allocatable, "pods": pods})
@@ -104,7 +108,7 @@ def _as_sold(item: InstanceType, sold: Ec2Types) -> InstanceType:
 
 
 def _described_in(item: InstanceType, domains: Collection[str]) -> InstanceType:
-    """The instance type with EC2's labels in these domains."""
+    """Return the instance type with its EC2 label keys rewritten for these label domains."""
     if set(domains) <= {AWS}:
         return item
     requirements = (
@@ -127,7 +131,10 @@ def _as_reported(item: InstanceType, used: Mapping[str, InstanceType]) -> Instan
 
 
 def _in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
-    """The types of all nodes that Karpenter has made, for sale wherever it has bought any."""
+    """Return the instance types of the nodes that Karpenter created, by name.
+
+    Each is assumed to be offered in every zone and capacity type that one of these nodes uses.
+    """
     nodes = [
         node
         for node in snapshot.all(Node).values()
@@ -150,7 +157,10 @@ def _in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
 
 
 def _labels(node: Node) -> Iterable[NodeSelectorRequirement]:
-    """What the node shows of its instance type. One without a GPU has no label for it."""
+    """Yield the requirements of a node's instance type, derived from the node's labels.
+
+    Optional labels that the node lacks, such as those for GPUs, are left out.
+    """
     for label in sorted(OF_TYPES - _OFFERED):
         if label in node.labels:
             yield NodeSelectorRequirement(label, IN, (node.labels[label],))

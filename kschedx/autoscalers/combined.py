@@ -1,4 +1,4 @@
-"""Karpenter and Cluster Autoscaler in one cluster: each adds nodes of its own."""
+"""The model for a cluster that runs both Karpenter and Cluster Autoscaler."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from kschedx.explain.scale_up import ScaleUp
 
 
 class TwoAutoscalers:
-    """Answers of the one that adds a node, or else comes closer to it."""
+    """Two autoscalers combined; the answer is from the one that comes closer to adding a node."""
 
     def __init__(
         self,
@@ -25,7 +25,7 @@ class TwoAutoscalers:
         self._cluster = cluster
 
     def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
-        """What they do for one pod. `with_fixes`: and what would help."""
+        """Predict whether either autoscaler adds a node; `with_fixes` also searches for fixes."""
         answer = self._first.answer(pod, with_fixes=with_fixes)
         if answer.adds:
             return answer
@@ -37,7 +37,7 @@ class TwoAutoscalers:
         return replace(answer, notes=(*answer.notes, other.headline))
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
-        """The nodes that they add for these pods: the second one for those that the first leaves."""
+        """Return the nodes that the first autoscaler adds, then the second for remaining pods."""
         ordered = self._first.plan(pods)
         served = {key for own in ordered for key in own.pods}
         left = [pod for pod in pods if pod.key not in served]
@@ -48,6 +48,6 @@ class TwoAutoscalers:
 
 
 def _closeness(answer: ScaleUp) -> tuple[bool, bool, bool]:
-    """The highest comes first: a node, perhaps a node, something that would help."""
+    """Return a key that ranks answers, highest first: adds a node, may add one, has a fix."""
     fixes = any(own.fix is not None for own in answer.answers)
     return answer.adds is True, answer.adds is None, fixes

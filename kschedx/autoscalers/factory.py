@@ -1,4 +1,4 @@
-"""The factory that finds the autoscalers of a cluster and makes their replays."""
+"""Detection of a cluster's autoscalers, and creation of their models."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ from kschedx.snapshot.group_members import group_creator
 from kschedx.snapshot.snapshot import Snapshot
 
 _OUTDATED_SECONDS: Final = 3600
-"""Cluster Autoscaler reports every 10 seconds. After it is removed, its last report stays."""
+"""The age at which Cluster Autoscaler's status is considered stale.
+
+It is updated every 10 seconds, but stays behind when the autoscaler is uninstalled.
+"""
 
 
 def autoscaler_of(
@@ -32,7 +35,10 @@ def autoscaler_of(
     settings: AutoscalerSettings,
     on_progress: OnProgress = no_progress,
 ) -> Callable[[ClusterView], Autoscaler] | None:
-    """The autoscaler that the snapshot shows, for all states of its cluster; None without a trace."""
+    """Return a factory for the model of the snapshot's autoscaler; None if there is none.
+
+    The factory accepts any state of that cluster.
+    """
     if settings.ignored:
         return None
     status = _status(snapshot)
@@ -72,7 +78,10 @@ def _karpenter(
 
 
 def _runs(snapshot: Snapshot) -> bool:
-    """Whether anything but a readable status shows Cluster Autoscaler. Labels of pools do not."""
+    """Return whether the snapshot has signs of Cluster Autoscaler other than a readable status.
+
+    Node pool labels do not count as a sign.
+    """
     nodes = snapshot.all(Node).values()
     maps = (own for own in snapshot.all(ConfigMap).values() if own.name == STATUS_MAP)
     pods = (pod for pod in snapshot.all(Pod).values() if pod.status.phase == "Running")
@@ -87,7 +96,7 @@ def _runs(snapshot: Snapshot) -> bool:
 
 
 def _status(snapshot: Snapshot) -> AutoscalerStatus | None:
-    """What Cluster Autoscaler reports; None if it does not run, or not any more."""
+    """Return the status that Cluster Autoscaler reports; None if it is missing or stale."""
     maps = snapshot.all(ConfigMap).values()
     status = next((read_status(own.data) for own in maps if own.name == STATUS_MAP), None)
     if status is None:

@@ -1,4 +1,4 @@
-"""Karpenter has made some of the nodes, but its NodePools were not read."""
+"""The fallback for a cluster that has Karpenter nodes, but whose NodePools were not read."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kschedx.explain.scale_up import KARPENTER, LEAVES_DAEMONS, GroupAnswer, Sca
 
 
 class UnreadNodePools:
-    """It may or may not add a node, and none is simulated."""
+    """A Karpenter model for unknown NodePools: its answer is "unknown" and it plans no nodes."""
 
     def __init__(self, cluster: ClusterView) -> None:
         labels = (node.labels for node in cluster.nodes.values())

@@ -1,1 +1,1 @@
-"""Karpenter's provisioner: would it add a node for these pods, and if not, why not?"""
+"""A model of Karpenter's provisioner: whether it adds nodes for pending pods, and why not."""

@@ -1,4 +1,4 @@
-"""Which pods Karpenter makes room for, and which NodePools it uses.
+"""The rules for which pods Karpenter provisions nodes, and which NodePools it uses.
 
 Upstream: sigs.k8s.io/karpenter pkg/utils/pod/scheduling.go, pkg/utils/pdb/pdb.go,
 pkg/controllers/provisioning/provisioner.go Validate, pkg/apis/v1/nodeclaim_validation.go (v1.15.0).
@@ -48,7 +48,7 @@ NO_INSTANCE_TYPES: Final = "skipping, no resolved instance types found"
 
 
 def unusable(node_pool: NodePool) -> str:
-    """Why a NodePool makes no nodes by itself; empty if it may."""
+    """Return the reason why a NodePool cannot provision nodes on demand; empty if it can."""
     if node_pool.spec.replicas is not None:
         return "static nodepool"
     if node_pool.metadata.deletion_timestamp is not None:
@@ -64,17 +64,17 @@ LABEL_HELP: Final = (
     f"[{' '.join(sorted(well_known(AWS)))}], or a custom label that does not use a restricted domain: "
     f"[{' '.join(RESTRICTED_DOMAINS)}]"
 )
-"""What follows when Karpenter rejects a label. It fills half a screen."""
+"""The long help text that Karpenter appends to its error about a restricted label."""
 
 
 def in_order(node_pools: Iterable[NodePool]) -> list[NodePool]:
-    """The order in which they are tried: by weight, then the name that is later in the alphabet."""
+    """Sort NodePools as Karpenter tries them: highest weight first, then by name descending."""
     by_name = sorted(node_pools, key=lambda own: own.name, reverse=True)
     return sorted(by_name, key=lambda own: -(own.spec.weight or 0))
 
 
 def provisionable(pod: Pod) -> bool:
-    """Whether Karpenter looks at the pod at all: kube-scheduler has given up on it."""
+    """Return whether Karpenter provisions for the pod, which must be marked Unschedulable."""
     return (
         any(
             own.type == "PodScheduled" and own.reason == "Unschedulable"
@@ -87,7 +87,7 @@ def provisionable(pod: Pod) -> bool:
 
 
 def moves(pod: Pod, snapshot: Snapshot) -> bool:
-    """Whether a pod on a node that is being deleted needs another place."""
+    """Return whether a pod on a node that is being deleted needs to be rescheduled."""
     ends = pod.terminating and not _owned_by(pod, "StatefulSet")
     if pod.terminal or ends or _owned_by(pod, "DaemonSet", "Node"):
         return False
@@ -97,7 +97,7 @@ def moves(pod: Pod, snapshot: Snapshot) -> bool:
 
 
 def _held(pod: Pod, snapshot: Snapshot) -> bool:
-    """Whether disruption budgets never let the pod go."""
+    """Return whether PodDisruptionBudgets block the pod's eviction permanently."""
     budgets = [
         budget
         for budget in snapshot.all(PodDisruptionBudget).values()
@@ -117,7 +117,7 @@ def _owned_by(pod: Pod, *kinds: str) -> bool:
 
 
 def rejection(pod: Pod, snapshot: Snapshot) -> str:
-    """Why Karpenter ignores a pod that waits, in its own words; empty if it does not."""
+    """Return Karpenter's message on why it ignores a pending pod; empty if it does not."""
     reasons = []
     own = of_pod(pod, preferences=True).get(NODE_POOL)
     if own is not None and own.operator == DOES_NOT_EXIST:
@@ -136,7 +136,7 @@ def rejection(pod: Pod, snapshot: Snapshot) -> str:
 
 
 def _complaints(requirement: NodeSelectorRequirement) -> Iterator[str]:
-    """What is wrong with a requirement on labels."""
+    """Yield Karpenter's validation errors for a node selector requirement."""
     key = ALIASES.get(requirement.key, requirement.key)
     values, operator = requirement.values, requirement.operator
     if restricted(key):

@@ -1,4 +1,4 @@
-"""What DaemonSets take of every new node.
+"""The overhead of DaemonSet pods on the nodes that Karpenter creates.
 
 Upstream: sigs.k8s.io/karpenter pkg/utils/daemonset/daemonset.go,
 pkg/controllers/provisioning/{provisioner,scheduling/scheduler}.go (v1.15.0), buildDaemonOverheadGroups.
@@ -36,10 +36,10 @@ _ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE
 
 
 class DaemonPods:
-    """One pod for each DaemonSet.
+    """One representative pod for each DaemonSet, used to compute the overhead on a node.
 
-    A pod that gave up a required node affinity term for one instance type has given it up for all
-    that come later, as upstream by mistake.
+    A required node affinity term that is dropped for one instance type stays dropped for all later
+    ones. This reproduces a bug in upstream.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:
@@ -59,7 +59,7 @@ class DaemonPods:
     def groups(
         self, node_pool: NodePool, requirements: Requirements, machines: Iterable[Machine]
     ) -> tuple[Daemons, ...]:
-        """The NodePool's instance types by the DaemonSets that run on them."""
+        """Group the NodePool's instance types by the set of DaemonSets that would run on them."""
         taints = node_pool.spec.template.spec.taints
         found: dict[tuple[str, ...], tuple[list[Machine], list[Pod]]] = {}
         for machine in machines:
@@ -96,7 +96,7 @@ class DaemonPods:
             self._pods[place] = relaxed
 
     def needs_on(self, node: Machinery) -> dict[str, int]:
-        """What the DaemonSets that belong on a node take there."""
+        """Return the total requests of the DaemonSet pods that should run on the node."""
         labels = of_labels(node.labels)
         return room.total(
             *(
@@ -121,7 +121,10 @@ def _group(machines: Sequence[Machine], pods: Sequence[Pod]) -> Daemons:
 
 
 def _pod_of(daemon_set: DaemonSet, running: Pod | None) -> Pod:
-    """The newest running pod, else one made from the template."""
+    """Return the DaemonSet's running pod if one is given, or else a pod from its template.
+
+    In both cases the pod gets the template's required node affinity.
+    """
     template = daemon_set.spec.template.spec
     pod = running or Pod(
         metadata=ObjectMeta(name=daemon_set.name, namespace=daemon_set.namespace), spec=template

@@ -1,4 +1,4 @@
-"""Nodes that exist or are starting, and what still fits on them.
+"""Karpenter's view of nodes that exist or are starting, and of their remaining capacity.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/state/{cluster,statenode}.go,
 pkg/controllers/provisioning/scheduling/existingnode.go (v1.15.0).
@@ -50,28 +50,28 @@ _PASSING: Final = frozenset(
         ("karpenter.sh/unregistered", NO_EXECUTE),
     }
 )
-"""Taints that go away by themselves while a node starts."""
+"""The (key, effect) of the taints that are removed automatically while a node starts."""
 _READINESS: Final = "readiness.k8s.io/"
 _TERMINATING: Final = "InstanceTerminating"
 
 
 class Machinery:
-    """A node, the NodeClaim behind it, or both. Upstream: StateNode."""
+    """A node, its NodeClaim, or both, as Karpenter tracks them. Upstream: StateNode."""
 
     def __init__(self, node: Node | None, claim: NodeClaim | None) -> None:
         self.node = node
         self.claim = claim
         self.pods: list[Pod] = []
-        """Those that have not ended."""
+        """The pods on the node that have not reached a terminal phase."""
 
     @property
     def registered(self) -> bool:
-        """A node without NodeClaim counts as registered and initialized."""
+        """Whether the node has registered with the cluster; always true without a NodeClaim."""
         return self.claim is None or self._has(REGISTERED)
 
     @property
     def initialized(self) -> bool:
-        """Its kubelet works, and its start-up taints are gone."""
+        """Whether the node is Ready and free of startup taints; always true without a NodeClaim."""
         return self.claim is None or self._has(INITIALIZED)
 
     def _has(self, label: str) -> bool:
@@ -79,7 +79,7 @@ class Machinery:
 
     @property
     def _shown(self) -> Node | NodeClaim:
-        """The object whose name and labels count."""
+        """The source of the name and labels: the Node once it is registered, else the NodeClaim."""
         if self.node is not None and self.registered:
             return self.node
         assert self.claim is not None
@@ -95,7 +95,7 @@ class Machinery:
 
     @property
     def leaving(self) -> bool:
-        """It is being deleted, so its pods need another place."""
+        """Whether the node is being deleted, so that its pods need to be rescheduled."""
         if self.claim is None:
             return self.node is not None and self.node.metadata.deletion_timestamp is not None
         return self.claim.metadata.deletion_timestamp is not None or any(
@@ -105,7 +105,7 @@ class Machinery:
 
     @property
     def taints(self) -> tuple[Taint, ...]:
-        """Without those that a starting node will lose."""
+        """The node's taints, without the temporary ones if the node is still starting."""
         if self.claim is None:
             return self.node.spec.taints if self.node is not None else ()
         if self.node is None or not self.registered:
@@ -124,7 +124,7 @@ class Machinery:
 
     @property
     def capacity(self) -> dict[str, int]:
-        """What the machine has, itself included."""
+        """The node's capacity, plus one `nodes` resource to count against NodePool limits."""
         return {**self._amounts("capacity"), room.NODES: 1000}
 
     @property
@@ -132,7 +132,10 @@ class Machinery:
         return self._amounts("allocatable")
 
     def _amounts(self, which: str) -> dict[str, int]:
-        """Until a node is initialized, its NodeClaim knows better what it does not report."""
+        """Return the node's "capacity" or "allocatable" resources, in thousandths.
+
+        Until the node is initialized, missing or zero values are taken from its NodeClaim.
+        """
         own = thousandths(getattr(self.node.status, which)) if self.node is not None else {}
         if not self.initialized and self.claim is not None:
             for name, value in thousandths(getattr(self.claim.status, which)).items():
@@ -141,7 +144,7 @@ class Machinery:
 
 
 def machinery(snapshot: Snapshot) -> list[Machinery]:
-    """All nodes and launched NodeClaims with their pods, as Karpenter tracks them."""
+    """Return all nodes and launched NodeClaims with their pods, as Karpenter tracks them."""
     found: dict[str, Machinery] = {}
     for claim in snapshot.all(NodeClaim).values():
         if claim.status.provider_id:
@@ -162,7 +165,7 @@ def machinery(snapshot: Snapshot) -> list[Machinery]:
 
 
 class ExistingNode:
-    """A node during one pass, with the pods that the pass has put on it."""
+    """An existing or starting node, with the pods assigned to it in this provisioning pass."""
 
     def __init__(
         self,
@@ -172,15 +175,20 @@ class ExistingNode:
         topology: Topology,
         snapshot: Snapshot,
     ) -> None:
-        """`daemons`: what all DaemonSet pods that belong here take, whether or not they run yet."""
+        """Compute the node's remaining capacity.
+
+        `daemons` is the total request of all DaemonSet pods that belong on the node, whether or not
+        they run yet.
+        """
         self.source = source
         self.name = source.name
         self.taints = source.taints
         self.pods: list[Pod] = []
         self.refused: set[str] = set()
-        """Shapes of requests that don't fit, until a pod changes the node's requirements.
+        """Equivalence keys of the pods that were found not to fit this node.
 
-        A pod that rules out one value of a label makes room for those that want another.
+        The set is cleared when a new pod changes the node's requirements, because a rejected pod
+        may fit afterwards.
         """
         host = source.labels.get(HOSTNAME) or source.name
         self._requirements: Requirements = narrowed(
@@ -203,7 +211,7 @@ class ExistingNode:
         self._volume_limits = {**assumed, **published}
 
     def join(self, request: Request) -> bool:
-        """Take the pod if it fits."""
+        """Add the pod to the node if it fits, and return whether it was added."""
         requirements = self._room_for(request)
         if requirements is None:
             return False
@@ -219,7 +227,7 @@ class ExistingNode:
         return True
 
     def _room_for(self, request: Request) -> Requirements | None:
-        """The node's requirements with the pod on it; None if it does not fit."""
+        """Return the node's requirements after adding the pod; None if the pod does not fit."""
         pod = request.pod
         if (
             not room.fits(request.needs, self._room)
@@ -255,5 +263,5 @@ def _of_daemon_set(pod: Pod) -> bool:
 
 
 def in_order(nodes: Iterable[ExistingNode]) -> list[ExistingNode]:
-    """Initialized nodes first, then by name."""
+    """Sort nodes as Karpenter tries them: initialized nodes first, then by name."""
     return sorted(nodes, key=lambda node: (not node.source.initialized, node.name))

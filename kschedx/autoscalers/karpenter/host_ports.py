@@ -1,4 +1,4 @@
-"""Host ports in use on a node, existing or planned.
+"""Tracking of the host ports in use on an existing or planned node.
 
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/hostportusage.go (v1.15.0).
 """
@@ -13,7 +13,7 @@ from kschedx.api.pod import Pod
 _ANY: Final = ("0.0.0.0", "::")  # addresses to compare with, not to listen on
 
 Port = tuple[str, int, str]
-"""Protocol, number, address."""
+"""A host port as (protocol, port number, host IP)."""
 
 
 def _ports(pod: Pod) -> list[Port]:
@@ -26,7 +26,7 @@ def _ports(pod: Pod) -> list[Port]:
 
 
 class HostPorts:
-    """The ports of some pods."""
+    """The host ports that the pods on one node use."""
 
     def __init__(self, pods: Iterable[Pod] = ()) -> None:
         self._taken: dict[str, list[Port]] = {}
@@ -34,19 +34,19 @@ class HostPorts:
             self.add(pod)
 
     def copy(self) -> HostPorts:
-        """A copy that can get more pods."""
+        """Return an independent copy, to which more pods can be added."""
         twin = HostPorts()
         twin._taken = dict(self._taken)
         return twin
 
     def add(self, pod: Pod) -> None:
-        """The pod takes its ports."""
+        """Mark the pod's host ports as used."""
         ports = _ports(pod)
         if ports:
             self._taken[pod.key] = ports
 
     def conflict(self, pod: Pod) -> bool:
-        """Whether another pod has one of the pod's ports."""
+        """Return whether another pod already uses one of the pod's host ports."""
         return any(
             (protocol, number) == taken[:2]
             and (address == taken[2] or address in _ANY or taken[2] in _ANY)

@@ -1,4 +1,4 @@
-"""The nodes that come: for a plan the cheapest machine that suits, and those of NodeClaims.
+"""Construction of the Node objects that planned nodes and NodeClaims will become.
 
 Upstream: sigs.k8s.io/karpenter pkg/cloudprovider (v1.15.0).
 Differences: AWS buys spot machines by depth of supply, not by price alone.
@@ -21,7 +21,7 @@ from kschedx.ecosystem.karpenter_providers import AZURE_DISK_ZONE, AZURE_NO_ZONE
 
 
 def node_of(planned: PlannedNode, name: str) -> Node:
-    """A ready node of this name."""
+    """Return the Ready node that a planned node becomes, with its cheapest instance type."""
     wanted = planned.requirements
     machine = by_price(planned.machines, wanted)[0]
     offerings = [own for own in machine.offerings if own.launchable and own.suits(wanted)]
@@ -45,7 +45,7 @@ def node_of(planned: PlannedNode, name: str) -> Node:
 
 
 def _aliases(labels: Mapping[str, str], provider: str) -> dict[str, str]:
-    """The other names that the kubelet and the provider's disk driver give to these labels."""
+    """Return the alias labels that the kubelet and the provider's disk driver would add."""
     others = {label for own in PROVIDERS.values() for label in own.zone_labels}
     others -= set(PROVIDERS[provider].zone_labels)
     found = {
@@ -57,7 +57,7 @@ def _aliases(labels: Mapping[str, str], provider: str) -> dict[str, str]:
 
 
 def started(claim: NodeClaim) -> Node:
-    """The ready node that a machine becomes."""
+    """Return the Ready node that the NodeClaim becomes once it has started."""
     labels = {
         **claim.metadata.labels,
         HOSTNAME: claim.name,

@@ -1,4 +1,4 @@
-"""Instance types: which pass for a new node's requirements, requests and price.
+"""Instance types with their offerings and prices, and checks against a node's requirements.
 
 Upstream: sigs.k8s.io/karpenter pkg/cloudprovider/types.go,
 pkg/controllers/provisioning/scheduling/nodeclaim.go filterInstanceTypesByRequirements (v1.15.0).
@@ -45,26 +45,26 @@ class Offering(Record):
     price: float
     available: bool
     reservation: str
-    """The capacity reservation's ID; empty if it is not reserved."""
+    """The ID of the capacity reservation; empty if the offering is not reserved capacity."""
     reserved: int
-    """Free places in the reservation."""
+    """The number of instances that are still available in the capacity reservation."""
 
     @property
     def launchable(self) -> bool:
-        """Whether a machine can be started now."""
+        """Whether an instance can be launched from this offering now."""
         return self.available and (not self.reservation or self.reserved > 0)
 
     def suits(self, requirements: Requirements) -> bool:
-        """Whether a node with these requirements can be bought this way."""
+        """Return whether the offering is compatible with a node's requirements."""
         return mismatch(requirements, self.requirements, _OF_OFFERINGS) is None
 
 
 class Machine(Record, eq=False):
-    """An instance type, prepared for many questions."""
+    """An instance type with parsed requirements and offerings."""
 
     name: str
     requirements: Requirements
-    """One for every well-known label."""
+    """The instance type's requirements, with an entry for every well-known label."""
     capacity: Room
     allocatable: Room
     offerings: tuple[Offering, ...]
@@ -72,18 +72,18 @@ class Machine(Record, eq=False):
     node_pools: tuple[str, ...]
 
     def price(self, requirements: Requirements) -> float:
-        """The lowest price at which a machine can be started now."""
+        """Return the lowest price of a compatible offering that can be launched now."""
         return min(
             (o.price for o in self.offerings if o.launchable and o.suits(requirements)),
             default=UNPRICED,
         )
 
     def sold(self, requirements: Requirements) -> bool:
-        """Whether it can be bought in a way that suits, full reservations included."""
+        """Return whether a compatible offering is available, even if its reservation is full."""
         return any(own.available and own.suits(requirements) for own in self.offerings)
 
     def capacity_types(self, requirements: Requirements) -> set[str]:
-        """Such as "spot": the ways in which a machine can be started now."""
+        """Return the capacity types, such as "spot", of the compatible, launchable offerings."""
         return {
             value
             for own in self.offerings
@@ -93,7 +93,7 @@ class Machine(Record, eq=False):
 
 
 def machine(item: api.InstanceType) -> Machine:
-    """Prepare an instance type."""
+    """Parse an instance type's requirements, resources and offerings for fast matching."""
     requirements = narrowed(
         of_selector(item.requirements),
         (
@@ -121,7 +121,7 @@ def machine(item: api.InstanceType) -> Machine:
 
 
 def _zones(item: api.InstanceType) -> Requirement:
-    """Those in which it is sold; any if an offering names none."""
+    """Return the requirement for the offered zones; any zone if an offering names none."""
     zones = {offering.zone for offering in item.offerings}
     return anything(ZONE) if "" in zones else exactly(ZONE, *zones)
 
@@ -148,12 +148,12 @@ def _offering(item: api.Offering) -> Offering:
 
 
 def by_price(machines: Iterable[Machine], requirements: Requirements) -> list[Machine]:
-    """The cheapest first, equals by name."""
+    """Sort instance types by their lowest compatible price, and then by name."""
     return sorted(machines, key=lambda machine: (machine.price(requirements), machine.name))
 
 
 def missing_choice(machines: Collection[Machine], requirements: Requirements) -> dict[str, int]:
-    """Labels for which these machines offer fewer values than minValues asks for, and how many."""
+    """Return the number of offered values for each label whose minValues is not reached."""
     missing = {}
     for key, requirement in requirements.items():
         if requirement.min_values is None or not machines:

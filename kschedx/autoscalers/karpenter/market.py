@@ -1,4 +1,4 @@
-"""Which instance types suit a planned node: its labels, its load, and what is for sale.
+"""Filtering of instance types for a planned node by requirements, resources and offerings.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/nodeclaim.go (v1.15.0),
 filterInstanceTypesByRequirements.
@@ -24,7 +24,7 @@ from kschedx.ecosystem.karpenter_labels import HOSTNAME
 
 
 class Daemons(Record):
-    """Instance types on which the same DaemonSets run, and what these take."""
+    """A group of instance types that run the same DaemonSets, with the overhead of these."""
 
     machines: frozenset[Machine]
     needs: Room
@@ -33,17 +33,17 @@ class Daemons(Record):
 
 
 class Load(Record):
-    """What a node has to carry."""
+    """The DaemonSet overhead and pod requests that a planned node has to accommodate."""
 
     daemons: tuple[Daemons, ...]
     taken: Room
-    """By the pods that have joined."""
+    """The total requests of the pods that are already assigned to the node."""
     request: Request | None = None
-    """The next pod; None while only the NodePool itself is checked."""
+    """The pod to add next; None if only the NodePool itself is being checked."""
 
 
 class Market:
-    """All instance types of a pass; which of them suit some requirements is worked out once."""
+    """All instance types of a provisioning pass, with a cache of matches by requirements."""
 
     def __init__(self, machines: Sequence[Machine]) -> None:
         self._machines = machines
@@ -52,7 +52,7 @@ class Market:
         ] = {}
 
     def _suiting(self, requirements: Requirements) -> tuple[frozenset[Machine], frozenset[Machine]]:
-        """Those whose labels suit, and those that can be bought in a way that suits."""
+        """Return the instance types whose labels match, and those with a matching offering."""
         key = frozenset(own for label, own in requirements.items() if label != HOSTNAME)
         found = self._known.get(key)
         if found is None:
@@ -69,7 +69,11 @@ class Market:
         *,
         relax_choice: bool,
     ) -> tuple[frozenset[Machine], Mapping[str, int]] | NoInstanceType:
-        """Those of the machines that pass all tests, and the choice left where it is too small."""
+        """Filter instance types by requirements, offerings and size; if none is left, say why.
+
+        On success, also return the number of offered values for each label whose minValues is not
+        reached. Unless `relax_choice` is set, such a label is a failure.
+        """
         pod = load.request.pod if load.request is not None else None
         needs = room.total(load.taken, load.request.needs if load.request is not None else {})
         tried: set[Machine] = set()
@@ -103,7 +107,11 @@ class Market:
 
 
 def _tests(suit: Set[Machine], sold: Set[Machine], fit: Set[Machine]) -> Tests:
-    """`fit`: those that are for sale and large enough."""
+    """Summarize which checks at least one instance type passed.
+
+    `suit` has the types with compatible labels, `sold` those with a compatible offering, and `fit`
+    those that have an offering and are large enough.
+    """
     return Tests(
         requirements_met=bool(suit),
         fits=bool(fit),

@@ -1,4 +1,4 @@
-"""A node that Karpenter would make: its instance types become fewer with every pod that joins.
+"""A node that Karpenter plans to create; each added pod narrows its possible instance types.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{nodeclaim,
 nodeclaimtemplate}.go (v1.15.0).
@@ -49,7 +49,7 @@ from kschedx.ecosystem.karpenter_providers import PROVIDERS
 
 
 class Template(Record, eq=False):
-    """A NodePool as the pass uses it."""
+    """A NodePool prepared for provisioning: its requirements, instance types and DaemonSets."""
 
     node_pool: NodePool
     requirements: Requirements
@@ -62,12 +62,12 @@ class Template(Record, eq=False):
 
     @property
     def well_known(self) -> frozenset[str]:
-        """The labels that it need not define."""
+        """The well-known labels, which pods may require even if the NodePool does not set them."""
         return well_known(self.node_pool.provider)
 
 
 def template_requirements(node_pool: NodePool) -> dict[str, Requirement]:
-    """The labels that every node of the NodePool has, and those that it can have."""
+    """Return the requirements for a NodePool's nodes: its fixed labels and allowed values."""
     template = node_pool.spec.template
     owner = template.spec.node_class_ref
     labels = {
@@ -82,7 +82,7 @@ def template_requirements(node_pool: NodePool) -> dict[str, Requirement]:
 
 
 class Fit(Record):
-    """How a node would change if a pod joined it."""
+    """The state that a planned node would have after adding a pod."""
 
     requirements: Requirements
     machines: frozenset[Machine]
@@ -90,7 +90,7 @@ class Fit(Record):
 
 
 class Shared(Record):
-    """What all planned nodes of a pass share."""
+    """The state that all planned nodes of one provisioning pass share."""
 
     topology: Topology
     reservations: Reservations
@@ -98,21 +98,21 @@ class Shared(Record):
 
 
 class PlannedNode:
-    """A node that does not exist yet."""
+    """A node that Karpenter plans to create in this pass, with the pods assigned to it."""
 
     def __init__(
         self, template: Template, machines: frozenset[Machine], host: str, shared: Shared
     ) -> None:
-        """`machines`: those that the NodePool's limits allow."""
+        """Create an empty node; `machines` are the instance types within the NodePool's limits."""
         self.template = template
         self.machines = machines
         self.host = host
         self.pods: list[Pod] = []
         self.refused: set[str] = set()
-        """Shapes of requests that don't fit, until a pod changes the node's requirements."""
+        """Equivalence keys of rejected pods; cleared when the node's requirements change."""
         self.needs: Room = {}
         self.relaxed_choice = False
-        """Its NodePool's minValues could not be met."""
+        """Whether the NodePool's minValues had to be lowered for this node."""
         self.requirements: Requirements = narrowed(
             template.requirements, (exactly(HOSTNAME, host),)
         )
@@ -124,7 +124,10 @@ class PlannedNode:
         self._volumes: Attached = {}
 
     def fit(self, request: Request, *, relax_choice: bool) -> Fit | Refusal:
-        """Whether the pod can join. `relax_choice`: minValues is only a wish."""
+        """Return the node's state with the pod added, or the reason why the pod does not fit.
+
+        If `relax_choice` is set, minValues is treated as best effort.
+        """
         pod = request.pod
         taints = untolerated(self._taints, pod.spec.tolerations)
         if taints:
@@ -145,7 +148,7 @@ class PlannedNode:
         return found
 
     def join(self, request: Request, fit: Fit) -> None:
-        """The pod joins the node."""
+        """Add the pod to the node, and apply the state that `fit` computed."""
         self.pods.append(request.pod)
         self.machines = fit.machines
         self._volumes = both(self._volumes, request.volumes)
@@ -160,7 +163,7 @@ class PlannedNode:
         self._shared.reservations.hold(self.host, fit.reservations)
 
     def finish(self) -> None:
-        """After the last pod: reservations become requirements, DaemonSets are counted in."""
+        """Finalize the node: turn reservations into requirements and add DaemonSet overhead."""
         own = {key: value for key, value in self.requirements.items() if key != HOSTNAME}
         held = self._shared.reservations.held_by(self.host)
         if held:
@@ -174,7 +177,7 @@ class PlannedNode:
         self.needs = room.total(self.needs, least)
 
     def claimed(self) -> list[Requirement]:
-        """The requirements of the NodeClaim that Karpenter would create."""
+        """Return the requirements of the NodeClaim that Karpenter would create."""
         types = {
             kind: own for own in self.machines for kind in own.capacity_types(self.requirements)
         }

@@ -1,4 +1,4 @@
-"""One pass of Karpenter's provisioner: which pods fit on nodes that exist, which get new nodes.
+"""One pass of Karpenter's provisioner, which assigns pending pods to existing or new nodes.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/provisioner.go,
 pkg/controllers/provisioning/scheduling/{scheduler,queue}.go (v1.15.0).
@@ -64,37 +64,40 @@ from kschedx.ecosystem.karpenter_labels import INSTANCE_TYPE, NODE_POOL
 from kschedx.snapshot.snapshot import Snapshot
 
 MOST_INSTANCE_TYPES: Final = 600
-"""As many are sent to the cloud."""
+"""The maximum number of instance types that Karpenter sends to the cloud provider for a node."""
 
 
 class Settings(Record):
-    """Flags of Karpenter's controller that decide about new nodes."""
+    """The flags of Karpenter's controller that affect provisioning."""
 
     respect_preferences: bool = True
-    """--preference-policy"""
+    """Whether --preference-policy is Respect, so that pods' preferences are considered."""
     strict_choice: bool = True
-    """--min-values-policy"""
+    """Whether --min-values-policy is Strict, so that minValues has to be met."""
 
 
 class Plan(Record):
-    """What one pass decides."""
+    """The result of one provisioning pass of Karpenter."""
 
     node_pools: tuple[str, ...] = ()
-    """Those in use, in the order in which they are tried."""
+    """Names of the usable NodePools, in the order in which they are tried."""
     skipped: Mapping[str, str] = field(default_factory=dict)
-    """NodePool -> why it is not used."""
+    """The reason why each unusable NodePool is skipped, by NodePool name."""
     rejected: Mapping[str, str] = field(default_factory=dict)
-    """Pod -> why it is ignored although it waits."""
+    """The reason why Karpenter ignores each invalid pending pod, by pod key."""
     not_considered: tuple[str, ...] = ()
-    """Pods that kube-scheduler has not given up on, and others that are not Karpenter's business."""
+    """Keys of the pending pods that Karpenter does not provision for.
+
+    These are not marked Unschedulable, have a nominated node, or are DaemonSet or static pods.
+    """
     waits_for_machine: bool = False
-    """A NodeClaim has no machine yet: no pass starts before it has."""
+    """Whether a NodeClaim is not launched yet; Karpenter starts no new pass until it is."""
     existing: Mapping[str, tuple[Pod, ...]] = field(default_factory=dict)
-    """Node -> pods for which it has room."""
+    """The pending pods that fit on existing or starting nodes, by node name."""
     new: tuple[PlannedNode, ...] = ()
     refused: Mapping[str, Refused] = field(default_factory=dict)
     templates: Mapping[str, Template] = field(default_factory=dict)
-    """The NodePools in use, with the instance types that they allow."""
+    """The usable NodePools with the instance types that they allow, by name."""
 
 
 def plan(
@@ -103,7 +106,10 @@ def plan(
     settings: Settings = Settings(),  # noqa: B008 - immutable
     on_progress: Callable[[int, int], None] = lambda done, total: None,
 ) -> Plan:
-    """Play one pass over all pods that wait. `on_progress`: pods done, pods in all."""
+    """Simulate one provisioning pass over all pending pods.
+
+    `on_progress` is called with the number of pods done and their total.
+    """
     nodes = machinery(snapshot)
     rejected: dict[str, str] = {}
     waiting: list[Pod] = []
@@ -158,7 +164,7 @@ def _pools(snapshot: Snapshot) -> Iterable[NodePool]:
 
 
 class _Start(Record):
-    """What a pass begins with."""
+    """The input of a provisioning pass: the nodes, the NodePools and the pending pods."""
 
     snapshot: Snapshot
     nodes: Sequence[Machinery]
@@ -167,7 +173,7 @@ class _Start(Record):
 
 
 class _Pass:
-    """The state of one pass."""
+    """The mutable state of one provisioning pass."""
 
     def __init__(self, start: _Start, machines: Sequence[Machine], settings: Settings) -> None:
         snapshot, node_pools = start.snapshot, start.node_pools
@@ -215,7 +221,7 @@ class _Pass:
                 self._limits[name] = room.less(self._limits[name], own.capacity)
         self._hosts = count(1)
         self._refused: dict[tuple[str, str, int], Refusal] = {}
-        """By a request's shape, NodePool, and how many instance types its limits allow."""
+        """Cached rejections, by pod equivalence key, NodePool and number of allowed types."""
 
     def _make_topology(
         self,
@@ -266,7 +272,10 @@ class _Pass:
     def solve(
         self, waiting: Sequence[Pod], on_progress: Callable[[int, int], None]
     ) -> dict[str, Refused]:
-        """Try each pod, and those that failed again as long as others succeed."""
+        """Place all pods, and return the reasons for those that get no node.
+
+        Pods that fail are retried as long as other pods succeed.
+        """
         requests = [request_of(pod, self._snapshot, self._settings) for pod in waiting]
         requests.sort(key=_largest_first)
         queue = deque(requests)
@@ -287,7 +296,7 @@ class _Pass:
         return refused
 
     def _try(self, request: Request) -> Refused | None:
-        """Place the pod, giving up its preferences one by one; else the last reason."""
+        """Place the pod, relaxing its preferences one by one; on failure return the last reason."""
         while True:
             reason = self._place(request)
             if reason is None or reason.overall is DEVICE_CLAIMS:
@@ -350,7 +359,7 @@ class _Pass:
         return Refused(reasons)
 
     def _add(self, node: PlannedNode, request: Request, fit: Fit) -> None:
-        """A node comes, and counts against the limits with its largest instance type."""
+        """Add a planned node, counting its largest instance type against the NodePool's limits."""
         node.relaxed_choice = any(
             own.min_values is not None and (fit.requirements[key].min_values or 0) < own.min_values
             for key, own in node.requirements.items()
@@ -375,7 +384,10 @@ class _Pass:
         return able or LimitReached(template.name, left)
 
     def _finish(self, refused: dict[str, Refused]) -> None:
-        """Send no more instance types to the cloud than it takes."""
+        """Finalize the planned nodes, keeping no more instance types than the provider accepts.
+
+        A node that then misses a strict minValues is dropped, and its pods are added to `refused`.
+        """
         kept = []
         for node in self.planned:
             node.finish()
@@ -392,7 +404,7 @@ class _Pass:
 
 
 def request_of(pod: Pod, snapshot: Snapshot, settings: Settings) -> Request:
-    """What a pod asks for, all its preferences included."""
+    """Compute a pod's requests and requirements, before any preference is relaxed."""
     return Request(
         pod,
         room.requests_of(pod),

@@ -1,7 +1,7 @@
-"""Why a NodePool makes no node for a pod, in plain words and with the numbers.
+"""Plain explanations, with numbers, of why a NodePool creates no node for a pod.
 
-Karpenter's own texts mislead where several tests fail at once: one of them names three causes of
-which none need be true.
+Karpenter's own messages mislead if several checks fail at once. One of them lists three causes,
+none of which has to be true.
 """
 
 from __future__ import annotations
@@ -35,11 +35,11 @@ from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, ZONE
 
 _MOST_SHOWN: Final = 3
 _LISTED: Final = re.compile(r"^(In|NotIn) \[(.*)\]$")
-"""A requirement as Karpenter prints it, after the label."""
+"""A pattern for the operator and values of a requirement as Karpenter prints it."""
 
 
 def why_not(refusal: Refusal, template: Template, request: Request) -> str:
-    """The reason in one short sentence."""
+    """Explain in one short sentence why the NodePool creates no node for the pod."""
     match refusal:
         case Untolerated():
             taints = listed([str(taint) for taint in refusal.taints])
@@ -77,12 +77,15 @@ def _labels(reason: UnknownLabel | Clashes, subject: str) -> str:
 
 
 def _in_brackets(found: re.Match[str]) -> str:
-    """Such as "in (a, b)", as in all other answers."""
+    """Rewrite Karpenter's "In [a b]" as "in (a, b)", the form that kschedx uses elsewhere."""
     return f"{'in' if found[1] == 'In' else 'not in'} ({found[2].replace(' ', ', ')})"
 
 
 def _limit(left: Room, template: Template, machines: Collection[Machine], which: str) -> str:
-    """`which`: what to call the smallest of the machines."""
+    """Describe the NodePool limit that even the smallest of the instance types would exceed.
+
+    `which` is the phrase that refers to this type.
+    """
     limits = template.node_pool.spec.limits
     for name, rest in sorted(left.items()):
         smallest = min(own.capacity.get(name, 0) for own in machines)
@@ -103,7 +106,7 @@ def _domains(refusal: NoDomain) -> str:
 
 
 def _no_instance_type(refusal: NoInstanceType, template: Template, request: Request) -> str:
-    """The first test that none of the instance types passes, asked one after the other."""
+    """Describe the first check that leaves no instance type, applying the checks in order."""
     if refusal.too_few_values:
         return f"too little choice for minValues of {listed(refusal.too_few_values)}"
     wanted = {key: own for key, own in refusal.requirements.items() if isinstance(own, Requirement)}
@@ -123,7 +126,7 @@ def _no_instance_type(refusal: NoInstanceType, template: Template, request: Requ
 
 
 def _unmet(wanted: Iterable[Requirement], machines: Collection[Machine]) -> str:
-    """The requirement that no instance type meets by itself."""
+    """Describe the first requirement that no instance type meets, even taken on its own."""
     for own in wanted:
         if all(clash(machine.requirements, {own.key: own}) for machine in machines):
             if own.key in (ZONE, CAPACITY_TYPE):
@@ -133,7 +136,7 @@ def _unmet(wanted: Iterable[Requirement], machines: Collection[Machine]) -> str:
 
 
 def _plain(requirement: Requirement) -> str:
-    """Such as "kubernetes.io/arch in (arm64)"."""
+    """Format a requirement for users, such as "kubernetes.io/arch in (arm64)"."""
     values = tuple(sorted(requirement.values))
     if requirement.at_least is not None or requirement.at_most is not None:
         return str(requirement).replace(" Exists", "")
@@ -159,7 +162,7 @@ def _not_sold(wanted: dict[str, Requirement], machines: Collection[Machine]) -> 
 
 
 def _too_large(machines: Collection[Machine], template: Template, request: Request) -> str:
-    """The resource of which even the largest machine has too little."""
+    """Describe the resource of which even the largest instance type has too little."""
     daemons = [group for group in template.daemons if not group.machines.isdisjoint(machines)]
     for name in sorted(request.needs):
         need = request.needs[name]

@@ -1,4 +1,4 @@
-"""Why Karpenter makes no node for a pod: typed, with Karpenter's own text for each.
+"""The reasons why Karpenter creates no node for a pod, each with Karpenter's own message.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{nodeclaim,topology,
 scheduler}.go, pkg/scheduling/{requirements,taints}.go (v1.15.0).
@@ -25,16 +25,16 @@ from kschedx.autoscalers.karpenter.room import (
 
 _MOST_COUNTS: Final = 25
 _CPU_LOOKS_LIKE_A_TYPO: Final = 10**9
-"""A million cores, in thousandths."""
+"""The cpu request, in millicores, from which Karpenter suspects a typo: a million cores."""
 
 
 class Refusal(Record):
-    """One NodePool's reason, or that of the whole pass."""
+    """A reason why Karpenter creates no node for a pod, in one NodePool or in general."""
 
     kind: ClassVar[str]
 
     def texts(self) -> tuple[str, ...]:
-        """In Karpenter's words; it joins them with "; "."""
+        """Return Karpenter's messages for this reason, which it joins with "; "."""
         return (str(self),)
 
 
@@ -61,7 +61,7 @@ class UnknownLabel(Refusal):
 
 
 class Clash(Record):
-    """No value of a label suits both sides."""
+    """A label for which the wanted values and the offered values do not overlap."""
 
     label: str
     wanted: str
@@ -72,7 +72,7 @@ class Clash(Record):
 
 
 class Clashes(Refusal):
-    """Labels on which both sides disagree."""
+    """The pod's and the node's requirements have no common value for some labels."""
 
     kind: ClassVar[str] = "topology"
     clashes: tuple[Clash, ...]
@@ -82,7 +82,7 @@ class Clashes(Refusal):
 
 
 class Incompatible(Refusal):
-    """The pod's own requirements, or those of its volumes, do not suit the NodePool."""
+    """The requirements of the pod or of its volumes are incompatible with the NodePool."""
 
     reason: UnknownLabel | Clashes
     of_volumes: bool = False
@@ -96,13 +96,13 @@ class Incompatible(Refusal):
 
 
 class NoDomain(Refusal):
-    """Topology spread, pod affinity or anti-affinity leaves no domain."""
+    """A topology spread, pod affinity or anti-affinity rule allows no domain for the pod."""
 
     kind: ClassVar[str] = "topology"
     rule: str
     label: str
     counts: Mapping[str, int]
-    """Matching pods by domain."""
+    """The number of matching pods in each topology domain."""
     pod_domains: str
     node_domains: str
 
@@ -118,11 +118,11 @@ class NoDomain(Refusal):
 
 
 class LimitReached(Refusal):
-    """Every instance type would exceed the NodePool's limits, or it may have no more nodes."""
+    """Every instance type would exceed the NodePool's limits, or its node limit is reached."""
 
     node_pool: str
     left: Room
-    """Of what is limited."""
+    """The remaining amount of each resource that the NodePool limits."""
     nodes: bool = False
 
     @property
@@ -139,11 +139,11 @@ class LimitReached(Refusal):
 
 
 class TooManyVolumes(Refusal):
-    """No instance type can have so many volumes attached."""
+    """The pod's volumes would exceed the attachment limit of every instance type."""
 
     kind: ClassVar[str] = "volumeLimit"
     driver: str = ""
-    """Empty if no single driver is to blame."""
+    """The CSI driver whose limit is exceeded on all instance types; empty if there is none."""
     volumes: int = 0
     limit: int = 0
 
@@ -158,30 +158,30 @@ class TooManyVolumes(Refusal):
 
 
 class Tests(Record):
-    """Which tests some instance type has passed, alone and in pairs."""
+    """The checks, single and in pairs, that at least one instance type has passed."""
 
     requirements_met: bool
     fits: bool
-    """Large enough, and for sale."""
+    """Whether some instance type is large enough and has a compatible offering."""
     has_offering: bool
     requirements_and_offering: bool
     fits_and_offering: bool
 
 
 class NoInstanceType(Refusal):
-    """No instance type passes all tests."""
+    """No instance type passes all checks for requirements, resources and offerings."""
 
     kind: ClassVar[str] = "instanceTypes"
     tests: Tests
     requirements: Mapping[str, object]
     needs: Room
     overheads: tuple[Room, ...]
-    """What DaemonSets take, by group of instance types."""
+    """The DaemonSet overhead of each group of instance types."""
     units: Units
     too_few_values: tuple[str, ...] = ()
     """Labels for which the NodePool's minValues is not met."""
     left: Room = field(default_factory=dict)
-    """Of what the NodePool limits, if that rules out some instance types."""
+    """The NodePool's remaining limits, if they exclude some instance types; otherwise empty."""
 
     def __str__(self) -> str:
         requirements = ", ".join(sorted(map(str, self.requirements.values())))
@@ -193,7 +193,7 @@ class NoInstanceType(Refusal):
         )
 
     def _resources(self) -> str:
-        """With DaemonSets: at least and at most."""
+        """Format the needed resources, as a range if the DaemonSet overhead varies by type."""
         least = reduce(smallest, self.overheads) if self.overheads else {}
         if not least:
             return show(self.needs, self.units)
@@ -236,11 +236,14 @@ _TOO_LARGE: Final = "no instance type has enough resources"
 
 
 class Deferred(Refusal):
-    """Capacity reservations: the pod waits for the next pass, and no later NodePool is tried."""
+    """The pod has to wait for the next pass because of capacity reservations.
+
+    No further NodePool is tried for it.
+    """
 
     kind: ClassVar[str] = "reservedCapacity"
     reason: str
-    """One of the texts below."""
+    """Karpenter's message: RESERVED_BY_ANOTHER, RESERVATIONS_FULL or RESERVATION_LOST."""
 
     def __str__(self) -> str:
         return self.reason
@@ -275,7 +278,7 @@ class TooLittleChoice(Refusal):
 
 
 class WholePass(Refusal):
-    """A reason that no single NodePool gave."""
+    """A reason for creating no node that is not specific to one NodePool."""
 
     kind: ClassVar[str]
     text: str
@@ -291,13 +294,13 @@ class NoNodePools(WholePass):
 
 
 class NoInstanceTypes(WholePass):
-    """Every NodePool was skipped, since it allows no instance type that is for sale."""
+    """Every NodePool was skipped, because none allows an available instance type."""
 
     kind: ClassVar[str] = "noInstanceTypes"
 
 
 class HasDeviceClaims(WholePass):
-    """Karpenter leaves pods with device claims alone."""
+    """The pod has ResourceClaims, which Karpenter does not support."""
 
     kind: ClassVar[str] = "dynamicResources"
 
@@ -312,14 +315,14 @@ DEVICE_CLAIMS: Final = HasDeviceClaims(
 
 
 class Refused(Record):
-    """Why a pod gets no node: the answer of each NodePool in the order in which they were tried."""
+    """The reasons why a pod gets no new node, by NodePool in the order they were tried."""
 
     by_pool: Mapping[str, Refusal] = field(default_factory=dict)
     overall: Refusal | None = None
-    """Instead of the NodePools' answers."""
+    """A reason that applies regardless of NodePool; if set, it replaces `by_pool`."""
 
     @property
     def message(self) -> str:
-        """What Karpenter's event says after "Failed to schedule pod, "."""
+        """The text of Karpenter's event that follows "Failed to schedule pod, "."""
         reasons = (self.overall,) if self.overall is not None else self.by_pool.values()
         return "; ".join(text for reason in reasons for text in reason.texts())

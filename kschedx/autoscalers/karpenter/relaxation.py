@@ -1,4 +1,4 @@
-"""What a pod gives up, one thing at a time, before Karpenter gives up on it.
+"""Step-by-step relaxation of a pod's preferences, which Karpenter tries if the pod does not fit.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/preferences.go (v1.15.0).
 """
@@ -16,9 +16,10 @@ _ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE
 
 
 def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
-    """The pod without the next thing that it can do without; None if nothing is left.
+    """Return the pod with its next preference removed; None if nothing is left to relax.
 
-    `tolerate_preferences`: some NodePool has a PreferNoSchedule taint.
+    `tolerate_preferences` means that some NodePool has a PreferNoSchedule taint, which the pod
+    tolerates as the last step.
     """
     affinity = pod.spec.affinity
     relaxed = _relax_affinity(affinity) if affinity is not None else None
@@ -36,7 +37,7 @@ def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
 
 
 def without_first_term(pod: Pod) -> Pod | None:
-    """The pod without the first of several required node affinity terms."""
+    """Return the pod without its first required node affinity term; None unless it has several."""
     affinity = pod.spec.affinity
     relaxed = _next_term(affinity) if affinity is not None else None
     return pod.with_spec(affinity=relaxed) if relaxed is not None else None

@@ -1,4 +1,4 @@
-"""A pod that waits, with all that a pass works out about it once."""
+"""A pending pod with the requests and requirements that are computed once per provisioning pass."""
 
 from __future__ import annotations
 
@@ -12,25 +12,28 @@ from kschedx.autoscalers.karpenter.room import Room
 
 
 class Request(Record, dict=True):
-    """A pod in the form in which it is tried: it may have given up preferences."""
+    """A pending pod with its computed requests and requirements, possibly after relaxation."""
 
     pod: Pod
     needs: Room
     requirements: Requirements
-    """What it asks of its node's labels, a preference included."""
+    """The pod's requirements on node labels, including its highest-weighted preference."""
     strict: Requirements
-    """The same without preferences: only these restrict the domains that it can spread over."""
+    """The pod's requirements without preferences; only these limit its topology domains."""
     volumes: Mapping[str, frozenset[str]]
     places: tuple[Requirements, ...]
-    """Where its volumes can be used: one of these; never empty."""
+    """The alternative node requirements of the pod's volumes; a node has to meet one.
+
+    The tuple is never empty.
+    """
 
     @cached_property
     def shape(self) -> str:
-        """Equal for pods that every node treats alike, unless topology rules concern them."""
+        """A key that is equal for pods that every node treats alike, topology rules aside."""
         return f"{self.pod.namespace} {self.pod.spec!r}"
 
     def relaxed(self, pod: Pod, *, preferences: bool) -> Request:
-        """The same request after the pod has given something up."""
+        """Return this request for the relaxed pod, with its requirements recomputed."""
         return Request(
             pod,
             self.needs,

@@ -1,4 +1,4 @@
-"""Requirements on a node's labels, which narrow each other with every pod that joins a new node.
+"""Karpenter's requirements on node labels, which are intersected as pods are added to a node.
 
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/{requirement,requirements}.go (v1.15.0).
 """
@@ -32,25 +32,25 @@ _MOST_SHOWN: Final = 5
 
 
 class Requirement(Record):
-    """The values that a label may have."""
+    """The set of values that one node label may have."""
 
     key: str
     values: frozenset[str] = frozenset()
     others: bool = False
-    """Every value but these is allowed, instead of only these."""
+    """Whether `values` lists the forbidden values instead of the allowed ones."""
     at_least: int | None = None
     at_most: int | None = None
     min_values: int | None = None
-    """How many different values there must be to choose from."""
+    """The minimum number of distinct values that have to remain available (minValues)."""
 
     def allows(self, value: str) -> bool:
-        """Whether the label may have this value."""
+        """Return whether the requirement allows this label value."""
         return (value in self.values) is not self.others and _within(
             value, self.at_least, self.at_most
         )
 
     def also(self, other: Requirement) -> Requirement:
-        """What both allow."""
+        """Return the intersection of this requirement and the other one."""
         low, high = _tighter(self, other)
         min_values = max(
             (n for n in (self.min_values, other.min_values) if n is not None), default=None
@@ -73,7 +73,7 @@ class Requirement(Record):
         return Requirement(self.key, values, others, low, high, min_values)
 
     def meets(self, other: Requirement) -> bool:
-        """Whether some value is allowed by both."""
+        """Return whether this requirement and the other one allow a common value."""
         low, high = _tighter(self, other)
         if low is not None and high is not None and low > high:
             return False
@@ -90,20 +90,20 @@ class Requirement(Record):
 
     @property
     def operator(self) -> str:
-        """The operator that describes it best. Bounds alone count as Exists."""
+        """The node selector operator that matches the requirement; numeric bounds give Exists."""
         if self.others:
             return NOT_IN if self.values else EXISTS
         return IN if self.values else DOES_NOT_EXIST
 
     def terms(self) -> list[str]:
-        """As the requirements of a NodeClaim: operator and values."""
+        """Format the requirement as NodeClaim terms, each with its operator and values."""
         choice = f" (minValues {self.min_values})" if self.min_values is not None else ""
         bounds = ((_AT_LEAST, self.at_least), (_AT_MOST, self.at_most))
         terms = [f"{operator}{choice} {n}" for operator, n in bounds if n is not None]
         return terms or [f"{self.operator}{choice} {','.join(sorted(self.values))}".strip()]
 
     def __str__(self) -> str:
-        """As in Karpenter's messages."""
+        """Format the requirement as Karpenter's messages do."""
         text = f"{self.key} {self.operator}"
         if self.values:
             shown = sorted(self.values)
@@ -120,7 +120,7 @@ class Requirement(Record):
 
 
 Requirements = Mapping[str, Requirement]
-"""By label."""
+"""Requirements on a node's labels, by label key."""
 
 
 def _tighter(one: Requirement, other: Requirement) -> tuple[int | None, int | None]:
@@ -143,7 +143,7 @@ def _within(value: str, low: int | None, high: int | None) -> bool:
 
 @lru_cache(maxsize=65536)
 def exactly(key: str, *values: str) -> Requirement:
-    """One of these values; without any, the label must be absent."""
+    """Return a requirement that allows only these values; with none, the label must be absent."""
     return Requirement(ALIASES.get(key, key), _normalized(key, values))
 
 
@@ -157,13 +157,13 @@ def _normalized(key: str, values: Iterable[str]) -> frozenset[str]:
 
 @lru_cache
 def anything(key: str) -> Requirement:
-    """Any value."""
+    """Return a requirement that allows any value for the label."""
     return Requirement(key, others=True)
 
 
 @lru_cache(maxsize=65536)
 def requirement_of(item: NodeSelectorRequirement) -> Requirement:
-    """A requirement of a pod, NodePool or instance type."""
+    """Convert a node selector requirement of a pod, NodePool or instance type."""
     key = ALIASES.get(item.key, item.key)
     min_values = item.min_values if isinstance(item, FlexibleRequirement) else None
     if item.operator in (IN, DOES_NOT_EXIST):
@@ -189,7 +189,7 @@ def _bounded(key: str, operator: str, bound: int, min_values: int | None) -> Req
 
 
 def narrowed(base: Requirements, more: Iterable[Requirement]) -> dict[str, Requirement]:
-    """The base requirements and these, together."""
+    """Return the base requirements intersected with the additional ones."""
     result = dict(base)
     for requirement in more:
         own = result.get(requirement.key)
@@ -198,19 +198,20 @@ def narrowed(base: Requirements, more: Iterable[Requirement]) -> dict[str, Requi
 
 
 def of_selector(items: Iterable[NodeSelectorRequirement]) -> dict[str, Requirement]:
-    """All of these together."""
+    """Convert node selector requirements, intersecting those that have the same key."""
     return narrowed({}, map(requirement_of, items))
 
 
 def of_labels(labels: Mapping[str, str]) -> dict[str, Requirement]:
-    """Exactly these labels."""
+    """Return requirements that allow exactly these label values."""
     return narrowed({}, (exactly(key, value) for key, value in labels.items()))
 
 
 def of_pod(pod: Pod, *, preferences: bool) -> dict[str, Requirement]:
-    """What the pod asks of its node's labels: its first required term, and its heaviest preference.
+    """Return the requirements from a pod's nodeSelector and first required affinity term.
 
-    Other terms come into play when the pod gives these up.
+    If `preferences` is set, the highest-weighted preferred term is included. Other terms apply only
+    after relaxation has removed these.
     """
     result = of_labels(pod.spec.node_selector)
     affinity = pod.spec.affinity.node_affinity if pod.spec.affinity is not None else None
@@ -226,7 +227,10 @@ def of_pod(pod: Pod, *, preferences: bool) -> dict[str, Requirement]:
 
 
 def clash(node: Requirements, pod: Requirements) -> Clashes | None:
-    """Where no value suits both. Labels that only one of them names do not count."""
+    """Return the labels for which the node and the pod allow no common value, if any.
+
+    Labels that only one of them names are ignored.
+    """
     few, many = (node, pod) if len(node) <= len(pod) else (pod, node)
     found = []
     for key in few:
@@ -248,10 +252,10 @@ def _accepts_absence(requirement: Requirement) -> bool:
 def mismatch(
     node: Requirements, pod: Requirements, well_known: Collection[str] = ()
 ) -> UnknownLabel | Clashes | None:
-    """Why a node with these labels cannot take the pod; None if it can.
+    """Return why a node with these requirements cannot run the pod; None if it can.
 
-    `well_known`: these labels can have any value if the node does not define them, as on a node
-    that is still to be made.
+    The `well_known` labels may have any value if the node does not define them, as on a node that
+    has yet to be created.
     """
     for key, requirement in pod.items():
         if key not in node and not _accepts_absence(requirement) and key not in well_known:
@@ -260,7 +264,7 @@ def mismatch(
 
 
 def _resembling(node: Requirements, key: str, well_known: Collection[str]) -> str:
-    """A known label that the user may have meant."""
+    """Return a known label that resembles the unknown key; empty if there is none."""
     suffix = key.partition("/")[2] or key
     known = sorted(well_known) + sorted(node)
     return next((own for own in known if key in own or own.endswith(suffix)), "")

@@ -1,4 +1,4 @@
-"""Capacity reservations that the nodes planned in one pass hold for themselves.
+"""Tracking of the capacity reservations that planned nodes hold during a provisioning pass.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/reservationmanager.go,
 nodeclaim.go offeringsToReserve (v1.15.0).
@@ -19,7 +19,7 @@ from kschedx.autoscalers.karpenter.requirements import Requirements
 
 
 class Reservations:
-    """Which planned node holds which reservation."""
+    """The free capacity of each reservation, and the reservations that planned nodes hold."""
 
     def __init__(self, machines: Iterable[Machine]) -> None:
         self._free: dict[str, int] = {}
@@ -30,13 +30,16 @@ class Reservations:
                 self._free[offering.reservation] = min(known, offering.reserved)
 
     def held_by(self, host: str) -> frozenset[str]:
-        """The reservations of a planned node."""
+        """Return the IDs of the reservations that a planned node holds."""
         return self._held.get(host, frozenset())
 
     def available_to(
         self, host: str, machines: Iterable[Machine], requirements: Requirements
     ) -> frozenset[str] | Deferred:
-        """The reservations that the node can hold; none if it needs none."""
+        """Return the reservations that a planned node can hold; empty if it needs none.
+
+        If it needs one but cannot get it, return the reason for deferring the pod.
+        """
         if not self._free:
             return frozenset()
         exists = full = bought = False
@@ -62,7 +65,7 @@ class Reservations:
         return frozenset(found)
 
     def hold(self, host: str, reservations: frozenset[str]) -> None:
-        """The node holds these, and no longer any others."""
+        """Make the planned node hold exactly these reservations, releasing any others."""
         own = self.held_by(host)
         for reservation in own - reservations:
             self._free[reservation] += 1

@@ -1,4 +1,4 @@
-"""Amounts of resources as Karpenter adds and compares them: exact, in thousandths.
+"""Resource arithmetic as Karpenter does it, with exact amounts in thousandths.
 
 Upstream: sigs.k8s.io/karpenter pkg/utils/resources/resources.go (v1.15.0).
 Differences: an amount is printed in the unit of its first addend that is not zero.
@@ -16,18 +16,18 @@ from kschedx.api.quantity import CPU, PODS, stored, suffix_of
 from kschedx.cluster.accounting import Accounting, pod_requests
 
 NODES: Final = "nodes"
-"""A NodePool can limit them like a resource."""
+"""The name of the pseudo-resource by which a NodePool limits its number of nodes."""
 _ACCOUNTING: Final = Accounting()
 _EXPONENT: Final = "e1"
 
 Room = Mapping[str, int]
-"""By resource, in thousandths."""
+"""Resource amounts in thousandths, by resource name."""
 Units = Mapping[str, str]
-"""Resource -> the suffix in which its amount is printed."""
+"""The unit suffix with which each resource is printed, by resource name."""
 
 
 def total(*amounts: Room) -> dict[str, int]:
-    """The sum of each resource."""
+    """Return the sum of the amounts for each resource."""
     result: dict[str, int] = {}
     for each in amounts:
         for name, value in each.items():
@@ -36,12 +36,12 @@ def total(*amounts: Room) -> dict[str, int]:
 
 
 def less(room: Room, taken: Room) -> dict[str, int]:
-    """What is left of the resources in `room`."""
+    """Subtract `taken` from each resource in `room`."""
     return {name: value - taken.get(name, 0) for name, value in room.items()}
 
 
 def largest(amounts: Iterable[Room]) -> dict[str, int]:
-    """The largest amount of each resource."""
+    """Return the largest of the amounts for each resource."""
     result: dict[str, int] = {}
     for each in amounts:
         for name, value in each.items():
@@ -51,12 +51,12 @@ def largest(amounts: Iterable[Room]) -> dict[str, int]:
 
 
 def smallest(one: Room, other: Room) -> dict[str, int]:
-    """The smaller amount of each resource that both have."""
+    """Return the smaller amount for each resource that appears in both mappings."""
     return {name: min(value, other[name]) for name, value in one.items() if name in other}
 
 
 def fits(need: Room, room: Room) -> bool:
-    """Whether the room suffices. Room below zero, of whatever resource, takes nothing."""
+    """Return whether the needed resources fit; nothing fits if any free amount is negative."""
     for name, value in need.items():  # asked millions of times: loops are faster than all()
         if value > room.get(name, 0):
             return False
@@ -64,12 +64,12 @@ def fits(need: Room, room: Room) -> bool:
 
 
 def requests_of(pod: Pod) -> dict[str, int]:
-    """What the pod takes, itself included."""
+    """Return the pod's resource requests, including one unit of the `pods` resource."""
     return {**pod_requests(pod, _ACCOUNTING, use_status=True), PODS: 1000}
 
 
 def units_of(pod: Pod) -> dict[str, str]:
-    """How the pod writes its amounts."""
+    """Return the unit suffix that the pod's spec uses for each resource."""
     spec = pod.spec
     written: list[ResourceList] = [
         container.resources.requests for container in (*spec.containers, *spec.init_containers)
@@ -83,17 +83,17 @@ def units_of(pod: Pod) -> dict[str, str]:
 
 
 def readable(resource: str, value: int) -> str:
-    """One amount for people."""
+    """Format an amount, given in thousandths, for display to users."""
     return quantity.show(resource, value if resource == CPU else -(-value // 1000))
 
 
 def written(resource: str, value: int) -> str:
-    """One amount for a manifest, never rounded down."""
+    """Format an amount, given in thousandths, as a quantity for a manifest, never rounding down."""
     return quantity.exact(resource, value if resource == CPU else -(-value // 1000))
 
 
 def show(amounts: Room, units: Units) -> str:
-    """As Karpenter's messages have it."""
+    """Format resource amounts as the JSON object that Karpenter's messages contain."""
     if not amounts:
         return "{}"
     texts = {name: stored(amounts[name], units.get(name, "")) for name in sorted(amounts)}

@@ -1,4 +1,4 @@
-"""Topology spread, pod affinity and anti-affinity as Karpenter understands them.
+"""Karpenter's handling of topology spread, pod affinity and pod anti-affinity.
 
 Pods are counted by domain for each rule. Unlike kube-scheduler, Karpenter also counts domains that
 no node has yet: every value that a NodePool or its instance types name.
@@ -46,22 +46,22 @@ ANTI_AFFINITY: Final = "pod anti-affinity"
 
 
 def untolerated(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> tuple[Taint, ...]:
-    """The taints that the tolerations do not cover, whatever their effect."""
+    """Return the taints that the tolerations do not cover, including PreferNoSchedule ones."""
     return tuple(taint for taint in taints if not tolerated(taint, tolerations, comparing=True))
 
 
 class Located(Record):
-    """A pod on a node that exists."""
+    """A pod on an existing node, with that node's name, labels and taints."""
 
     pod: Pod
     node: str
     labels: Mapping[str, str]
-    """The node's."""
+    """The labels of the pod's node."""
     taints: tuple[Taint, ...]
 
 
 class NodeFilter(Record):
-    """Which nodes a spread constraint counts."""
+    """The filter that selects the nodes which a topology spread constraint counts."""
 
     terms: tuple[Requirements, ...] = ()
     tolerations: tuple[Toleration, ...] = ()
@@ -69,7 +69,7 @@ class NodeFilter(Record):
     affinity: str = IGNORE
 
     def counts(self, taints: Sequence[Taint], requirements: Requirements) -> bool:
-        """Whether a node with these taints and labels takes part."""
+        """Return whether the constraint counts a node with these taints and requirements."""
         if self.taints == HONOR and untolerated(taints, self.tolerations):
             return False
         return (
@@ -79,9 +79,10 @@ class NodeFilter(Record):
         )
 
     def identity(self) -> Hashable:
-        """Equal for filters that Karpenter takes for the same one.
+        """Return a key that is equal for filters which Karpenter treats as identical.
 
-        Upstream leaves values out of account by mistake, and what occurs twice.
+        It reproduces a bug in upstream: label values are ignored, and items that occur twice cancel
+        out.
         """
         return (
             self.taints,
@@ -114,7 +115,10 @@ def _filter_of(pod: Pod, constraint: TopologySpreadConstraint) -> NodeFilter:
 
 @dataclass(slots=True, eq=False)
 class Rule:
-    """One rule, shared by all pods that have it. Upstream: TopologyGroup."""
+    """A spread or affinity rule with its pod counts, shared by the pods that have it.
+
+    Upstream: TopologyGroup.
+    """
 
     kind: str
     label: str
@@ -124,7 +128,7 @@ class Rule:
     max_skew: int = 0
     min_domains: int | None = None
     counts: dict[str, int] = field(default_factory=dict)
-    """Matching pods by domain."""
+    """The number of matching pods in each topology domain."""
     empty: set[str] = field(default_factory=set)
     owners: set[str] = field(default_factory=set)
     selector: Selector = NOTHING
@@ -136,7 +140,7 @@ class Rule:
             self.selector = NOTHING
 
     def identity(self) -> Hashable:
-        """Equal for rules that are counted together."""
+        """Return a key that is equal for rules which share their pod counts."""
         selector = self.raw_selector or LabelSelector()
         expressions = frozenset(
             (own.key, own.operator, _odd(own.values)) for own in selector.match_expressions
@@ -146,27 +150,27 @@ class Rule:
         return (self.kind, self.label, self.namespaces, self.max_skew, known, expressions, labels)
 
     def selects(self, pod: Pod) -> bool:
-        """Whether the pod is one of those that the rule counts."""
+        """Return whether the pod matches the rule's namespaces and selector."""
         return pod.namespace in self.namespaces and self.selector.matches(pod.labels)
 
     def counts_on(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> bool:
-        """Whether the pod counts if it runs on such a node."""
+        """Return whether the rule counts the pod on a node with these taints and requirements."""
         return self.selects(pod) and self.filter.counts(taints, requirements)
 
     def register(self, domain: str) -> None:
-        """A domain exists, whether or not it has matching pods."""
+        """Add a domain with a count of 0, unless the rule already knows it."""
         if domain not in self.counts:
             self.counts[domain] = 0
             self.empty.add(domain)
 
     def record(self, domains: Iterable[str]) -> None:
-        """A matching pod comes to each of these domains."""
+        """Count one more matching pod in each of these domains."""
         for domain in domains:
             self.counts[domain] = self.counts.get(domain, 0) + 1
             self.empty.discard(domain)
 
     def allowed(self, pod: Pod, of_pod: Requirement, of_node: Requirement) -> Requirement:
-        """The domains that the rule leaves for the pod on this node; no value if there are none."""
+        """Return the domains that the rule allows for the pod on this node; possibly none."""
         if self.label == HOSTNAME and len(of_node.values) == 1:
             (host,) = of_node.values
             return exactly(self.label, *((host,) if self._host(pod, of_pod, host) else ()))
@@ -182,7 +186,7 @@ class Rule:
         return exactly(self.label, *taken)
 
     def _host(self, pod: Pod, of_pod: Requirement, host: str) -> bool:
-        """A new node is always an empty host."""
+        """Return whether the rule allows the pod on this host; a new host counts as empty."""
         count = self.counts.get(host, 0)
         if self.kind == SPREAD:
             return count + self.selects(pod) <= self.max_skew
@@ -210,7 +214,7 @@ class Rule:
         return min(counts, default=2**31 - 1)
 
     def _may_be_first(self, pod: Pod, of_pod: Requirement) -> bool:
-        """Whether the pod matches its own affinity, and no other such pod is within reach."""
+        """Return whether the pod matches its own affinity and no allowed domain has a match yet."""
         return self.selects(pod) and (
             len(self.counts) == len(self.empty)
             or not any(count and of_pod.allows(domain) for domain, count in self.counts.items())
@@ -225,7 +229,7 @@ class Rule:
 
 
 class Topology:
-    """All rules that concern the pods of one pass."""
+    """The spread and affinity rules of all pods in one provisioning pass."""
 
     def __init__(
         self,
@@ -236,7 +240,11 @@ class Topology:
         *,
         preferences: bool,
     ) -> None:
-        """`placed`: pods that stay where they are; `nodes`, `namespaces`: their labels."""
+        """Index the existing pods and nodes for topology rules.
+
+        `placed` are the pods that stay on their nodes, `nodes` has each node's labels and taints,
+        and `namespaces` has each namespace's labels.
+        """
         self._domains = domains
         self._placed = placed
         self._nodes = nodes
@@ -244,12 +252,12 @@ class Topology:
         self._preferences = preferences
         self._rules: dict[Hashable, Rule] = {}
         self._keep_away: dict[Hashable, Rule] = {}
-        """Required anti-affinity of pods towards others that may come."""
+        """Required anti-affinity rules, indexed to keep matching pods away from their owners."""
         for located in placed:
             self._add_keep_away(located.pod, located.labels)
 
     def update(self, pod: Pod) -> None:
-        """Take over the pod's rules, in place of those that it had."""
+        """Register the pod's current topology rules, replacing those that it had before."""
         for rule in self._rules.values():
             rule.owners.discard(pod.key)
         self._add_keep_away(pod, {})
@@ -261,7 +269,10 @@ class Topology:
             known.owners.add(pod.key)
 
     def concerns(self, pod: Pod) -> bool:
-        """Whether any rule looks at the pod: then a node may take it that refused it before."""
+        """Return whether any topology rule applies to the pod.
+
+        If so, a node that rejected the pod earlier may accept it later.
+        """
         return any(pod.key in rule.owners for rule in self._rules.values()) or any(
             rule.selects(pod) for rule in self._keep_away.values()
         )
@@ -269,7 +280,7 @@ class Topology:
     def narrow(
         self, pod: Pod, taints: Sequence[Taint], of_pod: Requirements, of_node: Requirements
     ) -> dict[str, Requirement] | NoDomain:
-        """The node's requirements with the domains that all rules leave."""
+        """Restrict the node's requirements to the domains that all rules allow for the pod."""
         left: list[Requirement] = []
         for rule in self._rules_for(pod, taints, of_node):
             pod_domains = of_pod.get(rule.label) or anything(rule.label)
@@ -283,7 +294,7 @@ class Topology:
         return narrowed(of_node, left)
 
     def record(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> None:
-        """The pod gets a node with these requirements."""
+        """Update the rules' counts for a pod placed on a node with these requirements."""
         for rule in self._rules.values():
             if not rule.counts_on(pod, taints, requirements):
                 continue
@@ -295,7 +306,7 @@ class Topology:
                 rule.record(requirements.get(rule.label, anything(rule.label)).values)
 
     def register(self, label: str, domain: str) -> None:
-        """A node with this label exists, or will."""
+        """Add a domain of an existing or planned node to all rules that use this label."""
         for rules in (self._rules, self._keep_away):
             for rule in rules.values():
                 if rule.label == label:
@@ -371,7 +382,7 @@ class Topology:
             rule.owners.add(pod.key)
 
     def _count(self, rule: Rule) -> None:
-        """Count the pods that run, and learn the domains of all nodes."""
+        """Initialize a new rule with the domains of all nodes and the counts of running pods."""
         for labels, taints in self._nodes:
             if rule.label in labels and rule.filter.counts(taints, of_labels(labels)):
                 rule.register(labels[rule.label])
@@ -392,14 +403,14 @@ class Topology:
 
 
 class Domains:
-    """Every value of a label that new nodes may have, with the taints that come with it."""
+    """The label values that new nodes can have, with the taints of the NodePools offering them."""
 
     def __init__(
         self, node_pools: Sequence[NodePool], machines: Callable[[NodePool], Sequence[Machine]]
     ) -> None:
         self._sold = [(own, sold) for own in node_pools if (sold := machines(own))]
         self._taints: dict[str, dict[str, list[tuple[Taint, ...]]]] = {}
-        """By label and value, as far as rules have asked."""
+        """A cache of the NodePools' taints, by label and value."""
 
     def _of(self, label: str) -> dict[str, list[tuple[Taint, ...]]]:
         if label in self._taints:
@@ -421,7 +432,7 @@ class Domains:
         return known
 
     def known_to(self, pod: Pod, rule: Rule) -> Rule:
-        """The rule with its domains, as far as the pod may use them."""
+        """Register with the rule the domains of new nodes that the pod may use; return the rule."""
         for domain, groups in self._of(rule.label).items():
             if rule.filter.taints != HONOR or any(
                 not untolerated(taints, pod.spec.tolerations) for taints in groups

@@ -1,4 +1,4 @@
-"""What a pod's volumes ask of its node: zones, and places to attach them.
+"""The constraints that a pod's volumes put on its node: topology and attachment limits.
 
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/volumeusage.go,
 pkg/controllers/provisioning/scheduling/volumetopology.go (v1.15.0).
@@ -23,7 +23,7 @@ from kschedx.ecosystem.karpenter_labels import HOSTNAME
 from kschedx.snapshot.snapshot import Snapshot
 
 Attached = Mapping[str, frozenset[str]]
-"""CSI driver -> claims."""
+"""The keys of the claims that are attached to a node, by CSI driver."""
 
 _BOUND: Final = "pv.kubernetes.io/bind-completed"
 _CSI_DRIVERS: Final = {
@@ -35,7 +35,7 @@ _CSI_DRIVERS: Final = {
     "kubernetes.io/vsphere-volume": "csi.vsphere.vmware.com",
     "kubernetes.io/portworx-volume": "pxd.portworx.com",
 }
-"""In-tree plugins and the drivers that have taken them over."""
+"""The CSI driver that replaces each in-tree volume plugin."""
 
 
 def _claims(pod: Pod) -> Iterator[str]:
@@ -46,7 +46,7 @@ def _claims(pod: Pod) -> Iterator[str]:
 
 
 def complaint(pod: Pod, snapshot: Snapshot) -> str:
-    """Why Karpenter ignores a pod because of its claims, in Karpenter's words; empty if it does not."""
+    """Return Karpenter's message if it ignores the pod because of a claim; otherwise ""."""
     for name in _claims(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         if claim is None:
@@ -61,7 +61,7 @@ def complaint(pod: Pod, snapshot: Snapshot) -> str:
 
 
 def unread_kind(pod: Pod, snapshot: Snapshot) -> str:
-    """What has to be read before anyone knows about the pod's claims; empty if nothing is missing."""
+    """Return the kind that the snapshot lacks to check the pod's claims; empty if none."""
     for name in _claims(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         if claim is None:
@@ -118,7 +118,7 @@ def _claim_complaint(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
 
 
 def attached(pod: Pod, snapshot: Snapshot) -> dict[str, frozenset[str]]:
-    """The pod's claims by the driver that attaches them; those of no known driver do not count."""
+    """Return the pod's claims by CSI driver, leaving out claims without a known driver."""
     found: dict[str, set[str]] = {}
     for name in _claims(pod):
         key = f"{pod.namespace}/{name}"
@@ -143,7 +143,7 @@ def _driver(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
 
 
 def both(one: Attached, other: Attached) -> dict[str, frozenset[str]]:
-    """All claims of both."""
+    """Return the union of two sets of attached claims, by CSI driver."""
     return {
         driver: one.get(driver, frozenset()) | other.get(driver, frozenset())
         for driver in (*one, *other)
@@ -151,7 +151,7 @@ def both(one: Attached, other: Attached) -> dict[str, frozenset[str]]:
 
 
 def attachment_limits(node: str, snapshot: Snapshot) -> dict[str, int | None]:
-    """How many volumes of each driver a node takes; None for any number."""
+    """Return the node's volume attachment limit for each CSI driver; None means no limit."""
     csi_node = snapshot.get(CSINode, node)
     drivers = csi_node.spec.drivers if csi_node is not None else ()
     return {
@@ -161,7 +161,10 @@ def attachment_limits(node: str, snapshot: Snapshot) -> dict[str, int | None]:
 
 
 def alternatives(pod: Pod, snapshot: Snapshot) -> tuple[Requirements, ...]:
-    """The places in which all volumes of the pod can be used; one will do. Empty for anywhere."""
+    """Return alternative node requirements under which all the pod's volumes are usable.
+
+    A node has to meet one of them. The result is empty if any node will do.
+    """
     found: list[Requirements] = []
     for name in _claims(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
@@ -172,7 +175,7 @@ def alternatives(pod: Pod, snapshot: Snapshot) -> tuple[Requirements, ...]:
 
 
 def _combined(found: Sequence[Requirements], places: Sequence[Requirements]) -> list[Requirements]:
-    """Each combination; those that contradict themselves only if there are no others."""
+    """Intersect each pair of alternatives, dropping contradictory pairs unless all are."""
     pairs = [(one, other) for one in found for other in places]
     possible = [(one, other) for one, other in pairs if clash(one, other) is None]
     return [narrowed(one, other.values()) for one, other in possible or pairs]
