@@ -37,10 +37,10 @@ from kschedx.explain.explanation import Explanation, FurtherReplays, explain, ex
 from kschedx.explain.node_report import PodOnNode, evictions_on, node_report
 from kschedx.explain.placement import Nomination, Placement, kubelet_waits, terminating_victims
 from kschedx.explain.what_if import NOTHING, Outdated, WhatIf, by_hand, what_if
-from kschedx.fixes.candidates import Edits, fixable
-from kschedx.fixes.edits.edit import PodEdit
+from kschedx.fixes.candidates import fixable
+from kschedx.fixes.edits.edit import Edits, PodEdit
 from kschedx.fixes.fix import Fixes
-from kschedx.fixes.search import fixes_for_pod
+from kschedx.fixes.pods import fixes_for_pod
 from kschedx.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:

@@ -292,7 +292,7 @@ def simulate_all(
     )
 
     def helped_by(edit: AddNode, on_progress: OnProgress) -> int:
-        _, larger = edit.apply(Pod(), cluster)
+        larger = edit.apply_to_cluster(cluster)
         worst, own = replace(options, order="worst"), control_plane.with_own_decisions()
         reports = (
             simulate_upgrade(larger.snapshot, [touched(item)], setup, worst, own)

@@ -265,8 +265,7 @@ class NodeGroupAnswers:
     def _rejection(self, like: NodeView, pod: Pod) -> str:
         """Why a blank node like this one does not take the pod; empty if it does."""
         edit = AddNode.of(like)
-        _, cluster = edit.apply(pod, self._cluster)
-        return rejection(pod, edit.name, cluster, self._scheduler)
+        return rejection(pod, edit.name, edit.apply_to_cluster(self._cluster), self._scheduler)
 
 
 def _without_template(group: NodeGroup) -> GroupAnswer:

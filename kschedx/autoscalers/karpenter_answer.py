@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, partial
 from typing import Final
 
@@ -57,6 +57,8 @@ from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.scale_up import KARPENTER, LEAVES_DAEMONS, GroupAnswer, NewNode, ScaleUp
 from kschedx.fixes.edits.autoscaler import AllowCapacityType, NodePoolEdit, RaiseNodePoolLimit
 from kschedx.fixes.fix import Fix, steps
+from kschedx.fixes.harm import harm
+from kschedx.fixes.search import Limits, Problem, Trial, search
 from kschedx.snapshot.instance_types import UNKNOWN_RESOURCES
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -200,17 +202,15 @@ class KarpenterAnswers:
             edits = (
                 _remedies(reason, template, request) if with_fixes and waiting <= _MOST_PODS else ()
             )
-            edit = next((own for own in edits if self._helps(own, pod, snapshot)), None)
-            fix = None
-            if edit is not None:
-                result = f"{KARPENTER} adds a node"
-                fix = Fix((edit,), result, steps=steps((edit,), pod, self._cluster))
+            problem = _NodePoolProblem(edits, pod, self._cluster, snapshot, self._plan)
+            fix = next(iter(search(problem, Limits(max_fixes=1)).items), None)
+            edit = fix.edits[0] if fix is not None else None
             unread = self._zones_unread(reason, template)
             yield GroupAnswer(
                 name,
                 unread or why_not(reason, template, request),
                 not (unread or self._may_know_more(reason, template)),
-                edit.change if edit is not None else "",
+                edit.change if isinstance(edit, NodePoolEdit) else "",
                 fix,
                 _CHECKS.index(type(reason)) if type(reason) in _CHECKS else 0,
             )
@@ -259,14 +259,46 @@ class KarpenterAnswers:
         node_pool = snapshot.all(NodePool)[name]
         conditions = tuple(Condition(own, "True") for own in READY)
         ready = replaced(node_pool, status=replaced(node_pool.status, conditions=conditions))
-        found = self._plan(snapshot.with_objects((ready,)))
-        return any(own.key == pod.key for node in found.new for own in node.pods)
+        return _adds_node(self._plan(snapshot.with_objects((ready,))), pod)
 
-    def _helps(self, edit: NodePoolEdit, pod: Pod, snapshot: Snapshot) -> bool:
-        """Whether a node comes with the change."""
-        changed = edit.changed(snapshot.all(NodePool)[edit.node_pool])
-        found = self._plan(snapshot.with_objects((changed,)))
-        return any(own.key == pod.key for node in found.new for own in node.pods)
+
+class _NodePoolProblem(Problem[Trial]):
+    """A NodePool that creates no node for a pod. Each replay is a whole pass of Karpenter."""
+
+    def __init__(
+        self,
+        edits: Iterable[NodePoolEdit],
+        pod: Pod,
+        cluster: ClusterView,
+        snapshot: Snapshot,
+        make_plan: Callable[[Snapshot], Plan],
+    ) -> None:
+        self.edits = edits
+        self.pod = pod
+        self.cluster = cluster
+        self.snapshot = snapshot
+        """The cluster's snapshot, with the pod marked as unschedulable."""
+        self.make_plan = make_plan
+
+    def trials(self) -> Iterator[Trial]:
+        return (Trial((edit,)) for edit in self.edits)
+
+    def replay(self, trial: Trial) -> Fix | None:
+        (edit,) = trial.edits
+        assert isinstance(edit, NodePoolEdit)
+        node_pool = edit.changed(self.snapshot.all(NodePool)[edit.node_pool])
+        if not _adds_node(self.make_plan(self.snapshot.with_objects((node_pool,))), self.pod):
+            return None
+        reason = harm(trial.edits, self.pod, self.cluster)
+        return Fix(trial.edits, f"{KARPENTER} adds a node", harm=reason)
+
+    def describe(self, fix: Fix) -> Fix:
+        return replace(fix, steps=steps(fix.edits, self.pod, self.cluster))
+
+
+def _adds_node(planned: Plan, pod: Pod) -> bool:
+    """Return whether Karpenter's plan has a new node for the pod."""
+    return any(each.key == pod.key for node in planned.new for each in node.pods)
 
 
 def _may_offer(resource: str, amount: int, template: Template) -> bool:

@@ -147,8 +147,9 @@ def without_node_affinity(pod: Pod) -> Iterator[Edit]:
     affinity = pod.spec.affinity
     own = affinity.node_affinity if affinity is not None else None
     if own is not None and own.required is not None and not is_one_per_node(pod):
-        terms = [show_node_term(term) for term in own.required.node_selector_terms]
-        yield DropNodeAffinity(" or ".join(terms))
+        terms = own.required.node_selector_terms
+        keys = tuple(each.key for term in terms for each in term.match_expressions)
+        yield DropNodeAffinity(" or ".join(map(show_node_term, terms)), keys)
 
 
 # Room

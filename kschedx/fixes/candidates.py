@@ -31,11 +31,9 @@ from kschedx.fixes.by_cause import Blocked, edits_for, without_node_affinity
 from kschedx.fixes.edits.claims import ProvideClaim
 from kschedx.fixes.edits.deletions import DeletePods
 from kschedx.fixes.edits.devices import CheckAttribute, CheckAttributeInClass, UseDeviceClass
-from kschedx.fixes.edits.edit import Edit, PodEdit
+from kschedx.fixes.edits.edit import Edit, Edits, PodEdit
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
-
-Edits = tuple[Edit, ...]
 
 MOST_PRIORITY: Final = 1_000_000_000
 """The highest value of a user's PriorityClass; above are the system's."""

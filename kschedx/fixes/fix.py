@@ -58,6 +58,11 @@ class Fix(Record):
         return listed(sorted(a for a in asks if not any(b != a and b.startswith(a) for b in asks)))
 
     @property
+    def codes(self) -> tuple[str, ...]:
+        """Codes of the edits, in order. Fixes with equal codes are of the same kind."""
+        return tuple(edit.code for edit in self.edits)
+
+    @property
     def summary(self) -> str:
         """Whom to ask first, what to do, and what happens then."""
         ask = f"ask {self.ask}, then " if self.ask else ""

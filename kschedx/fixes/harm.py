@@ -1,13 +1,14 @@
-"""Which fixes do harm: they work, but cost more than they help. They are named, never proposed.
+"""All rules that decide whether a fix does harm. A harmful fix is named, but never proposed.
 
-A fix does harm if it loses data, takes the node from pods that others need, breaks a disruption
-budget, puts the pod where it must not run, or makes a node's labels false.
+`harm` has the rules that depend only on an edit. The other functions also use what the replay of a
+preemption, a pod group, a rollout or a drain has shown. Each returns the reason not to make the
+edits, or an empty string.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final
 
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
@@ -16,7 +17,7 @@ from kschedx.api.words import listed
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.placement import untolerated
-from kschedx.cluster.views import ClusterView
+from kschedx.cluster.views import ClusterView, PodView
 from kschedx.ecosystem.taints import LEAVING, STARTING
 from kschedx.fixes.edits.claims import MovePodsWithoutClaims, RecreateClaim
 from kschedx.fixes.edits.deletions import DeletePods, EndDeletion, MovePods
@@ -36,6 +37,10 @@ from kschedx.fixes.edits.placement import (
 )
 from kschedx.fixes.edits.resources import LowerOverhead, LowerPodRequest, LowerRequest
 
+if TYPE_CHECKING:
+    from kschedx.cluster.readiness import WorkloadReadiness
+    from kschedx.engine.batch import Batch
+
 _CONTROL_PLANE: Final = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
 _PLATFORM: Final = (
     "kubernetes.io/arch",
@@ -49,9 +54,114 @@ _REPORTED: Final = ("kubernetes.io", "k8s.io", "karpenter.sh", "amazonaws.com", 
 
 
 def harm(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> str:
-    """What the edits would do to others or to the pod; empty if they do no harm."""
-    found = (text for edit in edits for text in _RULES.get(type(edit), _none)(edit, pod, cluster))
-    return listed(list(dict.fromkeys(found)))
+    """Return the harm that the edits themselves do to the pod or to others; empty if none."""
+    return _join(
+        reason for edit in edits for reason in _RULES.get(type(edit), _none)(edit, pod, cluster)
+    )
+
+
+def preemption_harm(victims: Sequence[Pod], fit_elsewhere: Callable[[], bool]) -> str:
+    """Return the harm of a higher priority that evicts these pods.
+
+    `fit_elsewhere` replays whether all their replacement pods get a node.
+    """
+    evicts = f"it would evict {listed([victim.key for victim in victims])}"
+    owned = [victim.metadata.controller is not None for victim in victims]
+    if all(owned) and fit_elsewhere():
+        return evicts
+    if not any(owned):
+        return f"{evicts}, which nothing recreates"
+    return f"{evicts}, which then {'fits' if len(victims) == 1 else 'fit'} no node"
+
+
+def reservation_harm(nominated: Iterable[PodView], before: int, after: int) -> str:
+    """Return the harm of raising a priority above that of pods nominated to the same node."""
+    names = [pod.key for pod in nominated if before <= pod.priority < after]
+    return f"it would take the room reserved for {listed(names)}" if names else ""
+
+
+def group_harm(edit: Edit, group: str, before: Batch, after: Batch) -> str:
+    """Return the harm of an edit for a pod group, given the sessions without and with the edit.
+
+    It does harm if the group shrinks below half, another group no longer starts, or more pods are
+    evicted.
+    """
+    from kschedx.fixes.edits.queues import LowerMinMember
+
+    if isinstance(edit, LowerMinMember) and edit.after * 2 < edit.before:
+        return "it would start with less than half of its pods"
+    displaced = [
+        f"PodGroup {key}"
+        for key, other in before.groups.items()
+        if key != group
+        and any(m.pod in before.binds for m in other.members)
+        and not any(m.pod in after.binds for m in other.members)
+        and key in after.groups
+    ]
+    if displaced:
+        return f"{listed(displaced)} would wait instead"
+    anyway = {eviction.pod for eviction in before.evictions}
+    evicted = [eviction.pod for eviction in after.evictions if eviction.pod not in anyway]
+    return f"it would evict {listed(evicted)}" if evicted else ""
+
+
+def rollout_harm(
+    edits: Sequence[Edit],
+    pod: Pod,
+    cluster: ClusterView,
+    *,
+    evicted: Sequence[Pod],
+    evicted_anyway: Collection[str],
+) -> str:
+    """Return the harm of edits for a rollout, given the pods that it evicts with and without them.
+
+    They do harm if more pods without a controller are evicted, or a workload is scaled to zero.
+    """
+    from kschedx.fixes.edits.workloads import ScaleDown
+
+    reasons = []
+    bare = [victim.key for victim in evicted if victim.metadata.controller is None]
+    if lost := [key for key in bare if key not in evicted_anyway]:
+        them = "it" if len(lost) == 1 else "them"
+        reasons.append(f"it evicts {listed(lost)}, and nothing recreates {them}")
+    for edit in edits:
+        if isinstance(edit, ScaleDown) and not edit.replicas:
+            reasons.append(f"{edit.workload} would not run any more")
+    return _join([*reasons, harm(edits, pod, cluster)])
+
+
+def drain_harm(
+    before: Iterable[WorkloadReadiness],
+    after: Iterable[WorkloadReadiness],
+    *,
+    protected: Collection[str],
+    adds_force: bool,
+) -> str:
+    """Return the harm of edits for a drain, given each workload's Ready pods without and with them.
+
+    They do harm if --force deletes a pod without a controller, if a workload that a budget has
+    `protected` has no Ready pod for a while, or if a workload ends with fewer Ready pods.
+    """
+    reasons = []
+    ready_anyway = {each.workload: each.after for each in before}
+    for each in after:
+        name = each.workload
+        if each.kind == "Pod":
+            if adds_force and each.after < each.before:
+                reasons.append(f"nothing recreates {name}")
+            continue
+        if each.lowest == 0 < each.before and name in protected:
+            reasons.append(f"{name} would have no Ready pod for a while")
+        if each.recreated and each.after < min(each.before, ready_anyway.get(name, each.before)):
+            reasons.append(f"{name} would end with {each.after} of {each.before} Ready pods")
+    return _join(reasons)
+
+
+def _join(reasons: Iterable[str]) -> str:
+    return listed(list(dict.fromkeys(filter(None, reasons))))
+
+
+# Rules for single edits
 
 
 def _none(edit: Edit, pod: Pod, cluster: ClusterView) -> Iterator[str]:
@@ -124,7 +234,7 @@ def _platform(edit: DropNodeSelector | WidenNodeAffinity, *_: object) -> Iterato
 
 
 def _any_platform(edit: DropNodeAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    if any(key in edit.required for key in _PLATFORM):
+    if any(label in key for key in edit.keys for label in _PLATFORM):
         yield "its image may not run there"
 
 

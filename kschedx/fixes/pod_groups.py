@@ -17,7 +17,7 @@ from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.volcano import PodGroup, Queue
-from kschedx.api.words import counted, listed
+from kschedx.api.words import counted
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.volcano_jobs import job_of, pods_of_job
 from kschedx.engine.batch import Batch, Group
@@ -47,11 +47,12 @@ from kschedx.fixes.edits.queues import (
     SuspendJob,
 )
 from kschedx.fixes.fix import Fix, Fixes, steps
-from kschedx.fixes.harm import harm as harm_of
+from kschedx.fixes.harm import group_harm, harm
+from kschedx.fixes.search import Limits, Problem, Trial, search
 
-MOST_REPLAYS: Final = 24
-LEAST_REPLAYS: Final = 4
-MOST_WORK: Final = 100_000_000
+_MAX_SESSIONS: Final = 24
+_MIN_SESSIONS: Final = 4
+_MAX_POD_NODE_PAIRS: Final = 100_000_000
 """Waiting pods times nodes in all replays together: a large cluster gets fewer of them."""
 MOST_WEIGHT: Final = 1024
 _SHORT: Final = (BeyondDeserved, ClusterFull, ClusterOvercommitted, QueueFull)
@@ -77,10 +78,14 @@ def fixes_for_group(
     server: Release,
 ) -> Fixes:
     """All fixes for a group that waits, "namespace/name". `batch`: the session without any edit."""
-    return _Search(batch.groups[key], batch, cluster, scheduler, server).run()
+    problem = _GroupProblem(batch.groups[key], batch, cluster, scheduler, server)
+    fixes = search(problem, Limits(max_work=problem.max_sessions))
+    return replace(fixes, replays=problem.work)
 
 
-class _Search:
+class _GroupProblem(Problem[Trial]):
+    """A pod group that does not start. The unit of work is one scheduling session."""
+
     def __init__(
         self,
         group: Group,
@@ -94,21 +99,28 @@ class _Search:
         self.cluster = cluster
         self.scheduler = scheduler
         self.server = server
-        self.replays = 0
-        work = max(1, len(cluster.waiting) * len(cluster.nodes))
-        self.most_replays = max(LEAST_REPLAYS, min(MOST_REPLAYS, MOST_WORK // work))
+        size = max(1, len(cluster.waiting) * len(cluster.nodes))
+        self.max_sessions = max(_MIN_SESSIONS, min(_MAX_SESSIONS, _MAX_POD_NODE_PAIRS // size))
 
-    def run(self) -> Fixes:
-        items: list[Fix] = []
-        avoid: list[Fix] = []
-        for edit in self._candidates():
-            if self.replays >= self.most_replays:
-                break
-            fix = self._fix(edit)
-            if fix is not None:
-                (avoid if fix.harm else items).append(fix)
-        items.sort(key=lambda fix: fix.cost)
-        return Fixes(tuple(items), tuple(avoid), self.replays, self.replays >= self.most_replays)
+    def trials(self) -> Iterator[Trial]:
+        return (Trial((edit,)) for edit in self._candidates())
+
+    def replay(self, trial: Trial) -> Fix | None:
+        (edit,), key = trial.edits, self.group.key
+        outcome = self._outcome(edit)
+        if outcome is None:
+            return None
+        pods = counted(outcome.pods, "pod")
+        result = f"{pods} of {key} {'starts' if outcome.pods == 1 else 'start'}"
+        reason = group_harm(edit, key, self.batch, outcome.batch)
+        reason = reason or harm(trial.edits, self._member(), self.cluster)
+        return Fix(trial.edits, result, harm=reason)
+
+    def describe(self, fix: Fix) -> Fix:
+        return replace(fix, steps=steps(fix.edits, self._member(), self.cluster))
+
+    def rank(self, fix: Fix) -> tuple[int, ...]:
+        return (fix.cost,)
 
     # Candidates
 
@@ -157,10 +169,10 @@ class _Search:
         before = queue.spec.weight
         low, high = before, max(2, before * 2)
         while not self._starts(RaiseWeight(queue.name, before, high)):
-            if high >= MOST_WEIGHT or self.replays >= self.most_replays // 2:
+            if high >= MOST_WEIGHT or self.work >= self.max_sessions // 2:
                 return None
             low, high = high, high * 2
-        while high - low > 1 and self.replays < self.most_replays // 2:
+        while high - low > 1 and self.work < self.max_sessions // 2:
             middle = (low + high) // 2
             if self._starts(RaiseWeight(queue.name, before, middle)):
                 high = middle
@@ -259,21 +271,6 @@ class _Search:
 
     # Replays
 
-    def _fix(self, edit: Edit) -> Fix | None:
-        """The edit with its result; None if the group does not start after it."""
-        outcome = self._outcome(edit)
-        if outcome is None:
-            return None
-        pods = counted(outcome.pods, "pod")
-        result = f"{pods} of {self.group.key} {'starts' if outcome.pods == 1 else 'start'}"
-        harm = _harm(self.batch, outcome.batch, self.group.key)
-        if isinstance(edit, LowerMinMember) and edit.after * 2 < edit.before:
-            harm = "it would start with less than half of its pods"
-        member = self._member()
-        harm = harm or harm_of((edit,), member, self.cluster)
-        made = () if harm else steps((edit,), member, self.cluster)
-        return Fix((edit,), result, harm=harm, steps=made)
-
     def _member(self) -> Pod:
         """One of the pods that wait, for edits of pods."""
         waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
@@ -283,7 +280,7 @@ class _Search:
         return self._outcome(edit) is not None
 
     def _outcome(self, edit: Edit) -> _Outcome | None:
-        _, cluster = edit.apply(Pod(), self.cluster)
+        cluster = edit.apply_to_cluster(self.cluster)
         if isinstance(edit, PodEdit):
             waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
             changed = [edit.changed(view.pod) for view in waiting if view is not None]
@@ -305,7 +302,7 @@ class _Search:
         return _Outcome(started or len(evicting), batch) if started or evicting else None
 
     def _session(self, cluster: ClusterView) -> Batch:
-        self.replays += 1
+        self.work += 1
         return self.scheduler.batch(cluster)
 
     def _with_pods(self, cluster: ClusterView) -> ClusterView | None:
@@ -326,20 +323,3 @@ def _capability(queue: Queue, shortages: tuple[Shortage, ...]) -> Iterator[Edit]
 
 def _raised(shortages: tuple[Shortage, ...]) -> tuple[tuple[str, int, int], ...]:
     return tuple((each.resource, each.limit, each.taken + each.asked) for each in shortages)
-
-
-def _harm(before: Batch, after: Batch, own: str) -> str:
-    """What the edit takes from others; empty if nothing."""
-    lost = [
-        f"PodGroup {key}"
-        for key, group in before.groups.items()
-        if key != own
-        and any(m.pod in before.binds for m in group.members)
-        and not any(m.pod in after.binds for m in group.members)
-        and key in after.groups
-    ]
-    if lost:
-        return f"{listed(lost)} would wait instead"
-    stays = {one.pod for one in before.evictions}
-    evicted = [one.pod for one in after.evictions if one.pod not in stays]
-    return f"it would evict {listed(evicted)}" if evicted else ""

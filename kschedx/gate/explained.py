@@ -15,7 +15,7 @@ from kschedx.explain.explanation import Explanation, explain
 from kschedx.explain.preemption_summary import PreemptionVerdict
 from kschedx.fixes.candidates import fixable
 from kschedx.fixes.fix import Fix
-from kschedx.fixes.search import fixes_for_pod
+from kschedx.fixes.pods import fixes_for_pod
 
 VOLUME_PLUGINS: Final = frozenset({"VolumeBinding", "VolumeRestrictions", "VolumeZone"})
 _MAX_CAUSE_LINES: Final = 6

@@ -5,9 +5,10 @@ from __future__ import annotations
 from kschedx.api.published import published
 from kschedx.api.words import MOST_NAMED, counted, listed
 from kschedx.cluster.clock import duration
+from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.fixes.fix import Fix
 from kschedx.reports.report import Report
-from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun, WorkloadReadiness
+from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.simulate.scenarios.rollout.report import Search
 
 

@@ -11,9 +11,9 @@ import pytest
 
 from kschedx.api.record import replace
 from kschedx.cluster.clock import Timing
+from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.simulate.scenarios.drain.description import describe
 from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.drain.report import WorkloadReadiness
 from tests.conformance.drains import maintenance_of
 from tests.conformance.test_drains import records
 

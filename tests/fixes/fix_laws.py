@@ -49,7 +49,7 @@ from kschedx.fixes.edits.placement import (
 from kschedx.fixes.edits.resources import InitStepsFirst, LowerRequest
 from kschedx.fixes.fix import Fixes
 from kschedx.fixes.harm import harm
-from kschedx.fixes.search import fixes_for_pod
+from kschedx.fixes.pods import fixes_for_pod
 from kschedx.schedulers.kube.configuration import Configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.conformance.replay import replay_line

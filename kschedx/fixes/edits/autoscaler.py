@@ -44,9 +44,9 @@ class NodePoolEdit(Edit):
         """The kubectl command that makes the edit."""
         raise NotImplementedError
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         own = cluster.snapshot.all(NodePool)[self.node_pool]
-        return pod, cluster.with_objects([self.changed(own)])
+        return cluster.with_objects([self.changed(own)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         own = cluster.snapshot.all(NodePool)[self.node_pool]

@@ -106,8 +106,8 @@ class MovePodsWithoutClaims(MovePods):
         cluster = cluster.without_objects(PersistentVolume, self.lost)
         return cluster.with_objects(_unbound(c, class_of(c)) for c in claims)
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return MovePods.apply(self, pod, self.renewed(cluster))
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        return MovePods.apply_to_cluster(self, self.renewed(cluster))
 
 
 class RecreateClaim(Edit):
@@ -151,7 +151,7 @@ class RecreateClaim(Edit):
     def message(self) -> str:
         return f"recreate claim {self.claim}"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         snapshot = cluster.snapshot
         late = replaced(
             snapshot.all(StorageClass)[self.storage_class],
@@ -159,7 +159,7 @@ class RecreateClaim(Edit):
         )
         claim = _unbound(snapshot.all(PersistentVolumeClaim)[self.claim], self.storage_class)
         lost = (self.volume,) if self.lost else ()
-        return pod, cluster.without_objects(PersistentVolume, lost).with_objects([late, claim])
+        return cluster.without_objects(PersistentVolume, lost).with_objects([late, claim])
 
 
 class ForgetNode(Edit):
@@ -175,11 +175,11 @@ class ForgetNode(Edit):
     def message(self) -> str:
         return f"remove the annotation that ties claim {self.claim} to the deleted node {self.node}"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
         annotations = {k: v for k, v in claim.metadata.annotations.items() if k != SELECTED_NODE}
         metadata = replaced(claim.metadata, annotations=annotations)
-        return pod, cluster.with_objects([replaced(claim, metadata=metadata)])
+        return cluster.with_objects([replaced(claim, metadata=metadata)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.claim.partition("/")
@@ -207,10 +207,10 @@ class ProvideClaim(Edit):
         verb = "create" if self.former is None else "recreate"
         return f"{verb} claim {self.claim} with StorageClass {self.storage_class}"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.get(PersistentVolumeClaim, self.claim) or self._new()
         spec = replaced(claim.spec, storage_class_name=self.storage_class)
-        return pod, cluster.with_objects([replaced(claim, spec=spec)])
+        return cluster.with_objects([replaced(claim, spec=spec)])
 
     def _new(self) -> PersistentVolumeClaim:
         namespace, _, name = self.claim.partition("/")

@@ -31,8 +31,8 @@ class DeletePods(Edit):
         """The kubectl command that makes the edit."""
         return delete_command(self.pods)
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return pod, cluster.without_objects(Pod, self.pods)
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        return cluster.without_objects(Pod, self.pods)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return Step(self.code, self.message, command=self.command())
@@ -86,9 +86,9 @@ class MovePods(DeletePods):
         moves = [f"{key} to {place}" for key, place in zip(self.pods, self.places, strict=True)]
         return f"move {' and '.join(moves)}"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         moved = [view.pod for key in self.pods if (view := cluster.find(key)) is not None]
-        return pod, cluster.without_pods(self.pods).with_objects(
+        return cluster.without_pods(self.pods).with_objects(
             old.recreated().with_spec(node_name=place)
             for old, place in zip(moved, self.places, strict=True)
         )
@@ -106,8 +106,8 @@ class RecreatePods(Edit):
     def message(self) -> str:
         return f"delete {' and '.join(self.pods)}, to be recreated by the controller"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return pod, cluster.without_objects(Pod, self.pods)
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        return cluster.without_objects(Pod, self.pods)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return Step(self.code, self.message, command=delete_command(self.pods))

@@ -185,8 +185,8 @@ class DeleteDeviceClaim(Edit):
     def message(self) -> str:
         return f"delete claim {self.claim}, which no pod uses"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return pod, cluster.without_objects(ResourceClaim, [self.claim])
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        return cluster.without_objects(ResourceClaim, [self.claim])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.claim.partition("/")
@@ -233,10 +233,10 @@ class DeviceClassEdit(Edit):
         """The class after the edit."""
         raise NotImplementedError
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         item = cluster.snapshot.all(DeviceClass)[self.device_class]
         item = replaced(item, spec=self.changed(item.spec))
-        return pod, cluster.with_snapshot(cluster.snapshot.with_objects([item]))
+        return cluster.with_snapshot(cluster.snapshot.with_objects([item]))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         item = cluster.snapshot.all(DeviceClass)[self.device_class]

@@ -128,9 +128,9 @@ class BudgetEdit(Edit):
         """The budget after the edit."""
         raise NotImplementedError
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         budget = cluster.snapshot.all(PodDisruptionBudget)[self.budget]
-        return pod, cluster.with_objects([self.changed(budget)])
+        return cluster.with_objects([self.changed(budget)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         budget = cluster.snapshot.all(PodDisruptionBudget)[self.budget]
@@ -182,8 +182,8 @@ class DeleteBudget(BudgetEdit):
     def message(self) -> str:
         return f"delete PodDisruptionBudget {self.budget} and keep {listed(self.beside)}"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return pod, cluster.without_objects(PodDisruptionBudget, [self.budget])
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        return cluster.without_objects(PodDisruptionBudget, [self.budget])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.budget.partition("/")

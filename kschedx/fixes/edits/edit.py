@@ -126,8 +126,15 @@ class Edit(Record):
         raise NotImplementedError
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        """The pod and the cluster after the edit."""
-        return pod, cluster
+        """Return the pod and the cluster after the edit."""
+        return pod, self.apply_to_cluster(cluster)
+
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        """Return the cluster after the edit.
+
+        An edit that changes the pod, or depends on it, overrides `apply` instead.
+        """
+        return cluster
 
     def in_workload(self, workload: W) -> W:
         """The pod's own workload after the edit."""
@@ -145,6 +152,9 @@ class Edit(Record):
         place = target.kind, target.namespace, target.name
         command = patch_command(*place, patch) if patch else ""
         return Step(self.code, self.message, target, patch, command)
+
+
+Edits = tuple[Edit, ...]
 
 
 def _guarded(patch: Sequence[Operation], workload: Templated) -> tuple[Operation, ...]:

@@ -39,8 +39,8 @@ class NodeEdit(Edit):
         """The kubectl command that makes the edit."""
         raise NotImplementedError
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return pod, cluster.with_objects([self.changed(cluster.nodes[self.node].node)])
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        return cluster.with_objects([self.changed(cluster.nodes[self.node].node)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         target = ObjectIdentity("Node", "", self.node)
@@ -158,8 +158,8 @@ class LabelNodes(Edit):
             nodes.setdefault(value, []).append(node)
         return nodes
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return pod, cluster.with_objects(
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        return cluster.with_objects(
             cluster.nodes[node].node.with_label(self.key, value) for node, value in self.values
         )
 
@@ -201,7 +201,7 @@ class AddNode(Edit):
 
     def with_room_for(self, asked: Mapping[str, int], cluster: ClusterView) -> AddNode:
         """The node large enough for a pod, beside the pods that every node runs."""
-        _, bare = self.apply(Pod(), cluster)
+        bare = self.apply_to_cluster(cluster)
         taken, size = bare.nodes[self.name].requested, cluster.nodes[self.like].allocatable
         needed = [(name, amount + taken.get(name, 0)) for name, amount in sorted(asked.items())]
         return replace(self, room=tuple(each for each in needed if each[1] > size.get(each[0], 0)))
@@ -227,7 +227,7 @@ class AddNode(Edit):
         different = f", but {' and '.join(but)}" if but else ""
         return f"add one node like {self.like}{size}{different}"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         node = twin(cluster.nodes[self.like].node, self.name)
         for key, value in self.labels:
             node = node.with_label(key, value)
@@ -236,7 +236,7 @@ class AddNode(Edit):
         for taint in node.spec.taints if self.untainted else ():
             node = node.without_taint(taint)
         like = cluster.nodes[self.like]
-        return pod, cluster.with_objects(
+        return cluster.with_objects(
             [
                 node,
                 *first_pods(node, like, cluster),

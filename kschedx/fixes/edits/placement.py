@@ -75,7 +75,9 @@ class DropNodeAffinity(PodEdit):
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     gives_up: ClassVar[bool] = True
     required: str
-    """What it requires, as people write it."""
+    """The requirement in words, such as "zone in (a, b)"."""
+    keys: tuple[str, ...] = ()
+    """Keys of the labels that the affinity tests."""
 
     @property
     def rule(self) -> tuple[str, ...]:

@@ -45,8 +45,8 @@ class QueueEdit(Edit):
         """What changes in its spec."""
         raise NotImplementedError
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return pod, cluster.with_objects([self.changed(cluster.snapshot.all(Queue)[self.queue])])
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        return cluster.with_objects([self.changed(cluster.snapshot.all(Queue)[self.queue])])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = merge_patch("queue.scheduling.volcano.sh", self.queue, "", self.spec())
@@ -184,11 +184,11 @@ class LowerMinMember(GroupEdit):
             for name, quantity in group.spec.min_resources.items()
         }
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
         resources = self._resources(group)
         spec = replaced(group.spec, min_member=self.after, min_resources=resources)
-        return pod, cluster.with_objects([replaced(group, spec=spec)])
+        return cluster.with_objects([replaced(group, spec=spec)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         spec: dict[str, Any] = {"minMember": self.after}
@@ -208,11 +208,9 @@ class ChangeQueue(GroupEdit):
     def message(self) -> str:
         return f"use queue {self.queue} in PodGroup {self.group}"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
-        return pod, cluster.with_objects(
-            [replaced(group, spec=replaced(group.spec, queue=self.queue))]
-        )
+        return cluster.with_objects([replaced(group, spec=replaced(group.spec, queue=self.queue))])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return self._patch(cluster, {"queue": self.queue}, None)
@@ -229,10 +227,10 @@ class RaiseGroupPriority(GroupEdit):
     def message(self) -> str:
         return f"give PodGroup {self.group} PriorityClass {self.priority_class} ({self.priority})"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
         spec = replaced(group.spec, priority_class_name=self.priority_class)
-        return pod, cluster.with_objects([replaced(group, spec=spec)])
+        return cluster.with_objects([replaced(group, spec=spec)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         spec = {"priorityClassName": self.priority_class}
@@ -255,7 +253,7 @@ class SuspendJob(GroupEdit):
     def message(self) -> str:
         return f"suspend Volcano Job {self.job}, which has not started"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         name = self._group(cluster).name
         pods = [
             view.key
@@ -264,7 +262,7 @@ class SuspendJob(GroupEdit):
             and view.pod.metadata.annotations.get(GROUP_ANNOTATION) == name
         ]
         cluster = cluster.without_objects(Pod, pods)
-        return pod, cluster.without_objects(PodGroup, [self.group])
+        return cluster.without_objects(PodGroup, [self.group])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.job.partition("/")

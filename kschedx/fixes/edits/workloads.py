@@ -111,14 +111,14 @@ class ScaleDown(Edit):
             f"{listed(self.pods)}"
         )
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         first, fewer = cluster.snapshot.all(Pod)[self.pods[0]], len(self.pods)
         scaled = [
             replaced(item, spec=replaced(item.spec, replicas=replicas_of(item) - fewer))
             for item in controllers(first, cluster.snapshot)
             if not isinstance(item, DaemonSet)
         ]
-        return pod, cluster.without_objects(Pod, self.pods).with_objects(scaled)
+        return cluster.without_objects(Pod, self.pods).with_objects(scaled)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.workload.partition("/")
@@ -148,9 +148,9 @@ class HoldPods(Edit):
         gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
         return f"suspend {listed(self.pods)} until the rollout is done{gate}"
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         """No scheduler serves them meanwhile."""
-        return pod, cluster.with_objects(
+        return cluster.with_objects(
             cluster.waiting[key].pod.with_spec(scheduler_name="") for key in self.pods
         )
 
@@ -189,8 +189,8 @@ class RaiseQuota(Edit):
         hard = {**quota.spec.hard, self.resource: self.hard}
         return quota, replaced(quota, spec=replaced(quota.spec, hard=hard))
 
-    def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return pod, cluster.with_objects([self.changed(cluster)[1]])
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        return cluster.with_objects([self.changed(cluster)[1]])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         before, after = self.changed(cluster)

@@ -8,14 +8,12 @@ from typing import Final
 from rich.text import Text
 
 from kschedx.cluster.clock import duration
+from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.render import tones
 from kschedx.render.text.fixes import write_simulated
 from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.drain import DrainReport
-from kschedx.simulate.scenarios.drain.report import (
-    BudgetUse,
-    WorkloadReadiness,
-)
+from kschedx.simulate.scenarios.drain.report import BudgetUse
 
 _MOST_EVENTS: Final = 30
 _MOST_ROWS: Final = 20

@@ -23,8 +23,8 @@ from kschedx.cluster.ownership import (
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.what_if import Deadlock, Outdated
-from kschedx.fixes.candidates import Edits
 from kschedx.fixes.edits.deletions import RecreatePods
+from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.workloads import LowerPartition, SetStrategy
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.simulate.control_plane import ControlPlane

@@ -12,6 +12,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.words import counted, listed
 from kschedx.cluster.budgets import never_allows, rule
 from kschedx.cluster.ownership import WORKLOAD_KINDS, Owner, is_one_per_node
+from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.simulate.events import Event
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.pending import rejection, why_pending
@@ -24,7 +25,6 @@ from kschedx.simulate.scenarios.drain.report import (
     DrainEvent,
     DrainOutcome,
     DrainRun,
-    WorkloadReadiness,
 )
 
 NEEDED_OPTION: Final = {
@@ -67,7 +67,7 @@ class _Description:
         self.played = played
         self.world = played.world
         self.nodes = set(played.maintenance.nodes)
-        self.unplayed: dict[str, str] = {}
+        self.unplayed: dict[Owner, str] = {}
         """Workloads whose controllers are not simulated."""
         self.stopped = {e.pod.uid: e.at for e in self.world.events if e.code == "stopped"}
 
@@ -214,17 +214,17 @@ class _Description:
 
     # What becomes of the workloads
 
-    def _workload(self, live: LivePod) -> str:
-        """The workload's name; empty for pods that belong to their node."""
+    def _workload(self, live: LivePod) -> Owner | None:
+        """Return a pod's workload, or the pod itself if it has none; None if tied to its node."""
         if is_one_per_node(live.pod):
-            return ""
+            return None
         owner = self.world.workload_of(live)
         if owner is not None and not self.world.plays(owner):
-            self.unplayed[str(owner)] = _unplayed(owner)
-        return str(owner) if owner is not None else f"Pod {live.key}"
+            self.unplayed[owner] = _unplayed(owner)
+        return owner or Owner.of(live.pod)
 
     def _workloads(self) -> Iterator[WorkloadReadiness]:
-        """Those that are touched, the worst first."""
+        """Yield the Ready counts of all affected workloads, the largest loss first."""
         ready = {
             live.uid or live.key: self._workload(live)
             for live in self.world.initial.pods.values()
@@ -232,44 +232,47 @@ class _Description:
         }
         before = Counter(ready.values())
         now, lowest = Counter(before), dict(before)
-        touched: dict[str, None] = {}
+        touched: dict[Owner | None, None] = {}
         for event in self.world.events:
-            name, pod = self._workload(event.pod), event.pod.uid or event.pod.key
+            workload, pod = self._workload(event.pod), event.pod.uid or event.pod.key
             if event.code == "ready":
-                ready[pod] = name
-                now[name] += 1
+                ready[pod] = workload
+                now[workload] += 1
             elif event.code in ("deleted", "gone", "refused") and ready.pop(pod, None) is not None:
-                now[name] -= 1
-                lowest[name] = min(lowest.get(name, 0), now[name])
+                now[workload] -= 1
+                lowest[workload] = min(lowest.get(workload, 0), now[workload])
             if event.code in ("deleted", "eviction-refused", "gone"):
-                touched[name] = None
+                touched[workload] = None
         found = [
-            self._readiness(name, before[name], lowest.get(name, 0), now[name])
-            for name in touched
-            if name
+            self._readiness(workload, before[workload], lowest.get(workload, 0), now[workload])
+            for workload in touched
+            if workload
         ]
         yield from sorted(
             found, key=lambda each: (each.after - each.before, each.lowest > 0, each.workload)
         )
 
-    def _readiness(self, name: str, before: int, lowest: int, after: int) -> WorkloadReadiness:
+    def _readiness(
+        self, workload: Owner, before: int, lowest: int, after: int
+    ) -> WorkloadReadiness:
         waited = {live.uid for live in self.world.initial.pods.values() if not live.node}
         pending = [
             live
             for live in self.world.pods.values()
-            if not live.node and live.uid not in waited and self._workload(live) == name
+            if not live.node and live.uid not in waited and self._workload(live) == workload
         ]
         reason = why_pending(self.world, pending[0]) if pending else ""
         if after < before and not pending:
-            reason = "nothing recreates it" if name.startswith("Pod ") else "its pods are not Ready"
+            reason = "nothing recreates it" if workload.kind == "Pod" else "its pods are not Ready"
         return WorkloadReadiness(
-            name,
+            str(workload),
             before,
             lowest,
             after,
             tuple(live.key for live in pending),
-            self.unplayed.get(name, reason),
-            name not in self.unplayed,
+            self.unplayed.get(workload, reason),
+            workload not in self.unplayed,
+            workload.kind,
         )
 
     def _came_back(self) -> Iterator[str]:

@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Final
 
 from kschedx.api.meta import Object
-from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, replace
-from kschedx.api.words import listed
+from kschedx.api.record import replace
 from kschedx.api.workloads import Deployment, StatefulSet
 from kschedx.cluster.budgets import never_allows
 from kschedx.cluster.clock import duration
 from kschedx.cluster.ownership import Owner, template_owner
+from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.cluster.replicas import replicas_of
 from kschedx.fixes.edits.drains import (
     AddDrainOptions,
@@ -30,73 +29,97 @@ from kschedx.fixes.edits.edit import Edit, PodEdit, Step
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.edits.placement import HonorTaints, is_hard
 from kschedx.fixes.fix import Fix
+from kschedx.fixes.harm import drain_harm, harm
+from kschedx.fixes.search import Limits, Problem, Trial, search
 from kschedx.simulate.scenarios.drain.description import NEEDED_OPTION, describe
 from kschedx.simulate.scenarios.drain.kubectl import Blocked, DrainOptions, Why
 from kschedx.simulate.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.simulate.scenarios.rollout.change import touched, with_replicas
 
-_MOST_ROUNDS: Final = 6
-"""How many things that hold up a drain one after the other are repaired together."""
-_MOST_REPLAYS: Final = 30
-_MOST_LOOKS: Final = 300_000
-"""No further replay once the scheduler has looked at so many nodes."""
-_MOST_FIXES: Final = 3
+_MAX_DEPTH: Final = 5
+"""Maximum number of obstacles that one fix removes, one after the other."""
+_MAX_TRIALS: Final = 30
+_MAX_NODE_EVALUATIONS: Final = 300_000
+"""Number of nodes that the scheduler may evaluate. Beyond it, no further replay begins."""
+_MAX_FIXES: Final = 3
 
 
-class _Attempt(Record):
-    """Some edits, and the maintenance with them."""
+class _DrainTrial(Trial, kw_only=True):
+    """Edits for a drain, with their steps and the maintenance that results from them."""
 
     plan: Maintenance
-    edits: tuple[Edit, ...] = ()
+    preferred: _Remedy
+    """The remedy that is tried first for each obstacle."""
+    used_preferred: bool = False
+    """Whether one of the edits comes from the preferred remedy."""
     steps: tuple[Step, ...] = ()
 
-    def with_edit(self, edit: Edit, plan: Maintenance, step: Step) -> _Attempt:
-        """The command that drains stays the last one."""
+    def with_edit(self, edit: Edit, plan: Maintenance, step: Step) -> _DrainTrial:
+        """Return the trial with one more edit. The kubectl drain command stays the last step."""
         drains = bool(self.edits) and isinstance(self.edits[-1], AddDrainOptions)
         end = len(self.edits) - drains
-        return _Attempt(
-            plan,
-            (*self.edits[:end], edit, *self.edits[end:]),
-            (*self.steps[:end], step, *self.steps[end:]),
+        return replace(
+            self,
+            plan=plan,
+            edits=(*self.edits[:end], edit, *self.edits[end:]),
+            steps=(*self.steps[:end], step, *self.steps[end:]),
+        )
+
+    def without_edits(self, kind: type[Edit]) -> _DrainTrial:
+        """Return the trial without the edits of one type and their steps. The plan is unchanged."""
+        return replace(
+            self,
+            edits=tuple(edit for edit in self.edits if edit.code != kind.code),
+            steps=tuple(step for step in self.steps if step.code != kind.code),
         )
 
 
-_Remedy = Callable[[_Attempt, SimulatedMaintenance, Blocked], Iterator[_Attempt]]
+_Remedy = Callable[[_DrainTrial, SimulatedMaintenance, Blocked], Iterator[_DrainTrial]]
 
 
 def drain_fixes(
-    played: SimulatedMaintenance, flags: Callable[[DrainOptions], Sequence[str]]
+    simulated: SimulatedMaintenance, flags: Callable[[DrainOptions], Sequence[str]]
 ) -> tuple[tuple[Fix, ...], tuple[Fix, ...]]:
-    """What lets it finish without harm, and what would let it finish, but does harm.
+    """Return the harmless and the harmful fixes that let a drain or node upgrade finish.
 
-    `flags` writes options as kubectl does.
+    `flags` formats options as kubectl's command-line flags.
     """
-    search = _Search(played, flags)
-    search.run()
-    items = _minimal(search.found)
-    items.sort(key=lambda fix: (fix.cost, len(fix.edits)))
-    return tuple(items[:_MOST_FIXES]), tuple(_minimal(search.harmful)[:_MOST_FIXES])
+    first = _first_blocked(simulated)
+    if first is None:
+        return (), ()
+    limits = Limits(max_trials=_MAX_TRIALS, max_work=_MAX_NODE_EVALUATIONS + 1, only_minimal=True)
+    fixes = search(_DrainProblem(simulated, first, flags), limits)
+    return fixes.items[:_MAX_FIXES], fixes.avoid[:_MAX_FIXES]
 
 
-def _minimal(fixes: Sequence[Fix]) -> list[Fix]:
-    """Without those that do more than another one."""
-    return [fix for fix in fixes if not any(set(other.edits) < set(fix.edits) for other in fixes)]
+def _first_blocked(simulated: SimulatedMaintenance) -> Blocked | None:
+    """Return the first pod that stops the drain; None if none does, or the run did not settle."""
+    if not simulated.stopped_at or not simulated.settled:
+        return None
+    blocked = (each for node in simulated.drained for each in node.blocked)
+    return next(each for each in blocked if each.pod.node == simulated.stopped_at)
 
 
-@dataclass
-class _Search:
-    played: SimulatedMaintenance
-    flags: Callable[[DrainOptions], Sequence[str]]
-    found: list[Fix] = field(default_factory=list)
-    harmful: list[Fix] = field(default_factory=list)
-    replays: int = 0
+class _DrainProblem(Problem[_DrainTrial]):
+    """A drain or node upgrade that stops. The unit of work is one node evaluation.
 
-    def run(self) -> None:
-        """Try each remedy first once; what else holds up the drain gets the first that applies."""
-        decisions = self.played.maintenance.control_plane.decisions
-        self.limit = decisions.looked_at + _MOST_LOOKS
-        remedies: tuple[_Remedy, ...] = (
+    Each remedy is the preferred one once. An obstacle to which it does not apply gets the first
+    other remedy that does.
+    """
+
+    def __init__(
+        self,
+        stuck: SimulatedMaintenance,
+        first: Blocked,
+        flags: Callable[[DrainOptions], Sequence[str]],
+    ) -> None:
+        self.stuck = stuck
+        self.first = first
+        self.flags = flags
+        self.decisions = stuck.maintenance.control_plane.decisions
+        self.evaluations_before = self.decisions.looked_at
+        self.remedies: tuple[_Remedy, ...] = (
             self._patience,
             self._restart,
             self._unhealthy,
@@ -107,285 +130,252 @@ class _Search:
             self._one_budget,
             self._loosen,
         )
-        seen: set[tuple[Edit, ...]] = set()
-        for preferred in remedies:
-            attempt = self._solve(preferred, remedies)
-            if attempt is not None and attempt[0].edits not in seen:
-                seen.add(attempt[0].edits)
-                self._keep(*attempt)
+        blocked = (each for node in stuck.drained for each in node.blocked)
+        self.protected = {str(stuck.world.workload_of(b.pod)) for b in blocked if b.budgets}
+        """Workloads with a blocked pod that a budget covers."""
 
-    def _solve(
-        self, preferred: _Remedy, remedies: Sequence[_Remedy]
-    ) -> tuple[_Attempt, SimulatedMaintenance] | None:
-        attempt, played = _Attempt(self.played.maintenance), self.played
-        used = False
-        for _ in range(_MOST_ROUNDS):
-            blocked = [each for node in played.drained for each in node.blocked]
-            if not played.stopped_at or not played.settled:
-                return (attempt, played) if used or preferred == remedies[0] else None
-            first = next(each for each in blocked if each.pod.node == played.stopped_at)
-            following = next(self._options(attempt, played, first), None)
-            if following is None:
-                following = next(preferred(attempt, played, first), None)
-                used |= following is not None
-                others = (r for r in remedies if r not in (preferred, self._order))
-                while following is None and (remedy := next(others, None)) is not None:
-                    following = next(remedy(attempt, played, first), None)
-            if following is None or self._exhausted:
-                return None
-            self.replays += 1
-            attempt, played = following, following.plan.simulate(self.played.choices.repeated())
+    def trials(self) -> Iterator[_DrainTrial]:
+        for remedy in self.remedies:
+            empty = _DrainTrial((), plan=self.stuck.maintenance, preferred=remedy)
+            if trial := self._extend(empty, self.stuck, self.first):
+                yield trial
+
+    def replay(self, trial: _DrainTrial) -> Fix | _DrainTrial | None:
+        simulated = trial.plan.simulate(self.stuck.choices.repeated())
+        self.work = self.decisions.looked_at - self.evaluations_before
+        if trial.depth == _MAX_DEPTH:
+            return None
+        if (first := _first_blocked(simulated)) is not None:
+            return self._extend(trial, simulated, first)
+        # Without its preferred remedy, a trial only repeats what the first one has tried.
+        is_new = trial.used_preferred or trial.preferred == self.remedies[0]
+        return self._fix(trial, describe(simulated)) if is_new else None
+
+    def rank(self, fix: Fix) -> tuple[int, ...]:
+        return fix.cost, len(fix.edits)
+
+    def _extend(
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> _DrainTrial | None:
+        """Return the trial with an edit for the first blocked pod; None if no remedy applies."""
+        others = (other for other in self.remedies if other != self._order)
+        for remedy in dict.fromkeys((self._options, trial.preferred, *others)):
+            if extended := next(remedy(trial, simulated, first), None):
+                used = trial.used_preferred or remedy == trial.preferred
+                return replace(extended, used_preferred=used)
         return None
 
-    @property
-    def _exhausted(self) -> bool:
-        looked_at = self.played.maintenance.control_plane.decisions.looked_at
-        return self.replays >= _MOST_REPLAYS or looked_at > self.limit
-
-    def _keep(self, attempt: _Attempt, played: SimulatedMaintenance) -> None:
-        """Sort a solution: does it harm anyone?"""
-        run = describe(played)
-        if run.outcome is not DrainOutcome.COMPLETES or not attempt.edits:
-            return
-        harm = listed(list(dict.fromkeys(self._harm(attempt, run))))
-        what = "the upgrade completes" if played.maintenance.replacement else "the drain completes"
+    def _fix(self, trial: _DrainTrial, run: DrainRun) -> Fix | None:
+        """Return the fix for a trial that nothing blocks; None if the run does not complete."""
+        if run.outcome is not DrainOutcome.COMPLETES:
+            return None
+        plan = self.stuck.maintenance
+        reason = drain_harm(
+            self._readiness_without_edits,
+            run.workloads,
+            protected=self.protected,
+            adds_force=trial.plan.options.force and not plan.options.force,
+        ) or harm(trial.edits, self.first.pod.pod, self.stuck.world.initial.cluster)
+        what = "the upgrade completes" if plan.replacement else "the drain completes"
         lowest = [
             f"{each.workload} keeps {each.lowest} of {each.before} Ready pods"
             for each in run.workloads
-            if each.lowest < each.before and self._guarded(each.workload)
+            if each.lowest < each.before and each.workload in self.protected
         ]
         result = ", ".join([f"{what} in {duration(run.seconds)}", *lowest[:2]])
-        fix = Fix(attempt.edits, result, harm=harm, steps=() if harm else attempt.steps)
-        (self.harmful if harm else self.found).append(fix)
+        return Fix(trial.edits, result, harm=reason, steps=() if reason else trial.steps)
 
-    def _guarded(self, workload: str) -> bool:
-        """Whether a budget holds the workload's pods."""
-        world = self.played.world
-        return any(
-            str(world.workload_of(each.pod)) == workload
-            for node in self.played.drained
-            for each in node.blocked
-            if each.budgets
-        )
+    @cached_property
+    def _readiness_without_edits(self) -> tuple[WorkloadReadiness, ...]:
+        return describe(self.stuck).workloads
 
-    def _harm(self, attempt: _Attempt, run: DrainRun) -> Iterator[str]:
-        forced = any(
-            isinstance(edit, AddDrainOptions) and "--force" in edit.added for edit in attempt.edits
-        )
-        before = {each.workload: each for each in describe(self.played).workloads}
-        for each in run.workloads:
-            if each.workload.startswith("Pod "):
-                if forced and each.after < each.before:
-                    yield f"nothing recreates {each.workload}"
-                continue
-            known = before.get(each.workload)
-            if each.lowest == 0 < each.before and self._guarded(each.workload):
-                yield f"{each.workload} would have no Ready pod for a while"
-            if each.recreated and each.after < min(
-                each.before, known.after if known else each.before
-            ):
-                yield f"{each.workload} would end with {each.after} of {each.before} Ready pods"
-
-    # Remedies: each yields the attempt with one more edit, if it applies
+    # Remedies: each yields the trial with one more edit, if it applies
 
     def _options(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         """Options that kubectl asks for, all at once."""
-        here = [each for node in played.drained for each in node.blocked]
+        here = [each for node in simulated.drained for each in node.blocked]
         needed = {each.why: NEEDED_OPTION[each.why] for each in here if each.why in NEEDED_OPTION}
         if not needed or first.why not in needed:
             return
         options = replace(
-            attempt.plan.options,
-            force=attempt.plan.options.force or Why.NO_CONTROLLER in needed,
-            delete_emptydir_data=attempt.plan.options.delete_emptydir_data
+            trial.plan.options,
+            force=trial.plan.options.force or Why.NO_CONTROLLER in needed,
+            delete_emptydir_data=trial.plan.options.delete_emptydir_data
             or Why.LOCAL_DATA in needed,
-            ignore_daemonsets=attempt.plan.options.ignore_daemonsets or Why.DAEMON_SET in needed,
+            ignore_daemonsets=trial.plan.options.ignore_daemonsets or Why.DAEMON_SET in needed,
         )
         data = tuple(each.pod.key for each in here if each.why is Why.LOCAL_DATA)
-        yield self._with_options(attempt, options, tuple(sorted(needed.values())), first, data)
+        yield self._with_options(trial, options, tuple(sorted(needed.values())), first, data)
 
     def _with_options(
         self,
-        attempt: _Attempt,
+        trial: _DrainTrial,
         options: DrainOptions,
         added: tuple[str, ...],
         first: Blocked,
         data: tuple[str, ...] = (),
-    ) -> _Attempt:
-        plan = replace(attempt.plan, options=options)
+    ) -> _DrainTrial:
+        plan = replace(trial.plan, options=options)
         # In an upgrade, the next node is drained only once this one is back.
         drained = plan.nodes if plan.replacement is None else (first.pod.node,)
         edit = AddDrainOptions(drained, added, tuple(self.flags(options)), data)
-        kept = [
-            (other, step)
-            for other, step in zip(attempt.edits, attempt.steps, strict=True)
-            if not isinstance(other, AddDrainOptions)
-        ]
-        earlier = [other for other in attempt.edits if isinstance(other, AddDrainOptions)]
+        earlier = [other for other in trial.edits if isinstance(other, AddDrainOptions)]
         if earlier:
             edit = replace(
                 edit,
                 added=tuple(dict.fromkeys((*earlier[0].added, *added))),
                 with_data=(*earlier[0].with_data, *data),
             )
-        edits, steps = (
-            (*(e for e, _ in kept), edit),
-            (*(s for _, s in kept), self._step(edit, plan)),
-        )
-        return _Attempt(plan, edits, steps)
+        return trial.without_edits(AddDrainOptions).with_edit(edit, plan, self._step(edit, plan))
 
     def _patience(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         """No timeout, if one was set."""
-        options = attempt.plan.options
-        if attempt.plan.replacement is not None:
+        options = trial.plan.options
+        if trial.plan.replacement is not None:
             return  # the time limit is the managed service's own
         if options.timeout_seconds and first.why in (Why.BUDGET, Why.TERMINATING):
             patient = replace(options, timeout_seconds=0)
-            yield self._with_options(attempt, patient, ("--timeout=0s",), first)
+            yield self._with_options(trial, patient, ("--timeout=0s",), first)
 
     def _restart(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         """New pods elsewhere before the old ones go."""
-        item = self._workload(attempt, first)
-        broken = {played.world.top_owner(owner) for owner, _ in played.broken}
+        item = self._workload(trial, first)
+        broken = {simulated.world.top_owner(owner) for owner, _ in simulated.broken}
         if (
             isinstance(item, Deployment)
             and Owner.of(item) not in broken  # new pods would not be Ready either
             and first.budgets
-            and attempt.plan.replacement is None
+            and trial.plan.replacement is None
             and item.spec.strategy.type != "Recreate"
-            and not any(Owner.of(other) == Owner.of(item) for other in attempt.plan.first)
+            and not any(Owner.of(other) == Owner.of(item) for other in trial.plan.first)
         ):
-            edit = RestartElsewhere(f"{item.namespace}/{item.name}", attempt.plan.nodes)
-            yield self._changed(attempt, edit, touched(item))
+            edit = RestartElsewhere(f"{item.namespace}/{item.name}", trial.plan.nodes)
+            yield self._changed(trial, edit, touched(item))
 
     def _unhealthy(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         if first.why is Why.BUDGET and not first.pod.ready:
-            yield from self._budget(attempt, EvictUnhealthyPods(first.budgets[0]))
+            yield from self._budget(trial, EvictUnhealthyPods(first.budgets[0]))
 
     def _honor_taints(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         """A cordoned node no longer counts as an empty place."""
-        item = self._workload(attempt, first)
+        item = self._workload(trial, first)
         if not isinstance(item, Deployment | StatefulSet) or first.why is not Why.BUDGET:
             return
         for own in item.spec.template.spec.topology_spread_constraints:
             if is_hard(own) and own.node_taints_policy != "Honor":
                 edit = HonorTaints(own.topology_key)
-                yield self._changed(attempt, edit, edit.in_workload(item))
+                yield self._changed(trial, edit, edit.in_workload(item))
 
     def _scale_up(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         """One more pod than a budget needs that never allows an eviction."""
-        item = self._workload(attempt, first)
+        item = self._workload(trial, first)
         if first.why is not Why.BUDGET or not isinstance(item, Deployment | StatefulSet):
             return
-        budget = played.world.snapshot.all(PodDisruptionBudget)[first.budgets[0]]
+        budget = simulated.world.snapshot.all(PodDisruptionBudget)[first.budgets[0]]
         pods, more = budget.status.expected_pods, replicas_of(item) + 1
         if never_allows(budget.spec, pods) and not never_allows(budget.spec, pods + 1):
             kind, key = type(item).__name__, f"{item.namespace}/{item.name}"
-            cordoned = () if attempt.plan.replacement else attempt.plan.nodes
+            cordoned = () if trial.plan.replacement else trial.plan.nodes
             edit = ScaleUp(kind, key, replicas_of(item), more, cordoned)
-            yield self._changed(attempt, edit, with_replicas(item, more))
+            yield self._changed(trial, edit, with_replicas(item, more))
 
     def _order(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         """The node that does not get empty comes last, and those that did come first."""
-        plan = attempt.plan
-        tried = [edit.nodes for edit in attempt.edits if isinstance(edit, OrderNodes)]
+        plan = trial.plan
+        tried = [edit.nodes for edit in trial.edits if isinstance(edit, OrderNodes)]
         if (
             plan.replacement is None
             or first.pod.node == plan.nodes[-1]
             or first.why is not Why.BUDGET
         ):
             return
-        budget = played.world.snapshot.all(PodDisruptionBudget)[first.budgets[0]]
+        budget = simulated.world.snapshot.all(PodDisruptionBudget)[first.budgets[0]]
         pods = budget.status.expected_pods
         if never_allows(budget.spec, pods):
             return  # in no order
         order = (*(name for name in plan.nodes if name != first.pod.node), first.pod.node)
         if order in tried:
             return
-        others = _Attempt(
-            plan,
-            tuple(edit for edit in attempt.edits if not isinstance(edit, OrderNodes)),
-            tuple(step for step in attempt.steps if step.code != OrderNodes.code),
-        )
         edit, changed = OrderNodes(order), replace(plan, nodes=order)
-        yield others.with_edit(edit, changed, self._step(edit, changed))
+        yield trial.without_edits(OrderNodes).with_edit(edit, changed, self._step(edit, changed))
 
     def _node(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         """One more node like the one that does not get empty."""
-        plan = attempt.plan
+        plan = trial.plan
         cluster = plan.control_plane.initial_state(plan.snapshot).cluster
-        waiting = any(not live.node and played.is_new(live) for live in played.world.pods.values())
+        waiting = any(
+            not live.node and simulated.is_new(live) for live in simulated.world.pods.values()
+        )
         if first.why is Why.BUDGET and waiting and first.pod.node in cluster.nodes:
             edit = AddNode.of(cluster.nodes[first.pod.node])
             if edit.name not in cluster.nodes:
-                _, larger = edit.apply(Pod(), cluster)
-                changed = replace(plan, snapshot=larger.snapshot)
-                yield attempt.with_edit(edit, changed, self._step(edit, plan))
+                changed = replace(plan, snapshot=edit.apply_to_cluster(cluster).snapshot)
+                yield trial.with_edit(edit, changed, self._step(edit, plan))
 
     def _one_budget(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         """Of several budgets the strictest stays."""
         if first.why is not Why.SEVERAL_BUDGETS:
             return
-        budgets = played.world.snapshot.all(PodDisruptionBudget)
+        budgets = simulated.world.snapshot.all(PodDisruptionBudget)
         by_room = sorted(
             first.budgets, key=lambda key: (budgets[key].status.disruptions_allowed, key)
         )
         edit = DeleteBudget(by_room[-1], tuple(by_room[:-1]))
-        yield from self._budget(attempt, edit)
+        yield from self._budget(trial, edit)
 
     def _loosen(
-        self, attempt: _Attempt, played: SimulatedMaintenance, first: Blocked
-    ) -> Iterator[_Attempt]:
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+    ) -> Iterator[_DrainTrial]:
         if first.why is Why.BUDGET:
-            yield from self._budget(attempt, AllowOneEviction(first.budgets[0]))
+            yield from self._budget(trial, AllowOneEviction(first.budgets[0]))
 
     # How edits are made
 
-    def _budget(self, attempt: _Attempt, edit: BudgetEdit) -> Iterator[_Attempt]:
-        if edit in attempt.edits:
+    def _budget(self, trial: _DrainTrial, edit: BudgetEdit) -> Iterator[_DrainTrial]:
+        if edit in trial.edits:
             return
-        plan = attempt.plan
+        plan = trial.plan
         cluster = plan.control_plane.initial_state(plan.snapshot).cluster
-        _, changed = edit.apply(Pod(), cluster)
+        changed = edit.apply_to_cluster(cluster)
         before, after = (each.snapshot.all(PodDisruptionBudget) for each in (cluster, changed))
         if before == after:
             return
         following = replace(plan, snapshot=changed.snapshot)
-        yield attempt.with_edit(edit, following, self._step(edit, plan))
+        yield trial.with_edit(edit, following, self._step(edit, plan))
 
-    def _changed(self, attempt: _Attempt, edit: Edit, item: Object) -> _Attempt:
+    def _changed(self, trial: _DrainTrial, edit: Edit, item: Object) -> _DrainTrial:
         """The workload changes before the first drain."""
-        others = (other for other in attempt.plan.first if Owner.of(other) != Owner.of(item))
-        plan = replace(attempt.plan, first=(*others, item))
-        step = self._step(edit, attempt.plan)
+        others = (other for other in trial.plan.first if Owner.of(other) != Owner.of(item))
+        plan = replace(trial.plan, first=(*others, item))
+        step = self._step(edit, trial.plan)
         if isinstance(edit, PodEdit) and isinstance(item, Deployment | StatefulSet):
-            original = attempt.plan.snapshot.get(type(item), f"{item.namespace}/{item.name}")
+            original = trial.plan.snapshot.get(type(item), f"{item.namespace}/{item.name}")
             step = edit.workload_step(original or item)
-        return attempt.with_edit(edit, plan, step)
+        return trial.with_edit(edit, plan, step)
+
+    def _step(self, edit: Edit, plan: Maintenance) -> Step:
+        cluster = plan.control_plane.initial_state(plan.snapshot).cluster
+        return edit.step(self.first.pod.pod, cluster)
 
     @staticmethod
-    def _step(edit: Edit, plan: Maintenance) -> Step:
-        return edit.step(Pod(), plan.control_plane.initial_state(plan.snapshot).cluster)
-
-    @staticmethod
-    def _workload(attempt: _Attempt, first: Blocked) -> Object | None:
+    def _workload(trial: _DrainTrial, first: Blocked) -> Object | None:
         """The workload that keeps up the number of a blocked pod's siblings."""
-        return template_owner(first.pod.pod, attempt.plan.snapshot)
+        return template_owner(first.pod.pod, trial.plan.snapshot)

@@ -8,6 +8,7 @@ from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
 from kschedx.api.words import listed
 from kschedx.cluster.clock import Seconds
+from kschedx.cluster.readiness import WorkloadReadiness
 
 
 class DrainOutcome(StrEnum):
@@ -53,23 +54,6 @@ class DrainedNodeRun(Record):
     """How long it took; if it did not end, until nothing happened any more."""
     left: int
     """Pods that left the node."""
-
-
-class WorkloadReadiness(Record):
-    """How many Ready pods a workload has; pods that are being deleted do not count."""
-
-    workload: str
-    """Such as "Deployment prod/web"; "Pod prod/report" for a pod without a controller."""
-    before: int
-    lowest: int
-    """At the worst moment."""
-    after: int
-    pending: tuple[str, ...] = ()
-    """Its pods that have no node at the end, and had one or did not exist before."""
-    reason: str = ""
-    """Why they have none, or why the workload has fewer Ready pods."""
-    recreated: bool = True
-    """False: its controller is not simulated, and `after` counts only the old pods."""
 
 
 class BudgetUse(Record):

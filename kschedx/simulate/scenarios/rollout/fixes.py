@@ -8,7 +8,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod, PodSchedulingGate
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import Record
+from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.words import listed
 from kschedx.api.workloads import DaemonSet, Deployment, ReplicaSet, StatefulSet
@@ -16,9 +16,10 @@ from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import REVISION_LABEL, TEMPLATE_HASH_LABEL, ordinal, template_owner
 from kschedx.cluster.pod_creation import REPLICA_SETS
 from kschedx.cluster.replicas import deployment_limits, replicas_of
-from kschedx.cluster.views import ClusterView, PodView
-from kschedx.fixes.candidates import MOST_PRIORITY, Edits
+from kschedx.cluster.views import ClusterView
+from kschedx.fixes.candidates import MOST_PRIORITY
 from kschedx.fixes.edits.deletions import EndDeletion, RecreatePods
+from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.edits.placement import CountOwnRevision, HonorTaints, KeepOnOneNode, is_hard
 from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
@@ -31,8 +32,8 @@ from kschedx.fixes.edits.workloads import (
     SetStrategy,
 )
 from kschedx.fixes.fix import Fix, steps
-from kschedx.fixes.harm import harm as harm_of
-from kschedx.fixes.search import search
+from kschedx.fixes.harm import rollout_harm
+from kschedx.fixes.search import Limits, Problem, Trial, search
 from kschedx.simulate.controllers.replicaset import to_delete
 from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.description import victims_of
@@ -47,8 +48,8 @@ from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.world import World
 
 _MOST_UNAVAILABLE: Final = 2
-_MOST_ROUNDS: Final = 5
-"""How often more waiting pods are held back."""
+_MAX_HOLD_REPLAYS: Final = 5
+"""Maximum number of replays that suspend pending pods, each more pods than the one before."""
 _MOST_FEWER: Final = 3
 """Pods that are scaled down together."""
 _MOST_SCALED: Final = 5
@@ -92,82 +93,60 @@ class RolloutFixes(Record):
 
 def rollout_fixes(stuck: StuckRollout) -> RolloutFixes:
     """Search for what lets the rollout complete. Each fix is simulated."""
-    replays = _Replays(stuck)
-    fixes = search(replays.candidates(), replays.replay, per_kind=1)
-    helping = {_codes(fix.edits) for fix in fixes}
-    failed = (each for codes, each in replays.failed.items() if codes not in helping)
-    runs = (run for fix in fixes for other, run in replays.helping if other is fix)
-    avoid = [fix for codes, fix in replays.harmful.items() if codes not in helping]
-    return RolloutFixes(tuple(fixes), tuple(runs), tuple(avoid), tuple(failed))
+    problem = _RolloutProblem(stuck)
+    fixes = search(problem, Limits(max_per_kind=1))
+    helping = {fix.codes for fix in fixes.items}
+    return RolloutFixes(
+        fixes.items,
+        tuple(problem.runs[fix.edits] for fix in fixes.items),
+        tuple(fix for fix in fixes.avoid if fix.codes not in helping),
+        tuple(failure for codes, failure in problem.failed.items() if codes not in helping),
+    )
 
 
-def _codes(edits: Edits) -> tuple[str, ...]:
-    return tuple(edit.code for edit in edits)
-
-
-class _Replays:
-    """Replays edits for one stuck rollout.
-
-    The search replays each candidate before it asks for the next one, which may depend on the
-    outcome.
-    """
+class _RolloutProblem(Problem[Trial]):
+    """A rollout that stops. Later candidates depend on how earlier replays ended."""
 
     def __init__(self, stuck: StuckRollout) -> None:
         self.stuck = stuck
-        self.last = stuck.run
-        """The latest replay."""
-        self.helped = False
-        """Whether that was a fix which does no harm."""
-        self.helping: list[tuple[Fix, RolloutRun]] = []
-        self.harmful: dict[tuple[str, ...], Fix] = {}
+        self.runs: dict[Edits, RolloutRun] = {}
+        """The rollout with each set of edits that works and does no harm."""
         self.failed: dict[tuple[str, ...], FailedEdits] = {}
+        """The latest failure of each kind of edits, by their codes."""
 
-    def replay(self, edits: Edits) -> Fix | None:
-        run = self.last = self.stuck.replay(edits)
-        self.helped = False
-        codes = _codes(edits)
+    def trials(self) -> Iterator[Trial]:
+        return map(Trial, self._candidates())
+
+    def replay(self, trial: Trial) -> Fix | Trial | None:
+        stuck, edits = self.stuck, trial.edits
+        run = stuck.replay(edits)
         if run.outcome.stops:
-            message = " and ".join(edit.message for edit in edits)
-            self.failed[codes] = FailedEdits(codes, message, _reason(run))
-            return None
+            failure = Fix(edits)
+            self.failed[failure.codes] = FailedEdits(failure.codes, failure.message, _reason(run))
+            return self._hold_more_pods(trial, run)
         complete = run.outcome is RolloutOutcome.COMPLETES
         result = "the rollout completes" if complete else f"the rollout is held: {run.reason}"
         # Nobody could look up the invented names of pods that only the simulation creates.
-        existing = self.stuck.cluster.snapshot.all(Pod)
+        existing = stuck.cluster.snapshot.all(Pod)
         evicted = tuple(key for key in run.evicted if key in existing) or run.evicted
         if run.evicted:
             later = ["pods created later"] if len(evicted) < len(run.evicted) else []
             result += f", evicting {listed([*evicted, *later])}"
         pods = [existing[key] for key in evicted if key in existing]
-        lost = [pod.key for pod in pods if pod.metadata.controller is None]
-        if lost:
+        if lost := [pod.key for pod in pods if pod.metadata.controller is None]:
             result += f"; nothing recreates {listed(lost)}"
-        harm = listed(list(dict.fromkeys(self._harm(edits, lost))))
+        anyway = victims_of(stuck.worst.events)
+        harm = rollout_harm(edits, stuck.pod, stuck.cluster, evicted=pods, evicted_anyway=anyway)
         if harm:
-            self.harmful.setdefault(codes, Fix(edits, result, evicts=evicted, harm=harm))
-            return None
-        how = steps(edits, self.stuck.pod, self.stuck.cluster)
-        fix = Fix(edits, result, evicts=evicted, complete=complete, steps=how)
-        self.helping.append((fix, run))
-        self.helped = True
-        return fix
+            return Fix(edits, result, evicts=evicted, harm=harm)
+        self.runs[edits] = run
+        return Fix(edits, result, evicts=evicted, complete=complete)
 
-    def _harm(self, edits: Edits, lost: Sequence[str]) -> Iterator[str]:
-        """What the edits cost others. `lost`: evicted pods that nothing recreates."""
-        anyway = victims_of(self.stuck.worst.events)
-        more = [key for key in lost if key not in anyway]
-        if more:
-            them = "it" if len(more) == 1 else "them"
-            yield f"it evicts {listed(more)}, and nothing recreates {them}"
-        for edit in edits:
-            if isinstance(edit, ScaleDown) and not edit.replicas:
-                yield f"{edit.workload} would not run any more"
-        others = harm_of(edits, self.stuck.pod, self.stuck.cluster)
-        if others:
-            yield others
+    def describe(self, fix: Fix) -> Fix:
+        return replace(fix, steps=steps(fix.edits, self.stuck.pod, self.stuck.cluster))
 
-    def candidates(self) -> Iterator[Edits]:
-        """In the order of effort."""
+    def _candidates(self) -> Iterator[Edits]:
+        """Yield the sets of edits to try, the least effort first."""
         yield from self._stuck_pods()
         if self.stuck.new_pod is not None:
             yield (HoldNewPods(self.stuck.new_pod.like),)
@@ -241,7 +220,7 @@ class _Replays:
         """A PriorityClass just above every pod that waits or took room."""
         live = self.stuck.worst.world.pods.values()
         own = {each.key: each.view for each in live if self.stuck.is_own(each.owner)}
-        rivals = [pod.priority for pod in self._waiting().values() if pod.key not in own]
+        rivals = [pod.priority for pod in self.stuck.cluster.waiting.values() if pod.key not in own]
         rivals += [thief.priority for thief in self.stuck.run.thieves]
         if not rivals:
             return
@@ -255,23 +234,25 @@ class _Replays:
         never = any(pod.pod.spec.preemption_policy == PREEMPT_NEVER for pod in own.values())
         yield ((AllowPreemption if never else RaisePriority)(value, ""),)
 
-    def _waiting(self) -> dict[str, PodView]:
-        return self.stuck.cluster.waiting
-
     def _waiting_pods(self) -> Iterator[Edits]:
-        """Waiting pods that take room are held back, then those that take it instead."""
-        held: tuple[str, ...] = ()
-        run = self.stuck.run
-        for _ in range(_MOST_ROUNDS):
-            thieves = dict.fromkeys(thief.pod for thief in run.thieves)
-            more = tuple(key for key in thieves if key not in held and key in self._waiting())
-            if not more:
-                return
-            held += more
-            yield (HoldPods(held, gates=self._knows_gates()),)
-            run = self.last
-            if run.outcome is not RolloutOutcome.DEADLOCK:
-                return
+        """Propose to suspend the other pending pods that take the freed capacity."""
+        if thieves := self._pending_thieves(self.stuck.run):
+            yield (HoldPods(thieves, gates=self._knows_gates()),)
+
+    def _hold_more_pods(self, trial: Trial, run: RolloutRun) -> Trial | None:
+        """Extend a failed trial that suspends pods by the pods that took the capacity instead."""
+        hold = trial.edits[0]
+        if not isinstance(hold, HoldPods) or run.outcome is not RolloutOutcome.DEADLOCK:
+            return None
+        more = [key for key in self._pending_thieves(run) if key not in hold.pods]
+        if not more or trial.depth + 1 == _MAX_HOLD_REPLAYS:
+            return None
+        return Trial((replace(hold, pods=(*hold.pods, *more)),))
+
+    def _pending_thieves(self, run: RolloutRun) -> tuple[str, ...]:
+        """Return the pods that were pending before the rollout and take the capacity it frees."""
+        keys = dict.fromkeys(thief.pod for thief in run.thieves)
+        return tuple(key for key in keys if key in self.stuck.cluster.waiting)
 
     def _knows_gates(self) -> bool:
         gated = self.stuck.pod.with_spec(scheduling_gates=(PodSchedulingGate("example.com/wait"),))
@@ -323,7 +304,7 @@ class _Replays:
                 sets += combinations(largest, count)
         for edits in sorted(filter(makes_room, sets), key=size)[:_MOST_SCALED]:
             yield edits
-            if self.helped:
+            if edits in self.runs:
                 return
 
     def _smaller(self) -> Iterator[ScaleDown]:

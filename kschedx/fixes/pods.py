@@ -1,0 +1,258 @@
+"""Fixes for one pending pod. Each set of edits is replayed as a scheduling attempt."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from typing import Final
+
+from kschedx.api.pod import Pod
+from kschedx.api.record import replace
+from kschedx.api.words import listed
+from kschedx.cluster.attachments import unattachable
+from kschedx.cluster.ownership import waits_for
+from kschedx.cluster.views import ClusterView, PodView
+from kschedx.engine.attempt import Attempt
+from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.scheduler import Scheduler
+from kschedx.fixes.candidates import candidates
+from kschedx.fixes.edits.claims import MovePodsWithoutClaims, own_claims
+from kschedx.fixes.edits.deletions import DeletePods, EndDeletion, MovePods
+from kschedx.fixes.edits.edit import Edit, Edits, PodEdit
+from kschedx.fixes.edits.nodes import AddNode
+from kschedx.fixes.edits.priority import RaisePriority
+from kschedx.fixes.fix import Fix, Fixes, steps
+from kschedx.fixes.harm import harm, preemption_harm, reservation_harm
+from kschedx.fixes.search import Limits, Problem, Trial, search
+
+_MAX_TRIALS: Final = 60
+"""Maximum number of sets of edits that one search replays."""
+_MAX_ATTEMPTS: Final = 150
+"""Maximum number of scheduling attempts in one search, including those of replacement pods."""
+_MAX_FIXES: Final = 3
+_MAX_HARMFUL: Final = 2
+_MAX_FIXES_IF_THOROUGH: Final = 15
+_LARGE_CLUSTER_NODES: Final = 1000
+"""Number of nodes above which a replay is slow, so that fewer fixes are searched."""
+_MAX_FIXES_IN_LARGE_CLUSTER: Final = 2
+_MAX_SIBLINGS: Final = 12
+"""Maximum number of other pending pods of the controller to replay. With more, none is replayed."""
+
+
+def fixes_for_pod(
+    attempt: Attempt,
+    cluster: ClusterView,
+    scheduler: Scheduler,
+    rolls_out: Callable[[Edits], bool | None] = lambda _: True,
+    *,
+    thorough: bool = False,
+) -> Fixes:
+    """Return the fixes for a pod that fits no node, in the order in which to try them.
+
+    Among equally cheap fixes, the one that helps more pods of the same controller comes first.
+    `rolls_out` says whether a change of the template works for the pod's whole workload, or
+    returns None if that is unknown. With `thorough`, a second search adds more fixes.
+    """
+    large = len(cluster.nodes) > _LARGE_CLUSTER_NODES
+    siblings = () if large else _siblings(attempt.pod.pod, cluster)
+    problem = partial(_PodProblem, attempt, cluster, scheduler, rolls_out, siblings)
+    limits = Limits(
+        max_fixes=_MAX_FIXES_IN_LARGE_CLUSTER if large else _MAX_FIXES,
+        max_per_kind=1,
+        max_trials=_MAX_TRIALS,
+        max_work=_MAX_ATTEMPTS,
+    )
+    first = search(problem(), limits)
+    if not thorough:
+        return replace(first, avoid=first.avoid[:_MAX_HARMFUL])
+    limits = replace(limits, max_fixes=_MAX_FIXES_IF_THOROUGH, max_per_kind=2)
+    more = search(problem(), limits, known=first.items)
+    items = (*first.items, *(replace(fix, extra=True) for fix in more.items))
+    return replace(more, items=items, avoid=more.avoid[:_MAX_FIXES_IF_THOROUGH])
+
+
+def _siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
+    """Other waiting pods of the same controller, by name."""
+    owner = pod.metadata.controller
+    if owner is None:
+        return ()
+    waiting = [
+        other.pod
+        for _, other in sorted(cluster.waiting.items())
+        if other.namespace == pod.namespace
+        and other.pod.name != pod.name
+        and other.pod.metadata.controller == owner
+        and not other.terminating
+    ]
+    return tuple(waiting) if len(waiting) <= _MAX_SIBLINGS else ()
+
+
+class _PodProblem(Problem[Trial]):
+    """A pending pod that fits no node. The unit of work is one scheduling attempt."""
+
+    def __init__(
+        self,
+        attempt: Attempt,
+        cluster: ClusterView,
+        scheduler: Scheduler,
+        rolls_out: Callable[[Edits], bool | None],
+        siblings: Sequence[Pod],
+    ) -> None:
+        self.attempt = attempt
+        self.pod = attempt.pod.pod
+        self.cluster = cluster
+        self.scheduler = scheduler
+        self.rolls_out = rolls_out
+        self.siblings = siblings
+
+    def trials(self) -> Iterator[Trial]:
+        return map(Trial, candidates(self.attempt, self.cluster))
+
+    def rank(self, fix: Fix) -> tuple[int, ...]:
+        return not fix.complete, fix.cost, -(fix.placed_count or 0)
+
+    def replay(self, trial: Trial) -> Fix | None:
+        fix = self._schedule(trial.edits)
+        if fix is None:
+            return None
+        if reason := fix.harm or harm(fix.edits, self.pod, self.cluster):
+            one_kind = len(set(fix.codes)) == 1  # a mix of edits is not worth a warning
+            return replace(fix, harm=reason) if one_kind else None
+        changes_template = any(isinstance(edit, PodEdit) for edit in fix.edits)
+        works = self.rolls_out(fix.edits) if changes_template else True
+        if works is None:
+            return replace(fix, complete=False)
+        return fix if works else None
+
+    def _schedule(self, edits: Edits) -> Fix | None:
+        """Schedule the pod after the edits. Return None if it or a replacement pod gets no node."""
+        pod, cluster = self.pod, self.cluster
+        for edit in edits:
+            pod, cluster = edit.apply(pod, cluster)
+        preempts = any(isinstance(edit, RaisePriority) for edit in edits)
+        attempt = self._attempt(cluster.view(pod), cluster, dry_runs=preempts)
+        if attempt.winners and attempt.outcome is Outcome.FITS:
+            if unattachable(pod, attempt.winners, cluster):
+                return None
+            placed = self.scheduler.bound(attempt.pod, cluster, attempt.winners[0])
+            resolved = [self._resolve_deletion(edit, placed) for edit in edits]
+            if None in resolved:
+                return None
+            nominated = self.cluster.nominated.get(attempt.winners[0], ()) if preempts else ()
+            reason = reservation_harm(nominated, self.pod.priority, attempt.pod.priority)
+            return Fix(tuple(filter(None, resolved)), nodes=attempt.winners, harm=reason)
+        preemption = attempt.preemption
+        if not preempts or preemption is None or not preemption.enabled or not preemption.nominated:
+            return None
+        best = preemption.candidates[preemption.nominated[0]]
+        if self._same_template(best.victims) or all(each.terminating for each in best.victims):
+            return None
+        after = cluster.without_pods(victim.key for victim in best.victims)
+        after = self.scheduler.bound(cluster.view(pod), after, best.node)
+        victims = [victim.pod for victim in best.victims]
+        return Fix(edits, harm=preemption_harm(victims, lambda: bool(self._places(victims, after))))
+
+    def _attempt(self, pod: PodView, cluster: ClusterView, *, dry_runs: bool = False) -> Attempt:
+        self.work += 1
+        return self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
+
+    def _same_template(self, victims: Sequence[PodView]) -> bool:
+        """Pods of the pod's own template get the same priority, and are not evicted then."""
+        owner = self.pod.metadata.controller
+        return owner is not None and any(
+            (victim.namespace, victim.pod.metadata.controller) == (self.pod.namespace, owner)
+            for victim in victims
+        )
+
+    def _resolve_deletion(self, edit: Edit, placed: ClusterView) -> Edit | None:
+        """Deleted pods come back if they have a controller: they need another node then.
+
+        `placed` has the waiting pod on its node.
+        """
+        if not isinstance(edit, DeletePods):
+            return edit
+        pods = [view for key in edit.pods if (view := self.cluster.find(key)) is not None]
+        if pods and all(pod.terminating for pod in pods):
+            return EndDeletion(edit.node, edit.pods, tuple(p.pod.metadata.finalizers for p in pods))
+        owned = [pod.pod.metadata.controller is not None for pod in pods]
+        if not any(own and not pod.terminating for own, pod in zip(owned, pods, strict=True)):
+            return edit
+        if not all(owned):
+            return None
+        ending = [pod.pod for pod in pods]
+        move = MovePods(edit.node, edit.pods)
+        places = self._places(ending, placed)
+        claims = tuple(claim for pod in pods for claim in own_claims(pod.pod, self.cluster))
+        if places is None and claims:
+            move = MovePodsWithoutClaims.of(edit.node, edit.pods, claims, self.cluster)
+            placed = move.renewed(placed)
+            places = self._places(ending, placed)
+        if places is None or self._contested(ending, edit.node, placed):
+            return None
+        return replace(move, places=places)
+
+    def _places(self, pods: Sequence[Pod], cluster: ClusterView) -> tuple[str, ...] | None:
+        """The nodes that the pods' successors get, one after the other; None if one gets none."""
+        places: list[str] = []
+        for pod in pods:
+            view, cluster = cluster.with_successor(pod)
+            winners = self._attempt(view, cluster).winners
+            if not winners:
+                return None
+            places.append(winners[0])
+            cluster = self.scheduler.bound(view, cluster, winners[0])
+        return tuple(places)
+
+    def _contested(self, pods: Sequence[Pod], node: str, placed: ClusterView) -> bool:
+        """Whether the waiting pod gets no node if the pods' successors are scheduled before it.
+
+        Of equally good nodes they may get their old one.
+        """
+        cluster = placed.without_pods([self.pod.key])
+        for pod in pods:
+            if waits_for(pod, self.pod, cluster.snapshot):
+                continue
+            view, cluster = cluster.with_successor(pod)
+            winners = self._attempt(view, cluster).winners
+            if winners:
+                cluster = self.scheduler.bound(
+                    view, cluster, node if node in winners else winners[0]
+                )
+        waiting = placed.find(self.pod.key)
+        assert waiting is not None
+        return not self._attempt(cluster.view(waiting.pod), cluster).winners
+
+    def describe(self, fix: Fix) -> Fix:
+        new = {edit.name for edit in fix.edits if isinstance(edit, AddNode)}
+        nodes = ["the new node" if name in new else name for name in fix.nodes]
+        result = f"fits {listed(nodes, 'or')}"
+        owner = self.pod.metadata.controller
+        if self.siblings and owner is not None:
+            waiting, placed = len(self.siblings) + 1, self._count_placed(fix.edits)
+            every = {2: "both"}.get(waiting, f"all {waiting}")
+            count = every if placed == waiting else f"{placed} of the {waiting}"
+            result += f" ({count} waiting pods of {owner.kind} {owner.name})"
+            fix = replace(fix, waiting_count=waiting, placed_count=placed)
+        if not fix.complete:
+            result += (
+                "; not checked: whether the rollout completes. It replaces many pods, so test the "
+                "changed manifest first with kschedx simulate-upgrade --to FILE"
+            )
+        made = steps(fix.edits, self.pod, self.cluster)
+        return replace(fix, result=result, steps=made)
+
+    def _count_placed(self, edits: Edits) -> int:
+        """How many of the waiting pods get a node, one after the other, this one first."""
+        cluster = self.cluster
+        for edit in edits:
+            _, cluster = edit.apply(self.pod, cluster)
+        placed = 0
+        for pod in (self.pod, *self.siblings):
+            for edit in edits:
+                pod, _ = edit.apply(pod, self.cluster)
+            view = cluster.view(pod)
+            winners = self._attempt(view, cluster).winners
+            if winners:
+                placed += 1
+                cluster = self.scheduler.bound(view, cluster, winners[0])
+        return placed
