@@ -1,4 +1,4 @@
-"""What would go wrong if these manifests were applied."""
+"""The answer of `kschedx check`: the problems that applying a set of manifests would cause."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from kschedx.api.node import Node
 from kschedx.api.words import listed
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
-from kschedx.gate.base import against_base
-from kschedx.gate.check import Simulators, in_both, run_rules
+from kschedx.gate.base import compare_with_base
+from kschedx.gate.check import Simulators, merge_both_cases, run_rules
 from kschedx.gate.delivery import ManifestChange, deliver, doubt_about
 from kschedx.gate.findings import Checked, Finding, worse_than
 from kschedx.gate.rules.cannot_lose_a_node import CannotLoseANode
@@ -35,7 +35,7 @@ def check(
     settings: Settings | None = None,
     accepted: Sequence[Finding] = (),
 ) -> CheckReport:
-    """Check a change against a cluster, apart from what its base or a baseline has wrong already.
+    """Check a change against a cluster, leaving out findings that the base or the baseline has.
 
     Raises KschedxError for a scheduler configuration that cannot be read.
     """
@@ -58,12 +58,14 @@ def check(
     findings, applied = find(delivery, unchecked_input=UncheckedInput.of(change))
     about_input = [finding for finding in findings if finding.about_input]
     findings = [finding for finding in findings if not finding.about_input]
-    if (doubt := doubt_about(delivery, change)) is not None:
-        findings = in_both(findings, find(doubt.removing, with_fixes=False)[0], doubt)
-    new, in_base = against_base(findings, change, delivery, find)
+    if (removals := doubt_about(delivery, change)) is not None:
+        findings = merge_both_cases(
+            findings, find(removals.removing, with_fixes=False)[0], removals
+        )
+    new, in_base = compare_with_base(findings, change, delivery, find)
     new += about_input
-    judged = settings.judged(new)
-    reported = worse_than(judged, accepted)
+    enabled = settings.apply_to(new)
+    reported = worse_than(enabled, accepted)
     targets = (Checked(t.shown, t.place, t.change) for t in applied.targets)
     hooks = (
         Checked(ObjectName.of(hook.item), manifests.source(hook.item), NEW)
@@ -80,19 +82,19 @@ def check(
         checked=tuple(sorted({*targets, *hooks, *jobs}, key=_order)),
         findings=tuple(sorted(reported, key=lambda finding: finding.order)),
         fail_on=settings.fail_on,
-        accepted=len(judged) - len(reported),
-        in_base=len(settings.judged(in_base)),
+        accepted=len(enabled) - len(reported),
+        in_base=len(settings.apply_to(in_base)),
         compared_to_base=change.base is not None,
         not_checked=tuple(sorted({f.object for f in new if RULE[f.rule].leaves_unchecked})),
         deleted=tuple(sorted(map(ObjectName.of, delivery.pruned))),
         seem_unchanged=delivery.seem_unchanged,
         skipped=manifests.skipped,
-        notes=(*manifests.skipped, *delivery.notes(), *_of_others(applied)),
+        notes=(*manifests.skipped, *delivery.notes(), *_batch_scheduler_notes(applied)),
     )
 
 
-def _of_others(applied: Applied) -> Iterator[str]:
-    """Which pods another scheduler has placed, and how that was played."""
+def _batch_scheduler_notes(applied: Applied) -> Iterator[str]:
+    """Yield a note for each batch scheduler, such as Volcano, that places the manifests' pods."""
     for scheduler in applied.world.batch_schedulers:
         pods = [live for key, live in applied.world.pods.items() if key in applied.by_pod]
         names = {str(applied.by_pod[p.key].shown) for p in pods if scheduler.serves(p.view)}
@@ -104,6 +106,6 @@ def _of_others(applied: Applied) -> Iterator[str]:
 
 
 def _order(item: Checked) -> tuple[str, int, int, ObjectName]:
-    """By place, as the manifests are written."""
+    """Return a key that sorts workloads by their position in the manifests."""
     place = item.place or Source("")
     return place.file, place.line, place.column, item.object

@@ -1,1 +1,1 @@
-"""CI gate: what would go wrong if these manifests were applied."""
+"""The logic of `check`, which finds the problems that applying a set of manifests would cause."""

@@ -1,8 +1,8 @@
-"""Applied: the cluster after the manifests, played until it stands still.
+"""The cluster after the manifests are applied, simulated until nothing changes any more.
 
-New workloads, bare pods and other sizes are written at once; controllers, API server, scheduler
-and kubelets then act as in a rollout, so that all of them share the room. Changed templates are
-not written here: each is a rollout of its own, played on what this has come to.
+New workloads, bare pods and changes of size are written at the same time, so they compete for the
+same capacity. Changed pod templates are not written at first. Each is simulated later as a rollout
+that starts from this state.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from kschedx.gate.targets import (
     SCALED,
     WITH_PODS,
     Target,
-    needs_the_same,
+    changes_only_images,
     only_grows,
 )
 from kschedx.simulate.control_plane import ControlPlane
@@ -45,12 +45,12 @@ from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.defaults import defaulted, with_defaults
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
-_PLAYED = frozenset({*WITH_PODS, PersistentVolumeClaim})
-"""Kinds that the simulation creates, as controllers act on them."""
+_CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
+"""The kinds that are created during the simulation, because controllers react to them."""
 
 
 class _AppliedWorld(World):
-    """A world in which a DaemonSet's controller does not run again when one of its pods is Ready."""
+    """A simulated cluster that does not sync a DaemonSet again when one of its pods gets Ready."""
 
     def make_ready(self, live: LivePod) -> None:
         super().make_ready(live)
@@ -59,20 +59,20 @@ class _AppliedWorld(World):
 
 
 class Applied(Record, dict=True):
-    """What applying the manifests comes to."""
+    """The result of applying the manifests to a simulated cluster."""
 
     delivery: Delivery
     with_non_workloads: Snapshot
-    """Today's cluster with the deletions, and with everything of the manifests that has no pods."""
+    """The cluster after the deletions, with the manifests' objects except workloads and claims."""
     refused: Mapping[ObjectName, tuple[Refusal, ...]]
-    """What the API server would not take."""
+    """The workloads whose pods the API server rejects, with the reasons."""
     world: World
-    """At the end; not to be changed any more."""
+    """The simulated cluster in its final state. It must not be changed."""
     control_plane: ControlPlane
     settled: bool
-    """Events came to an end."""
+    """Whether the simulation ended because no events were left."""
     with_fixes: bool
-    """Whether to search fixes. Findings that are only compared with others need none."""
+    """Whether to search for fixes. Findings that are only used for a comparison need none."""
 
     @property
     def before(self) -> Snapshot:
@@ -87,7 +87,7 @@ class Applied(Record, dict=True):
         return tuple(self.delivery.manifests.objects.all(PodDisruptionBudget).values())
 
     def pods(self, target: Target) -> list[LivePod]:
-        """The target's pods at the end, by name."""
+        """Return the workload's pods at the end of the simulation, sorted by name."""
         if target.pod:
             live = self.world.pods.get(key_of(target.item))
             return [] if live is None else [live]
@@ -95,26 +95,26 @@ class Applied(Record, dict=True):
 
     @cached_property
     def by_pod(self) -> Mapping[str, Target]:
-        """Pod key -> the target that it belongs to."""
+        """The workload of the manifests that each pod belongs to, by the pod's key."""
         return {live.key: target for target in self.targets for live in self.pods(target)}
 
     @property
     def new_or_scaled(self) -> Iterator[Target]:
-        """Targets whose pods were placed here."""
+        """The new and scaled-up workloads, except those whose pods the API server rejects."""
         for target in self.targets:
             if target.change in (NEW, SCALED) and target.shown not in self.refused:
                 yield target
 
     @property
     def changed(self) -> Iterator[Target]:
-        """Targets whose change is a rollout."""
+        """The workloads that need a rollout, except those whose pods the API server rejects."""
         for target in self.targets:
             if target.change == CHANGED and target.shown not in self.refused:
                 yield target
 
     @cached_property
     def after(self) -> Snapshot:
-        """The cluster at the end as a snapshot."""
+        """A snapshot of the cluster at the end of the simulation."""
         world = self.world
         objects: dict[type[Object], dict[str, Object]] = {kind: {} for kind in WORKLOADS}
         for item in world.workloads.values():
@@ -124,19 +124,23 @@ class Applied(Record, dict=True):
 
     @cached_property
     def rolled_out(self) -> Applied:
-        """The same once the changed workloads have rolled out, as far as they get."""
-        rolling = [target for target in self.changed if not needs_the_same(target)]
-        return _simulated(self, rolling) if rolling else self
+        """The result of a simulation that also rolls out the changed workloads."""
+        rolling = [target for target in self.changed if not changes_only_images(target)]
+        return _simulate(self, rolling) if rolling else self
 
     @cached_property
     def for_new_pods(self) -> Applied:
-        """This, or `rolled_out` if rollouts free what new pods need, and do not need it themselves."""
+        """The simulation in which new pods are checked.
+
+        This is `rolled_out` if some new pods do not run without the rollouts and all pods of the
+        changed workloads run after them. Otherwise it is this simulation.
+        """
         if self._all_run(self.new_or_scaled) or all(map(only_grows, self.changed)):
             return self
         return self.rolled_out if self.rolled_out._all_run(self.changed) else self
 
     def _all_run(self, targets: Iterable[Target]) -> bool:
-        """Whether all their pods exist and are Ready."""
+        """Return whether all pods of these workloads exist and are Ready."""
         blocked = set(map(self.world.top_owner, self.world.blocked.reasons))
         return all(
             target.owner not in blocked and all(live.ready for live in self.pods(target))
@@ -145,12 +149,12 @@ class Applied(Record, dict=True):
 
     @cached_property
     def room_to_spare(self) -> RoomToSpare:
-        """Proofs for the rollouts that need no simulation."""
+        """A shortcut that proves without a simulation that a rollout completes."""
         return RoomToSpare(self.control_plane, self.after)
 
 
 def _as_stored(live: LivePod) -> Pod:
-    """The pod with a condition that says whether it is Ready, where the run has changed that."""
+    """Return the pod for a snapshot, without outdated conditions if it has become Ready."""
     pod = live.pod
     condition = pod.condition("Ready")
     if not live.ready or condition is None or condition.status == "True":
@@ -159,25 +163,25 @@ def _as_stored(live: LivePod) -> Pod:
 
 
 def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool = True) -> Applied:
-    """Create the manifests' objects in the cluster and play until nothing changes any more."""
+    """Apply the manifests to a simulated cluster, and run it until nothing changes any more."""
     release = control_plane.server
-    written = with_objects_of(delivery, release)
-    admission = Admission(written, release)
+    cluster = with_objects_of(delivery, release)
+    admission = Admission(cluster, release)
     refused = {}
     for target in delivery.targets:
         if target.change != SAME:
             why = tuple(refusals(next_pod_of(target.item, admission), admission))
             if why:
                 refused[target.shown] = why
-    world = _AppliedWorld(control_plane, written, Timing())
+    world = _AppliedWorld(control_plane, cluster, Timing())
     start = Applied(
-        delivery, written, refused, world, control_plane, settled=True, with_fixes=with_fixes
+        delivery, cluster, refused, world, control_plane, settled=True, with_fixes=with_fixes
     )
-    return _simulated(start)
+    return _simulate(start)
 
 
-def _simulated(start: Applied, rolling: Sequence[Target] = ()) -> Applied:
-    """`rolling`: changed workloads that are written too, after the new ones."""
+def _simulate(start: Applied, rolling: Sequence[Target] = ()) -> Applied:
+    """Create and scale the workloads in a simulation, then roll out those in `rolling`."""
     control_plane, release = start.control_plane, start.control_plane.server
     world = (
         _AppliedWorld(control_plane, start.with_non_workloads, Timing()) if rolling else start.world
@@ -203,19 +207,25 @@ def _simulated(start: Applied, rolling: Sequence[Target] = ()) -> Applied:
 
 
 def with_objects_of(delivery: Delivery, server: Release) -> Snapshot:
-    """Today's cluster with the deletions, and with the new objects on which no controller acts."""
-    today, new_objects = delivery.cluster, with_defaults(delivery.manifests.objects, server)
-    unread = {kind.name for kind in kinds.ALL if not today.read(kind.type)}
-    snapshot = replace(today, unread=today.unread | unread)
+    """Return the cluster after the deletions, with the manifests' objects applied.
+
+    Workloads, pods and volume claims are left out, because the simulation creates them.
+    """
+    cluster, new_objects = delivery.cluster, with_defaults(delivery.manifests.objects, server)
+    unread = {kind.name for kind in kinds.ALL if not cluster.read(kind.type)}
+    snapshot = replace(cluster, unread=cluster.unread | unread)
     for kind, items in new_objects.objects.items():
-        if kind not in _PLAYED:
-            written = [_over(today.get(kind, key), item) for key, item in items.items()]
-            snapshot = snapshot.with_objects(written)
+        if kind not in _CREATED_IN_SIMULATION:
+            applied = [_apply_over(cluster.get(kind, key), item) for key, item in items.items()]
+            snapshot = snapshot.with_objects(applied)
     return snapshot
 
 
-def _over(before: Object | None, item: Object) -> Object:
-    """The item applied over an existing object, which keeps its status and its metadata."""
+def _apply_over(before: Object | None, item: Object) -> Object:
+    """Return the object that is stored after `item` is applied over the existing one, `before`.
+
+    An existing object with a status stays as it is, except for the spec of a budget or a quota.
+    """
     if before is None:
         if isinstance(item, PersistentVolume) and not item.status.phase:
             return replaced(item, status=PersistentVolumeStatus(phase="Available"))

@@ -1,4 +1,4 @@
-"""The base of a change: which findings it excuses, and which it adds."""
+"""Compares the findings of a change with those of its base, the manifests applied last."""
 
 from __future__ import annotations
 
@@ -15,30 +15,32 @@ from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import key_of
 
 Find = Callable[..., tuple[list[Finding], Applied]]
-"""`findings_of`, with all but the delivery and `with_fixes` bound."""
+"""The function `run_rules` with its simulators and settings already bound."""
 
 
-def against_base(
+def compare_with_base(
     findings: Sequence[Finding], change: ManifestChange, delivery: Delivery, find: Find
 ) -> tuple[list[Finding], list[Finding]]:
-    """The findings that are new, and those that are no worse than with the base."""
+    """Split the findings into new ones and those that are no worse than with the base manifests."""
     if change.base is None:
         return list(findings), []
     base = deliver(ManifestChange(change.base), delivery.before, delivery.applier.server)
-    known, with_base = find(base, with_fixes=False)
-    new = worse_than(findings, _known(known, base, delivery.manifests))
+    of_base, with_base = find(base, with_fixes=False)
+    new = worse_than(findings, _hiding_findings(of_base, base, delivery.manifests))
     excused = [finding for finding in findings if finding not in new]
-    return [*new, *_on_top_of_base(change, with_base, [*known, *new], find)], excused
+    return [*new, *_on_top_of_base(change, with_base, [*of_base, *new], find)], excused
 
 
-def _known(findings: Sequence[Finding], base: Delivery, manifests: Manifests) -> list[Finding]:
-    """The findings of the base that excuse the same ones of the change.
+def _hiding_findings(
+    findings: Sequence[Finding], base: Delivery, manifests: Manifests
+) -> list[Finding]:
+    """Return the findings of the base manifests that hide equal findings of the change.
 
-    A hook runs anew with every change, and a change undoes anew what others have set. What could
-    not be checked in the base is not known to be the same, unless the manifest is.
+    Errors of hooks and of workloads that overwrite fields of others are left out, because they
+    occur again with every change. So are unchecked objects whose manifest has changed.
     """
-    anew = {ObjectName.of(hook.item) for hook in manifests.hooks}
-    anew |= {target.shown for target in base.targets if target.overwrites}
+    recurring = {ObjectName.of(hook.item) for hook in manifests.hooks}
+    recurring |= {target.shown for target in base.targets if target.overwrites}
     last = base.manifests.written
     changed = {
         ObjectName.of(item)
@@ -48,7 +50,7 @@ def _known(findings: Sequence[Finding], base: Delivery, manifests: Manifests) ->
     return [
         finding
         for finding in findings
-        if not (finding.object in anew and is_error(finding))
+        if not (finding.object in recurring and is_error(finding))
         and not (finding.object in changed and RULE[finding.rule].leaves_unchecked)
     ]
 
@@ -56,26 +58,28 @@ def _known(findings: Sequence[Finding], base: Delivery, manifests: Manifests) ->
 def _on_top_of_base(
     change: ManifestChange,
     with_base: Applied,
-    found: Sequence[Finding],
+    findings: Sequence[Finding],
     find: Find,
 ) -> list[Finding]:
-    """Errors in the change of workloads that the base has, and the snapshot does not have yet."""
-    stuck = {finding.object for finding in found if RULE[finding.rule].stops_pods}
-    lacking = {
+    """Return the errors in updating workloads that are in the base but not yet in the snapshot."""
+    stuck = {finding.object for finding in findings if RULE[finding.rule].stops_pods}
+    only_in_base = {
         t.shown for t in with_base.targets if t.before is None and t.replaces is None
     } - stuck
-    if not lacking:
+    if not only_in_base:
         return []
     server = with_base.control_plane.server
-    delivery = deliver(change, with_base.after, server, removes_in_doubt=True)
-    if not any(t.shown in lacking and (t.change == CHANGED or t.refused) for t in delivery.targets):
+    delivery = deliver(change, with_base.after, server, assume_removal=True)
+    if not any(
+        t.shown in only_in_base and (t.change == CHANGED or t.refused) for t in delivery.targets
+    ):
         return []
     keys, note = (
-        {f.key for f in found},
+        {f.key for f in findings},
         "the cluster lacks it, so it is created from the base first",
     )
     return [
         replace(finding, details=(*finding.details, note))
         for finding in find(delivery)[0]
-        if finding.object in lacking and finding.key not in keys and is_error(finding)
+        if finding.object in only_in_base and finding.key not in keys and is_error(finding)
     ]

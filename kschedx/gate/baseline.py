@@ -1,4 +1,4 @@
-"""Baseline: findings that were accepted earlier and are only reported again if they get worse."""
+"""Baseline files, which list accepted findings. These are reported only if they get worse."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ KIND: Final = "CheckBaseline"
 
 
 def written(findings: Iterable[Finding]) -> dict[str, Any]:
-    """The findings as a baseline file stores them, without places and messages."""
+    """Return the content of a baseline file for these findings, without places and messages."""
     return {
         "apiVersion": API_VERSION,
         "kind": KIND,
@@ -33,7 +33,7 @@ def written(findings: Iterable[Finding]) -> dict[str, Any]:
 
 
 def read(value: Any, name: str) -> list[Finding]:
-    """The accepted findings of a baseline file. Raises KschedxError for another file."""
+    """Return the accepted findings of a baseline file. Raises KschedxError if it is invalid."""
     if not isinstance(value, dict) or value.get("kind") != KIND:
         raise _wrong(name, f"not a {KIND}")
     accepted = value.get("accepted")

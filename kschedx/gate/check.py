@@ -1,4 +1,4 @@
-"""The gate: every rule asked about one set of manifests, and the findings judged."""
+"""Runs all rules on one set of manifests."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def run_rules(
     with_node_loss: bool = False,
     with_fixes: bool = True,
 ) -> tuple[list[Finding], Applied]:
-    """Simulate the change and run all rules. The findings have places, but no severities yet."""
+    """Simulate the change and run all rules. The caller sets the severities of the findings."""
     applied = apply(delivery, simulators.control_plane, with_fixes=with_fixes)
     rules = sorted(RULES, key=lambda rule: rule.scope)
     context = CheckContext(
@@ -45,28 +45,31 @@ def run_rules(
     return [replace(f, place=f.place or places.get(f.object)) for f in findings], applied
 
 
-def in_both(keeping: Sequence[Finding], removing: Sequence[Finding], doubt: Doubt) -> list[Finding]:
-    """The findings of a change that may be applied in two ways.
+def merge_both_cases(
+    keeping: Sequence[Finding], removing: Sequence[Finding], removals: Doubt
+) -> list[Finding]:
+    """Merge the findings for a change that may keep or remove what the manifests no longer have.
 
-    An error of only one way is not checked, unless the other way fails for that object too.
+    An error that occurs in only one case becomes not-checked, unless the object has another error
+    in the other case.
     """
-    found = {f.key: f for f in removing if f.rule == NotChecked.code}
-    found |= {f.key: f for f in keeping if not is_error(f)}
+    merged = {f.key: f for f in removing if f.rule == NotChecked.code}
+    merged |= {f.key: f for f in keeping if not is_error(f)}
     ways = ("stays", keeping, removing), ("is removed", removing, keeping)
-    for what, own, other in ways:
+    for what, this, other in ways:
         errors = [finding for finding in other if is_error(finding)]
         keys = {finding.key for finding in errors}
         failing = {finding.object for finding in errors if finding.about != NEXT_ROLLOUT}
-        for finding in filter(is_error, own):
+        for finding in filter(is_error, this):
             message = f"if what the manifests lack {what}, {finding.message}"
             if finding.key in keys:
                 reported = finding
             elif finding.object in failing and finding.about != NEXT_ROLLOUT:
                 reported = replace(finding, message=message, cause=())
             else:
-                details, place = tuple(doubt.reasons), finding.place
+                details, place = tuple(removals.reasons), finding.place
                 reported = Finding(
                     NotChecked.code, finding.object, message, details, about="removals", place=place
                 )
-            found.setdefault(reported.key, reported)
-    return list(found.values())
+            merged.setdefault(reported.key, reported)
+    return list(merged.values())

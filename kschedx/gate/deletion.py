@@ -1,4 +1,4 @@
-"""A cluster right after objects were deleted in it."""
+"""The state of a cluster right after objects were deleted in it."""
 
 from __future__ import annotations
 
@@ -14,25 +14,25 @@ from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 
-def being_deleted(today: Snapshot, items: Sequence[Object]) -> Snapshot:
-    """Without the objects and what they own. Their running pods are terminating.
+def delete_objects(cluster: Snapshot, items: Sequence[Object]) -> Snapshot:
+    """Return the cluster without these objects and what they own, with their pods terminating.
 
-    A bare pod is gone at once, so that another one can take its name.
+    A bare pod is removed at once, so that a new pod can take its name.
     """
     if not items:
-        return today
-    objects = dict(today.objects)
+        return cluster
+    objects = dict(cluster.objects)
     kinds: set[type[Object]] = {type(item) for item in items}
     for kind in kinds:
         keys = {key_of(item) for item in items if type(item) is kind}
-        objects[kind] = {key: item for key, item in today.all(kind).items() if key not in keys}
+        objects[kind] = {key: item for key, item in cluster.all(kind).items() if key not in keys}
     owners = set(map(Owner.of, items))
     for kind in (ReplicaSet, ControllerRevision):
-        every = objects.get(kind, {})
-        owned = {key for key, item in every.items() if owner_of(item.metadata) in owners}
-        owners |= {Owner.of(every[key]) for key in owned}
-        objects[kind] = {key: item for key, item in every.items() if key not in owned}
-    now = Calendar.of(today).timestamp(0)
+        of_kind = objects.get(kind, {})
+        owned = {key for key, item in of_kind.items() if owner_of(item.metadata) in owners}
+        owners |= {Owner.of(of_kind[key]) for key in owned}
+        objects[kind] = {key: item for key, item in of_kind.items() if key not in owned}
+    now = Calendar.of(cluster).timestamp(0)
     pods: dict[str, Object] = {}
     for key, pod in objects.get(Pod, {}).items():
         assert isinstance(pod, Pod)
@@ -41,4 +41,4 @@ def being_deleted(today: Snapshot, items: Sequence[Object]) -> Snapshot:
         elif pod.spec.node_name and not pod.terminal:
             metadata = replaced(pod.metadata, deletion_timestamp=now, finalizers=())
             pods[key] = pod if pod.terminating else replaced(pod, metadata=metadata)
-    return replace(today, objects={**objects, Pod: pods})
+    return replace(cluster, objects={**objects, Pod: pods})

@@ -1,4 +1,4 @@
-"""Delivery: what a change of manifests writes to a cluster, and what it deletes there."""
+"""The objects that a change of manifests writes to a cluster and deletes from it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from kschedx.api.words import listed
 from kschedx.api.workloads import Job, Namespace
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deliverers import ARGO_CD, ARGO_CD_HOOK, UNKNOWN, has_option, release_of
-from kschedx.gate.deletion import being_deleted
+from kschedx.gate.deletion import delete_objects
 from kschedx.gate.targets import SAME, Target, targets
 from kschedx.snapshot.admission.apply import Applier, has_all_fields
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners
@@ -26,42 +26,51 @@ from kschedx.snapshot.kinds import APPLIED, ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _OUTLIVE_DELETION: Final = (Namespace, Node, PersistentVolume)
-"""Their deletion is not simulated."""
+"""The kinds whose deletion is not simulated."""
 _IN_RELEASES: Final = (*APPLIED, LimitRange, PodDisruptionBudget, ResourceQuota)
-"""The kinds that are looked for by their release. Controllers copy its name to others."""
+"""The kinds that are searched for the objects of a Helm release.
+
+Other kinds may carry the release's name only because a controller copied it.
+"""
 
 
 class ManifestChange(Record):
-    """What the user is about to apply."""
+    """The manifests that the user is about to apply, and the ones that they replace."""
 
     manifests: Manifests
     base: Manifests | None = None
     """The manifests that were applied last."""
     prune: bool | None = None
-    """Whether objects that the manifests no longer have are deleted; None leaves that to their deliverer."""
+    """Whether objects missing from the manifests are deleted.
+
+    With None, that depends on the tool that applies them, such as Helm or Argo CD.
+    """
 
 
 class Delivery(Record, dict=True):
-    """One way in which a change may be applied."""
+    """The writes and deletions with which a tool such as Helm or kubectl applies a change."""
 
     before: Snapshot
     manifests: Manifests
     applier: Applier
     targets: tuple[Target, ...]
     pruned: tuple[Object, ...] = ()
-    """Stored objects that the manifests no longer have, and that are deleted."""
+    """The objects in the cluster that are deleted because the manifests no longer have them."""
     release: FieldOwners = field(default_factory=FieldOwners)
-    """Who applied the stored workloads of these manifests, and how."""
+    """The tool that last applied these workloads, and whether it used server-side apply."""
 
     @cached_property
     def cluster(self) -> Snapshot:
-        """Today's cluster once the deletions are sent: their pods are still stopping."""
+        """The cluster right after the change's deletions, while their pods are terminating."""
         recreated = (target.replaces for target in self.targets if target.replaces is not None)
-        return being_deleted(self.before, (*self.pruned, *recreated))
+        return delete_objects(self.before, (*self.pruned, *recreated))
 
     @property
     def seem_unchanged(self) -> tuple[ObjectName, ...]:
-        """Workloads in which neither the snapshot nor a base would show a change of arguments."""
+        """The workloads that look unchanged, but may have a change that the snapshot hides.
+
+        A snapshot has no commands or environment variables, and no base has these workloads.
+        """
         base = self.applier.base or Snapshot()
         return tuple(
             target.shown
@@ -80,7 +89,7 @@ class Delivery(Record, dict=True):
         return job if job.status.succeeded or job.status.failed else None
 
     def notes(self) -> Iterator[str]:
-        """What is deleted, and what is assumed about the stored workloads."""
+        """Yield notes on the deleted objects and on workloads that are assumed to be unchanged."""
         yield from deletions(sorted(map(ObjectName.of, self.pruned)))
         if names := list(map(str, self.seem_unchanged)):
             yield (
@@ -91,22 +100,26 @@ class Delivery(Record, dict=True):
 
 
 def deletions(names: Sequence[ObjectName]) -> tuple[str, ...]:
-    """A sentence about the objects that a change deletes, if there are any."""
+    """Return a sentence that names the objects which a change deletes, if there are any."""
     return (f"the change deletes {listed(list(map(str, names)))}",) if names else ()
 
 
 def deliver(
-    change: ManifestChange, today: Snapshot, server: Release, *, removes_in_doubt: bool = False
+    change: ManifestChange, cluster: Snapshot, server: Release, *, assume_removal: bool = False
 ) -> Delivery:
-    """`removes_in_doubt`: a field or an object goes if it is not known whether it does."""
-    last = _applied_last(change, today)
+    """Work out which objects the change writes to the cluster, and which it deletes.
+
+    If it is unknown whether a field or an object is removed, `assume_removal` decides.
+    """
+    last = _applied_last(change, cluster)
     stored = [
         before
         for item in (*change.manifests.items, *last)
-        if isinstance(item, APPLIED) and (before := today.get(type(item), key_of(item))) is not None
+        if isinstance(item, APPLIED)
+        and (before := cluster.get(type(item), key_of(item))) is not None
     ]
-    owners = (field_owners(item, today) for item in stored)
-    release = next((each for each in owners if each.deliverer is not UNKNOWN), FieldOwners())
+    owners = (field_owners(item, cluster) for item in stored)
+    release = next((owner for owner in owners if owner.deliverer is not UNKNOWN), FieldOwners())
     deliverer = release.deliverer
     if deliverer is UNKNOWN and any(
         ARGO_CD_HOOK in item.metadata.annotations for item in change.manifests.items
@@ -115,21 +128,24 @@ def deliver(
     rules = HookRules(deliverer, upgrades=bool(stored))
     manifests = replace(change.manifests, hook_rules=rules)
     base = None if change.base is None else change.base.written
-    applier = Applier(today, manifests.written, server, base, removes_in_doubt)
-    delivery = Delivery(today, manifests, applier, targets(manifests, applier), release=release)
+    applier = Applier(cluster, manifests.written, server, base, assume_removal)
+    delivery = Delivery(cluster, manifests, applier, targets(manifests, applier), release=release)
     return replace(delivery, pruned=tuple(_pruned(change, last, delivery)))
 
 
-def _applied_last(change: ManifestChange, today: Snapshot) -> list[Object]:
-    """The objects of the base; without one, the stored objects of the same Helm release."""
+def _applied_last(change: ManifestChange, cluster: Snapshot) -> list[Object]:
+    """Return the objects that were applied last.
+
+    These are the base manifests or, without a base, the cluster's objects of the same Helm release.
+    """
     if change.base is not None:
         return list(change.base.items)
     releases = {
         (item.namespace, name)
         for item in change.manifests.items
-        if (name := release_of(item, today.get(type(item), key_of(item))))
+        if (name := release_of(item, cluster.get(type(item), key_of(item))))
     }
-    stored = (item for kind in _IN_RELEASES for item in today.all(kind).values() if releases)
+    stored = (item for kind in _IN_RELEASES for item in cluster.all(kind).values() if releases)
     return [item for item in stored if (item.namespace, release_of(item, item)) in releases]
 
 
@@ -155,17 +171,17 @@ def _pruned(change: ManifestChange, last: Sequence[Object], delivery: Delivery) 
 
 
 class Doubt(Record):
-    """A change that may be applied in two ways."""
+    """A change for which it is unknown whether fields or objects are removed from the cluster."""
 
     removing: Delivery
-    """The way in which all goes that may go."""
+    """The change as it is applied if all of these fields and objects are removed."""
     reasons: Sequence[str]
-    """What is not known, and how to make it known."""
+    """Sentences that say what is unknown, and how the user can provide it."""
 
 
 def doubt_about(keeping: Delivery, change: ManifestChange) -> Doubt | None:
-    """None if it is known what the change removes."""
-    removing = deliver(change, keeping.before, keeping.applier.server, removes_in_doubt=True)
+    """Return the removals that the change may or may not make, or None if all are certain."""
+    removing = deliver(change, keeping.before, keeping.applier.server, assume_removal=True)
     pairs = zip(keeping.targets, removing.targets, strict=False)
     changed = [str(one.shown) for one, other in pairs if one != other]
     pruned = [str(ObjectName.of(item)) for item in removing.pruned if item not in keeping.pruned]

@@ -1,4 +1,4 @@
-"""A pod that gets no node, explained in lines, with the fix that a replay has proven."""
+"""Explains why a new pod gets no node, and finds a fix for it."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ _MAX_CAUSE_LINES: Final = 6
 
 
 class Diagnosis(Record):
-    """Why one pod has no node."""
+    """The scheduling attempt of a pod that has no node, with its explanation."""
 
     attempt: Attempt
     explanation: Explanation
 
     @property
     def unknown_reason(self) -> str:
-        """Why the scheduler's verdict is not known; empty where it is."""
+        """The reason why the scheduler's verdict is unknown. Empty if it is known."""
         attempt = self.attempt
         if attempt.held is not None or attempt.error:
             return ""
@@ -38,8 +38,8 @@ class Diagnosis(Record):
         return ""
 
     @property
-    def by_volumes(self) -> bool:
-        """Whether claims keep it off every node."""
+    def blocked_by_volumes(self) -> bool:
+        """Whether the scheduler's volume plugins reject the pod on every node."""
         attempt = self.attempt
         if attempt.prefilter is not None:
             return attempt.prefilter.plugin in VOLUME_PLUGINS
@@ -49,14 +49,14 @@ class Diagnosis(Record):
         )
 
     @property
-    def shared(self) -> str:
-        """Why, without names that belong to this pod alone."""
+    def shared_reason(self) -> str:
+        """The reason why the pod has no node, worded so that it is equal for similar pods."""
         if self.attempt.prefilter is not None and not self.attempt.error:
             return "; ".join(cause.shared() for cause in self.attempt.prefilter.causes)
         return self.explanation.predicate or self.attempt.error
 
     def lines(self) -> Iterator[str]:
-        """What rules the nodes out, most nodes first; whether eviction would help."""
+        """Yield the lines that explain why nodes reject the pod, the most common cause first."""
         explanation = self.explanation
         blockers = explanation.blockers
         for blocker in blockers[:_MAX_CAUSE_LINES]:
@@ -77,13 +77,13 @@ class Diagnosis(Record):
 
 
 def diagnose(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Diagnosis:
-    """Every rule asked on every node."""
+    """Run all of the scheduler's filters for the pod on all nodes, and explain the result."""
     attempt = scheduler.attempt(pod, cluster)
     return Diagnosis(attempt, explain(attempt, cluster))
 
 
 def find_fix(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Fix | None:
-    """The cheapest fix that gets the pod a node; None if none was found."""
+    """Return the cheapest fix that gets the pod a node, or None if none was found."""
     if not fixable(attempt):
         return None
     fixes = fixes_for_pod(attempt, cluster, scheduler).items
@@ -93,6 +93,6 @@ def find_fix(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Fi
 
 
 def for_manifests(fix: Fix) -> Fix:
-    """The fix without commands that patch objects: here the manifests are changed instead."""
+    """Return the fix without its patch commands, because the user edits the manifests instead."""
     steps = (replace(step, command="") if step.patch else step for step in fix.steps)
     return replace(fix, steps=tuple(steps))

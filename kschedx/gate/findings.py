@@ -1,4 +1,4 @@
-"""Finding: one thing that would go wrong, with the place in the manifest that causes it."""
+"""The findings of `check`, and their severities."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kschedx.snapshot.snapshot import Source
 
 
 class Severity(StrEnum):
-    """How bad a finding is, the worst first."""
+    """The severity of a finding. The values are ordered from most to least severe."""
 
     ERROR = "error"
     WARNING = "warning"
@@ -27,7 +27,7 @@ class Severity(StrEnum):
 
 
 class FailOn(StrEnum):
-    """From which severity on the check fails."""
+    """The lowest severity that makes the check fail."""
 
     ERROR = "error"
     WARNING = "warning"
@@ -36,85 +36,91 @@ class FailOn(StrEnum):
 
 
 class Finding(Record):
-    """One rule that one object violates."""
+    """A violation of one rule by one object."""
 
     rule: str
-    """The kind of finding; rules never change their name."""
+    """The code of the rule, such as "unschedulable". Codes never change."""
     object: ObjectName
     message: str
     details: tuple[str, ...] = ()
-    """The explanation, line by line."""
+    """The lines of the explanation."""
     fix: Fix | None = None
     about: str = ""
-    """Distinguishes findings of the same rule and object: a claim, a quota, a budget."""
+    """The subject of the finding, such as a claim, a quota or a disruption budget.
+
+    It distinguishes findings with the same rule and object.
+    """
     amount: int = 1
-    """How much is wrong, such as the number of pods."""
+    """The size of the problem, such as the number of affected pods."""
     place: Source | None = None
-    """Where the object begins in the manifests."""
+    """The position in the manifests at which the object begins."""
     severity: Severity = Severity.ERROR
     command: str = ""
-    """What to run instead."""
+    """The command that renders and checks the object, if it must be rendered first."""
     effect: str = ""
-    """What the cause does to this object, such as "2 of 3 pods get no node"."""
+    """The effect of the problem on this object, such as "2 of 3 pods get no node"."""
     cause: tuple[str, ...] = ()
-    """Message and details that other objects may share; empty if they concern this one alone."""
+    """The message and details in a form that is equal for all objects with the same cause.
+
+    Empty if the cause concerns only this object.
+    """
     about_input: Hidden[bool] = False
-    """Whether the finding is about input that could not be checked. A base never hides it."""
+    """Whether the finding is about a part of `UncheckedInput`. --base never hides such findings."""
 
     def as_hook(self, event: str) -> Finding:
-        """Return the finding with a message that says that its object is a hook of this event."""
+        """Return the finding with "as a EVENT hook:" in front of its message."""
         return replace(self, message=f"as a {event} hook: {self.message}")
 
     @property
     def key(self) -> tuple[str, str, str]:
-        """Stays the same if lines move or the cluster changes."""
+        """The identity of the finding. It stays the same if lines move or the cluster changes."""
         return self.rule, str(self.object), self.about
 
     @published
     def fingerprint(self) -> str:
-        """Identifies the finding: stays the same if lines move or the cluster changes."""
+        """A hash that identifies the finding, even if lines move or the cluster changes."""
         return hashlib.sha256("\0".join(self.key).encode()).hexdigest()[:32]
 
     @property
     def order(self) -> tuple[str | int, ...]:
-        """Sorts the worst first, then by place."""
+        """A key that sorts findings by severity, then by their position in the manifests."""
         place = self.place or Source("")
         severity = list(Severity).index(self.severity)
         return severity, place.file, place.line, place.column, str(self.object), *self.key
 
     @property
     def lines(self) -> tuple[str, ...]:
-        """Message, explanation and fix."""
+        """The message, the explanation and the fix as lines of text."""
         fix = self.fix
         fixing = (f"Fix: {fix.summary}", *fix.commands) if fix is not None else ()
         return (self.message, *self.details, *filter(None, (self.command,)), *fixing)
 
 
 class Checked(Record):
-    """A workload in the manifests."""
+    """A workload in the manifests that the check looked at."""
 
     object: ObjectName
     place: Source | None
-    """Where it begins in the manifests."""
+    """The position in the manifests at which the workload begins."""
     change: Change
-    """Compared with the cluster."""
+    """The way in which the manifest differs from the workload in the cluster."""
 
 
 def position(place: Source | None) -> str:
-    """ "web.yaml:12:1"; empty if not known."""
+    """Format a place in a file, such as "web.yaml:12:1". Return "" if it is unknown."""
     if place is None:
         return ""
     return f"{place.file}:{place.line}:{place.column}" if place.line else place.file
 
 
 def part_of(count: int, total: int, noun: str) -> str:
-    """ "2 of 5 pods"; "its only pod" if there is one."""
+    """Format a part of a total, such as "2 of 5 pods", or "its only pod" if the total is 1."""
     return f"its only {noun}" if total == 1 else f"{count} of {total} {noun}s"
 
 
 def worse_than(findings: Iterable[Finding], before: Iterable[Finding]) -> list[Finding]:
-    """Those that were not there before, or are worse now."""
-    known: dict[tuple[str, str, str], int] = {}
+    """Return the findings that are not in `before`, or that have a larger amount now."""
+    amounts: dict[tuple[str, str, str], int] = {}
     for finding in before:
-        known[finding.key] = max(finding.amount, known.get(finding.key, 0))
-    return [f for f in findings if f.amount > known.get(f.key, 0)]
+        amounts[finding.key] = max(finding.amount, amounts.get(finding.key, 0))
+    return [f for f in findings if f.amount > amounts.get(f.key, 0)]

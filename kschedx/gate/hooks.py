@@ -1,4 +1,4 @@
-"""Hooks, each checked at its own moment: before the other manifests are applied, or after."""
+"""Checks the hooks of Helm and Argo CD, which run before or after the other manifests."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kschedx.api.record import replace
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deliverers import UNKNOWN
 from kschedx.gate.applied import apply
-from kschedx.gate.deletion import being_deleted
+from kschedx.gate.deletion import delete_objects
 from kschedx.gate.delivery import Delivery
 from kschedx.gate.findings import Finding
 from kschedx.gate.rules.rollout_at_risk import RolloutAtRisk
@@ -27,7 +27,7 @@ _NO_HOOKS: Final = HookRules(replace(UNKNOWN, hooks=()))
 
 
 def check_hooks(context: CheckContext) -> Iterator[Finding]:
-    """Run the rules about pods for each group of hooks, on the cluster as it is at that time."""
+    """Run the pod rules for each group of hooks, on the cluster as it is when the group starts."""
     delivery = context.applied.delivery
     for _, group in groupby(delivery.manifests.hooks, key=lambda hook: hook.group):
         hooks = [hook for hook in group if delivery.earlier_run(hook) is None]
@@ -60,8 +60,8 @@ def _check_group(context: CheckContext, start: Snapshot, hooks: Sequence[Hook]) 
     """Create the hooks in the cluster `start`, and return the findings about their pods."""
     applied = context.applied
     earlier = (start.get(type(hook.item), key_of(hook.item)) for hook in hooks)
-    start = being_deleted(start, [item for item in earlier if item is not None])
-    manifests = _only(applied.delivery.manifests, hooks)
+    start = delete_objects(start, [item for item in earlier if item is not None])
+    manifests = _manifests_of_hooks(applied.delivery.manifests, hooks)
     applier = Applier(start, manifests.written, applied.control_plane.server)
     delivery = Delivery(start, manifests, applier, targets(manifests, applier))
     with_hooks = apply(delivery, applied.control_plane, with_fixes=applied.with_fixes)
@@ -75,8 +75,8 @@ def _check_group(context: CheckContext, start: Snapshot, hooks: Sequence[Hook]) 
     return [f.as_hook(events[f.object]) for f in findings if f.object in events]
 
 
-def _only(manifests: Manifests, hooks: Sequence[Hook]) -> Manifests:
-    """These hooks and the objects without pods, such as claims, that are hooks too."""
+def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifests:
+    """Return manifests with only these hooks and all hooks without pods, such as volume claims."""
     objects: dict[type[Object], dict[str, Object]] = {
         kind: {key: item for key, item in items.items() if manifests.hook_rules.events(item)}
         for kind, items in manifests.objects.objects.items()

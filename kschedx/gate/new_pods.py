@@ -35,7 +35,10 @@ class PendingPods(Record):
 
     @property
     def held_reason(self) -> str:
-        """The reason why the scheduler does not try to place the pods, such as a gate, or ""."""
+        """The reason why the scheduler does not try to place the pods, such as a scheduling gate.
+
+        Empty if it does try.
+        """
         held, situation = self.diagnosis.attempt.held, self.diagnosis.explanation.situation
         if held is None or situation is Situation.REJECTED_BEFORE_NODES:
             return ""
@@ -54,7 +57,7 @@ class PartlySimulated(Record):
     simulated: int
     wanted: int
     capacity: int
-    """The number of such pods that the nodes could hold if they were empty."""
+    """The number of the workload's pods that the nodes could hold if they were empty."""
 
 
 class BlockedVolume(Record):
@@ -63,7 +66,7 @@ class BlockedVolume(Record):
     target: Target
     volume: AttachedElsewhere
     blocked: int
-    """The number of the workload's pods that wait for this or another such volume."""
+    """The number of the workload's pods that wait for a volume on another node."""
     wanted: int
 
     def finding(self, code: str) -> Finding:
@@ -104,7 +107,7 @@ class NewPods(Record, dict=True):
 
     @cached_property
     def blocked_volumes(self) -> Sequence[BlockedVolume]:
-        """The first volume of each workload that is attached to another node than its pod's."""
+        """For each workload, the first volume that its pods need but another node has."""
         applied, world, blocked = self.applied, self.applied.world, []
         for target in applied.new_or_scaled:
             volumes = [
@@ -130,7 +133,7 @@ class NewPods(Record, dict=True):
             verb = "gets" if missing == 1 else "get"
             effect = f"{part_of(missing, wanted, 'pod')} {verb} no node"
         lines = list(diagnosis.lines())
-        cause = (diagnosis.shared, *lines)
+        cause = (diagnosis.shared_reason, *lines)
         if no_node := why_no_node(self.applied.world, list(pending.pods)):
             lines.append(no_node)
         if isinstance(target.item, StatefulSet) and len(pending.pods) != missing:
@@ -171,7 +174,10 @@ def wanted_pods(applied: Applied, target: Target) -> int:
 
 
 def _not_created_yet(applied: Applied, target: Target, wanted: int) -> int:
-    """Pods of a StatefulSet that are created only after the Pending one, or too many to simulate."""
+    """Return the number of the workload's pods that the simulation has not created.
+
+    A StatefulSet waits for its Pending pod. Other workloads may have too many pods to simulate.
+    """
     if not isinstance(target.item, StatefulSet):
         return applied.world.not_simulated(target.owner)
     if target.owner in applied.world.blocked.reasons:

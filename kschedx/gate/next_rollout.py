@@ -1,7 +1,7 @@
-"""can-never-roll: workloads that get their pods now, but whose next rollout would stop.
+"""Finds workloads whose pods run after this change, but whose next rollout would stop.
 
-A rollout that stops even if the workload has its nodes to itself can never complete. One that only
-lacks room at the moment is at risk.
+A rollout that stops even if the workload has the nodes to itself can never complete. A rollout that
+lacks capacity only because of other workloads is at risk.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from kschedx.cluster.views import PodView
 from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding
-from kschedx.gate.rollouts import Simulate, first_complete_fix, proved
+from kschedx.gate.rollouts import Simulate, first_complete_fix, is_certain_to_roll
 from kschedx.gate.targets import CHANGED, SAME, Target, strategy_of
 from kschedx.simulate.autoscaler import node_doubt, scale_up
 from kschedx.simulate.scenarios.rollout.change import Rollable, touched
@@ -29,7 +29,7 @@ from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 NEXT_ROLLOUT: Final = "next rollout"
-"""What the findings of this module are about."""
+"""The value of `Finding.about` for findings about a workload's next rollout."""
 
 
 class NextRolloutProblem(Record):
@@ -59,13 +59,13 @@ def next_rollout_problems(
             and (target.change != SAME or strategy_of(item) != strategy_of(target.before))
             and target.shown not in stuck
             and (target.change == CHANGED or all(live.node for live in start.pods(target)))
-            and _needs_room(item)
+            and _needs_extra_pod(item)
         ):
-            yield from _next(start, target, item, simulate)
+            yield from _check_next_rollout(start, target, item, simulate)
 
 
-def _needs_room(item: Rollable) -> bool:
-    """Whether a new pod must run before an old one may stop; else it can take the old one's room."""
+def _needs_extra_pod(item: Rollable) -> bool:
+    """Return whether the rollout must start a new pod before it may stop an old one."""
     if isinstance(item, Deployment):
         rolls = item.spec.strategy.type != "Recreate" and replicas_of(item) > 0
         return rolls and deployment_limits(item).max_unavailable == 0
@@ -76,26 +76,28 @@ def _needs_room(item: Rollable) -> bool:
     return False
 
 
-def _next(
+def _check_next_rollout(
     applied: Applied, target: Target, item: Rollable, simulate: Simulate
 ) -> Iterator[NextRolloutProblem]:
     steps = [touched(item)]
     if target.change == CHANGED:
         steps.insert(0, item)
-        if proved(applied.room_to_spare, target):
+        if is_certain_to_roll(applied.room_to_spare, target):
             return
     spec = target.template.spec
     if target.change == CHANGED or spec.resource_claims or any(map(_has_claim, spec.volumes)):
         now = simulate(applied.after, *steps)
-        lacks = now.worst.reason if now.outcome.finding else ""
+        obstacle = now.worst.reason if now.outcome.finding else ""
     else:  # the same answer without a simulation
-        lacks = _lacks(applied, target)
-    if lacks and (unknown_reason := _doubt(applied, target)):
+        obstacle = _why_no_extra_pod(applied, target)
+    if obstacle and (unknown_reason := _why_new_node_is_unknown(applied, target)):
         yield NextRolloutProblem(target, RolloutOutcome.NOT_CHECKED, unknown_reason)
-    elif lacks:
-        alone = simulate(_alone(applied, target.owner), *steps, with_fixes=applied.with_fixes)
+    elif obstacle:
+        alone = simulate(
+            _without_other_workloads(applied, target.owner), *steps, with_fixes=applied.with_fixes
+        )
         outcome = alone.outcome if alone.outcome.finding else RolloutOutcome.AT_RISK
-        reason = alone.worst.reason if alone.outcome.finding else lacks
+        reason = alone.worst.reason if alone.outcome.finding else obstacle
         yield NextRolloutProblem(target, outcome, reason, first_complete_fix(alone))
 
 
@@ -103,25 +105,25 @@ def _has_claim(volume: Volume) -> bool:
     return volume.persistent_volume_claim is not None or volume.ephemeral is not None
 
 
-def _one_more(applied: Applied, target: Target) -> Iterator[PodView]:
-    """Another pod like those of the workload, if it has any."""
+def _extra_pod(applied: Applied, target: Target) -> Iterator[PodView]:
+    """Yield one additional pod like the workload's existing pods, or nothing if it has none."""
     for live in applied.pods(target)[:1]:
         pod = live.pod.recreated()
         metadata = replaced(pod.metadata, name=f"{pod.name}-next", uid="next")
         yield applied.world.cluster.view(replaced(pod, metadata=metadata))
 
 
-def _doubt(applied: Applied, target: Target) -> str:
-    """Why it is not known whether a node comes for one more pod; mostly empty."""
+def _why_new_node_is_unknown(applied: Applied, target: Target) -> str:
+    """Return why it is unknown whether an autoscaler adds a node for an extra pod, or ""."""
     world = applied.world
-    created = (view for view in _one_more(applied, target) if world.quota_refusal(view) is None)
+    created = (view for view in _extra_pod(applied, target) if world.quota_refusal(view) is None)
     return next((node_doubt(world, view) for view in created), "")
 
 
-def _lacks(applied: Applied, target: Target) -> str:
-    """Why one more pod cannot be created or gets no node now; empty if it can."""
+def _why_no_extra_pod(applied: Applied, target: Target) -> str:
+    """Return why an extra pod of the workload is not created or gets no node, or "" if it runs."""
     world, scheduler = applied.world, applied.control_plane.scheduler
-    for view in _one_more(applied, target):
+    for view in _extra_pod(applied, target):
         refusal = world.quota_refusal(view)
         if refusal is not None:
             return refusal.message
@@ -135,21 +137,21 @@ def _lacks(applied: Applied, target: Target) -> str:
     return ""
 
 
-def _alone(applied: Applied, owner: Owner) -> Snapshot:
-    """The cluster with no pods but those of one workload and those that run on every node."""
+def _without_other_workloads(applied: Applied, owner: Owner) -> Snapshot:
+    """Return the cluster with only the pods of this workload and those that run on every node."""
     world, after = applied.world, applied.after
-    own = {owner, *world.replica_sets.get(owner, ())}
+    owners = {owner, *world.replica_sets.get(owner, ())}
     workloads: dict[type[Object], dict[str, Object]] = {
         kind: {
             key: item
             for key, item in after.all(kind).items()
-            if kind is DaemonSet or Owner.of(item) in own
+            if kind is DaemonSet or Owner.of(item) in owners
         }
         for kind in WORKLOADS
     }
     pods: dict[str, Object] = {
         key_of(pod): pod
         for key, pod in after.all(Pod).items()
-        if (by := world.pods[key].owner) is not None and (by in own or by.kind in ONE_PER_NODE)
+        if (by := world.pods[key].owner) is not None and (by in owners or by.kind in ONE_PER_NODE)
     }
     return replace(after, objects={**after.objects, **workloads, Pod: pods})

@@ -1,4 +1,4 @@
-"""immutable-field and field-conflict: changes that the API server refuses."""
+"""The changes to fields that the API server rejects, for `check` and `simulate-upgrade`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""rollout-deadlock, rollout-at-risk and steals-slot: changed workloads, played as rollouts."""
+"""Simulates the rollouts of changed workloads, and collects those with a problem."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import Applied
 from kschedx.gate.explained import for_manifests
 from kschedx.gate.findings import Finding
-from kschedx.gate.targets import CHANGED, SAME, Target, needs_the_same
+from kschedx.gate.targets import CHANGED, SAME, Target, changes_only_images
 from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.on_delete import waits_for_deletion
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
@@ -20,11 +20,11 @@ from kschedx.snapshot.admission.apply import CHANGED_FIELDS
 from kschedx.snapshot.snapshot import Snapshot
 
 MAX_ROLLOUTS_TOGETHER: Final = 6
-"""So many changed workloads are played together; more of them one by one."""
+"""Maximum number of rollouts that are simulated together. More are simulated one by one."""
 
 
 class RolloutResult(Protocol):
-    """What the gate needs to know about a simulated rollout."""
+    """The parts of a simulated rollout's report that the rules use."""
 
     @property
     def outcome(self) -> RolloutOutcome: ...
@@ -35,7 +35,7 @@ class RolloutResult(Protocol):
 
 
 class Simulate(Protocol):
-    """Simulates the rollout of a changed workload in a cluster."""
+    """A function that simulates the rollout of a changed workload in a cluster."""
 
     def __call__(
         self,
@@ -44,7 +44,11 @@ class Simulate(Protocol):
         also: Sequence[Object] = (),
         with_fixes: bool = False,
     ) -> RolloutResult:
-        """`steps`: its versions. `also`: all that change with the first, in order; it may be one."""
+        """Simulate the rollouts to the successive versions of a workload that `steps` gives.
+
+        `also` lists, in order, all workloads that change at the same time as the first step. It may
+        include the workload itself.
+        """
 
 
 class RolloutProblem(Record):
@@ -66,7 +70,7 @@ class RolloutProblem(Record):
 def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutProblem]:
     """Simulate the changed workloads that may not roll out, and yield those with a problem."""
     changed = list(applied.changed)
-    uncertain = [t for t in changed if not proved(applied.room_to_spare, t)]
+    uncertain = [t for t in changed if not is_certain_to_roll(applied.room_to_spare, t)]
     if uncertain and len(changed) <= MAX_ROLLOUTS_TOGETHER:
         uncertain = changed  # the proof ignores the resources that the other rollouts take
     together = len(uncertain) <= MAX_ROLLOUTS_TOGETHER
@@ -75,31 +79,32 @@ def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutPr
         assert isinstance(target.item, Rollable)
         result = simulate(applied.after, target.item, also=also, with_fixes=applied.with_fixes)
         if result.outcome is RolloutOutcome.NOT_CHECKED or (
-            result.outcome.finding and not _all_complete(applied, target, simulate)
+            result.outcome.finding and not _completes_in_manifest_order(applied, target, simulate)
         ):
             yield RolloutProblem(target, result)
 
 
-def _all_complete(applied: Applied, target: Target, simulate: Simulate) -> bool:
-    """Whether the rollout completes before new pods that come later in the manifests.
+def _completes_in_manifest_order(applied: Applied, target: Target, simulate: Simulate) -> bool:
+    """Return whether the rollout completes if everything is applied in the order of the manifests.
 
-    `applied` has all new pods first. Here everything is written in the order of the manifests.
+    In `applied` all new pods are created first, even those that the manifests list after the
+    target.
     """
-    written = [
+    in_order = [
         t for t in applied.targets if t.item is not t.before and t.shown not in applied.refused
     ]
-    later = written[written.index(target) :]
-    if all(t.change in (CHANGED, SAME) for t in later) or any(t.pod for t in written):
+    later = in_order[in_order.index(target) :]
+    if all(t.change in (CHANGED, SAME) for t in later) or any(t.pod for t in in_order):
         return False
     assert isinstance(target.item, Rollable)
-    report = simulate(applied.with_non_workloads, target.item, also=[t.item for t in written])
+    report = simulate(applied.with_non_workloads, target.item, also=[t.item for t in in_order])
     return report.outcome is RolloutOutcome.COMPLETES and not report.worst.displaced
 
 
-def proved(spare: RoomToSpare, target: Target) -> bool:
-    """Whether a changed workload certainly rolls out, now and again."""
+def is_certain_to_roll(spare: RoomToSpare, target: Target) -> bool:
+    """Return whether a changed workload is certain to complete this and later rollouts."""
     item = target.item
-    return isinstance(item, Rollable) and needs_the_same(target) and spare.proves(item)
+    return isinstance(item, Rollable) and changes_only_images(target) and spare.proves(item)
 
 
 def _lines(run: RolloutRun) -> Iterator[str]:
@@ -115,7 +120,7 @@ def _lines(run: RolloutRun) -> Iterator[str]:
 
 
 def _trigger(target: Target) -> Iterator[str]:
-    """What starts a rollout that the author of the change may not expect."""
+    """Yield a line that names the changed fields if the user may not expect a rollout."""
     if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
         yield f"it rolls out only because these fields of its template change: {fields}"
 

@@ -1,4 +1,4 @@
-"""Settings: which rules count and how much, from `.kschedx.yaml` and from options."""
+"""The settings of `check`, read from `.kschedx.yaml` and from options."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ _HINT: Final = f"{FILE} holds check: with {', '.join(_FIELDS)}"
 
 
 class Settings(Record):
-    """How findings are judged."""
+    """The settings that say which findings are reported, and which make the check fail."""
 
     severities: Mapping[str, Severity] = field(default_factory=dict)
-    """Rules that count other than by default."""
+    """The severities that override the rules' defaults, by rule code."""
     disabled: frozenset[str] = frozenset()
     fail_on: FailOn = FailOn.ERROR
     baseline: str | None = None
-    """The file that accepted findings are in."""
+    """The path of the file with the accepted findings."""
     node_loss: bool = False
 
-    def judged(self, findings: Iterable[Finding]) -> list[Finding]:
-        """With their severities, without those of disabled rules."""
+    def apply_to(self, findings: Iterable[Finding]) -> list[Finding]:
+        """Set the severity of each finding, and drop the findings of disabled rules."""
         return [
             replace(f, severity=self.severities.get(f.rule, RULE[f.rule].severity))
             for f in findings
@@ -44,8 +44,8 @@ class Settings(Record):
         *,
         node_loss: bool = False,
     ) -> Settings:
-        """The options win over the file. Raises KschedxError (wrong usage)."""
-        given = dict(_parsed(text) for text in severities)
+        """Return the settings overridden by these options. Raises UsageError for a bad value."""
+        given = dict(_parse_severity(text) for text in severities)
         off = {_rule(name, "--disable", UsageError) for name in disabled}
         return replace(
             self,
@@ -58,7 +58,10 @@ class Settings(Record):
 
 
 def settings_from(value: Any, name: str) -> Settings:
-    """What a settings file holds; `name` is the file's. Raises KschedxError."""
+    """Parse the content of the settings file called `name`.
+
+    Raises KschedxError if it is invalid.
+    """
     whole = {} if value is None else value
     check = whole.get("check", {}) if isinstance(whole, dict) else None
     if not isinstance(check, dict):
@@ -110,8 +113,8 @@ def _flag(value: Any, name: str) -> bool:
     raise _wrong(name, "check.nodeLoss is neither true nor false")
 
 
-def _parsed(text: str) -> tuple[str, Severity]:
-    """ "RULE=LEVEL". Raises KschedxError (wrong usage)."""
+def _parse_severity(text: str) -> tuple[str, Severity]:
+    """Parse "RULE=LEVEL" into a rule's code and a severity. Raises UsageError if it is invalid."""
     rule, equals, level = text.partition("=")
     if not equals:
         raise UsageError(

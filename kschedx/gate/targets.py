@@ -1,4 +1,4 @@
-"""Target: a workload of the manifests, as an API server would store it beside what is there."""
+"""The workloads of the manifests, each compared with its version in the cluster."""
 
 from __future__ import annotations
 
@@ -43,24 +43,24 @@ WITH_PODS: Final = (*WORKLOADS, Pod)
 
 
 class Target(Record):
-    """Something that has pods, or a bare pod."""
+    """A workload or a bare pod in the manifests, compared with its version in the cluster."""
 
     item: Object
-    """As it is applied, with defaults."""
+    """The object as the API server would store it, with defaults."""
     before: Object | None
-    """As the cluster has it."""
+    """The object in the cluster before the change, or None if it is created."""
     shown: ObjectName
-    """As the manifest names it: a CronJob is played as a Job of one run."""
+    """The kind and name in the manifest. For a CronJob, `item` is the Job of its next run."""
     place: Source | None
     change: Change
     refused: tuple[Refused, ...] = ()
-    """The fields that the API server refuses."""
+    """The fields whose values the API server rejects."""
     overwrites: tuple[str, ...] = ()
-    """The fields that somebody else has set, and that get another value."""
+    """The fields that the manifest changes although another field manager has set them."""
     conflicts: bool = False
-    """The deliverer stops at these fields."""
+    """Whether server-side apply fails because of the fields in `overwrites`."""
     replaces: Object | None = None
-    """The stored object, if that is deleted and this one is created in its place."""
+    """The object in the cluster that is deleted so that this one can be created in its place."""
 
     @property
     def owner(self) -> Owner:
@@ -68,7 +68,7 @@ class Target(Record):
 
     @property
     def pod(self) -> bool:
-        """A bare pod."""
+        """Whether the target is a bare pod."""
         return isinstance(self.item, Pod)
 
     @property
@@ -77,16 +77,16 @@ class Target(Record):
 
 
 def targets(manifests: Manifests, applier: Applier) -> tuple[Target, ...]:
-    """All workloads and bare pods of the manifests, in the order in which they are written."""
+    """Return all workloads and bare pods of the manifests, in the order of the manifests."""
     ranges = {Owner(r.kind, r.namespace, r.name): r for r in manifests.replica_ranges}
-    found = [
-        _sized(_target(manifest, manifests, applier), ranges.get(Owner.of(manifest)))
+    workloads = [
+        _scale_to_range(_target(manifest, manifests, applier), ranges.get(Owner.of(manifest)))
         for kind in WITH_PODS
         for manifest in manifests.objects.all(kind).values()
     ]
-    found += _runs(manifests, applier.server)
+    workloads += _next_jobs(manifests, applier.server)
     places = {(kind.__name__, key): n for n, (kind, key) in enumerate(manifests.written.sources)}
-    return tuple(sorted(found, key=lambda target: places.get(_key(target.shown), 0)))
+    return tuple(sorted(workloads, key=lambda target: places.get(_key(target.shown), 0)))
 
 
 def _key(name: ObjectName) -> tuple[str, str]:
@@ -118,8 +118,8 @@ def _target(manifest: Object, manifests: Manifests, applier: Applier) -> Target:
     return Target(item, before, name, place, change, refused, update.overwrites, bool(stops))
 
 
-def _sized(target: Target, limits: ReplicaRange | None) -> Target:
-    """With the replicas that its autoscaler in the manifests wants."""
+def _scale_to_range(target: Target, limits: ReplicaRange | None) -> Target:
+    """Return the target with its replicas limited to the range of its autoscaler, if it has one."""
     item, before = target.item, target.before
     if limits is None or not isinstance(item, Scalable):
         return target
@@ -149,14 +149,14 @@ def _change(before: Object | None, item: Object) -> Change:
 
 
 def strategy_of(item: Object | None) -> object:
-    """The settings that say how a workload replaces its pods."""
+    """Return the settings that say how a workload replaces its pods."""
     if isinstance(item, Deployment):
         return item.spec.strategy, item.spec.paused
     return item.spec.update_strategy if isinstance(item, StatefulSet | DaemonSet) else None
 
 
 def is_rolling(item: Object) -> bool:
-    """Whether the status says that not all pods are of the newest revision yet."""
+    """Return whether the workload's status shows a rollout in progress."""
     if isinstance(item, StatefulSet):
         status = item.status
         return bool(status.update_revision) and status.update_revision != status.current_revision
@@ -167,8 +167,8 @@ def is_rolling(item: Object) -> bool:
     return False
 
 
-def _runs(manifests: Manifests, server: Release) -> Iterator[Target]:
-    """The next run of every CronJob that is not suspended."""
+def _next_jobs(manifests: Manifests, server: Release) -> Iterator[Target]:
+    """Yield the next Job of each CronJob that is not suspended."""
     for cron in manifests.cron_jobs:
         if cron.spec.suspend:
             continue
@@ -179,13 +179,13 @@ def _runs(manifests: Manifests, server: Release) -> Iterator[Target]:
         yield Target(job, None, shown, manifests.source(cron), NEW)
 
 
-def needs_the_same(target: Target) -> bool:
-    """Whether only images change, which no rule but ImageLocality looks at."""
+def changes_only_images(target: Target) -> bool:
+    """Return whether only the images change. No scheduler plugin but ImageLocality reads them."""
     return _differs_at_most_in(target, "image")
 
 
 def only_grows(target: Target) -> bool:
-    """Whether a changed workload keeps all that it has now: at most, its requests grow."""
+    """Return whether only images and resources change, and no request gets smaller."""
     if target.before is None or not _differs_at_most_in(target, "image", "resources"):
         return False
     containers = template_of(target.before).spec.containers, target.template.spec.containers
@@ -197,7 +197,7 @@ def only_grows(target: Target) -> bool:
 
 
 def _differs_at_most_in(target: Target, *fields: str) -> bool:
-    """Whether the size and the pods of a workload stay, apart from these fields of containers."""
+    """Return whether the replicas and the pod template change only in these container fields."""
     before = target.before
     if before is None or is_rolling(before) or replicas_of(before) != replicas_of(target.item):
         return False

@@ -1,6 +1,6 @@
-"""unschedulable, preempts, not-checked: what becomes of new jobs of Volcano.
+"""Simulates the scheduling of the new Volcano jobs in the manifests.
 
-They are decided together, once everything else in the manifests has its pods.
+All jobs are scheduled in one session, after the other workloads have their pods.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ class JobOutcome(Record):
     """The reason why `group` is None."""
 
 
-def new_jobs(manifests: Manifests, today: Snapshot) -> Sequence[VolcanoJob]:
-    """Those that the cluster does not have yet."""
+def new_jobs(manifests: Manifests, cluster: Snapshot) -> Sequence[VolcanoJob]:
+    """Return the Volcano jobs of the manifests that the cluster does not have yet."""
     jobs = manifests.objects.all(VolcanoJob)
-    return [job for key, job in jobs.items() if today.get(VolcanoJob, key) is None]
+    return [job for key, job in jobs.items() if cluster.get(VolcanoJob, key) is None]
 
 
 def schedule_new_jobs(applied: Applied) -> list[JobOutcome]:

@@ -1,4 +1,4 @@
-"""CheckReport: the answer to `kschedx check`: what goes wrong if the manifests are applied."""
+"""The report of `kschedx check`."""
 
 from __future__ import annotations
 
@@ -17,53 +17,56 @@ from kschedx.snapshot.snapshot import Source
 
 
 class Affected(Record):
-    """An object with a problem."""
+    """An object that a problem affects."""
 
     object: ObjectName
     place: Source | None
-    """Where it begins in the manifests."""
+    """The position in the manifests at which the object begins."""
     effect: str
-    """Such as "2 of 3 pods get no node"; empty if the problem's message says it all."""
+    """The effect of the problem on this object, such as "2 of 3 pods get no node".
+
+    Empty if the problem's message already says it.
+    """
     amount: int
-    """How much is wrong, such as the number of pods."""
+    """The size of the problem for this object, such as the number of affected pods."""
     command: str
-    """What to run instead."""
+    """The command that renders and checks the object, if it must be rendered first."""
     fingerprint: str
-    """Identifies the finding: stays the same if lines move or the cluster changes."""
+    """A hash that identifies the finding, even if lines move or the cluster changes."""
 
     @property
     def position(self) -> str:
-        """ "web.yaml:12:1"; empty if not known."""
+        """The object's position as text, such as "web.yaml:12:1". Empty if it is unknown."""
         return position(self.place)
 
 
 class Problem(Record):
-    """One cause, and all objects that it affects."""
+    """A problem with one cause, and all objects that it affects."""
 
     rule: str
-    """The kind of finding; rules never change their name."""
+    """The code of the rule, such as "unschedulable". Codes never change."""
     severity: Severity
     message: str
     details: tuple[str, ...]
-    """The explanation, line by line."""
+    """The lines of the explanation."""
     fix: Fix | None
-    """For the first object; it may help the others too."""
+    """The fix for the first object that has one. It may help the other objects too."""
     objects: tuple[Affected, ...]
 
     @property
     def named(self) -> str:
-        """The object, or how many there are."""
+        """The name of the affected object, or the number of objects if there are several."""
         only = len(self.objects) == 1
         return str(self.objects[0].object) if only else counted(len(self.objects), "object")
 
     @property
     def position(self) -> str:
-        """That of the only object."""
+        """The position of the affected object as text. Empty if there are several objects."""
         return self.objects[0].position if len(self.objects) == 1 else ""
 
     @classmethod
     def of(cls, findings: Sequence[Finding]) -> Problem:
-        """`findings`: one or more with the same cause."""
+        """Combine one or more findings with the same cause into one problem."""
         first = findings[0]
         message, details = first.message, first.details
         if len(findings) > 1:
@@ -78,31 +81,31 @@ class Problem(Record):
 
 
 class CheckReport(Report, kw_only=True):
-    """What goes wrong if the manifests are applied."""
+    """The problems that applying the manifests would cause."""
 
     node_count: int
     checked: tuple[Checked, ...]
     findings: tuple[Finding, ...]
-    """One for each object and cause, the worst first."""
+    """The findings, one for each object and cause, the most severe first."""
     fail_on: FailOn = FailOn.ERROR
-    """The check fails if a finding is at least this severe."""
+    """The lowest severity that makes the check fail."""
     accepted: int = 0
-    """Findings that the baseline accepts; they are left out."""
+    """The number of findings that are left out because the baseline accepts them."""
     in_base: int = 0
-    """Findings that are no worse than with the base manifests; they are left out."""
+    """The number of findings that are left out because the base manifests have them too."""
     compared_to_base: bool = False
     not_checked: tuple[ObjectName, ...] = ()
-    """The objects that make pods and were not checked, even if their findings are left out."""
+    """The objects that create pods and were not checked, even if their findings are left out."""
     deleted: tuple[ObjectName, ...] = ()
-    """The objects that only the base has, and that the change deletes."""
+    """The objects that the change deletes because the manifests no longer have them."""
     seem_unchanged: Hidden[tuple[ObjectName, ...]] = ()
     skipped: Hidden[tuple[str, ...]] = ()
-    """The notes on objects that do not matter."""
+    """The notes on input that was skipped because it does not affect scheduling."""
     notes: tuple[str, ...] = ()
 
     @published
     def problems(self) -> tuple[Problem, ...]:
-        """Findings with the same cause are one problem; the worst first."""
+        """The findings grouped by their cause, the most severe first."""
         groups: dict[object, list[Finding]] = {}
         for index, finding in enumerate(self.findings):
             key = (finding.severity, finding.rule, finding.cause) if finding.cause else index
@@ -116,12 +119,12 @@ class CheckReport(Report, kw_only=True):
 
     @published
     def counts(self) -> Mapping[Severity, int]:
-        """Severity -> number of findings."""
+        """The number of findings for each severity."""
         return {s: sum(finding.severity is s for finding in self.findings) for s in Severity}
 
     @published
     def message(self) -> str:
-        """Such as "2 errors and 1 warning in 5 workloads, checked against 12 nodes"."""
+        """A summary, such as "2 errors and 1 warning in 5 workloads, checked against 12 nodes"."""
         from kschedx.gate.rules.not_checked import NotChecked  # slow, and only `check` needs it
 
         new = "new " if self.compared_to_base else ""
@@ -144,7 +147,7 @@ class CheckReport(Report, kw_only=True):
 
     @property
     def deletions(self) -> tuple[str, ...]:
-        """A sentence about `deleted`, if there are any."""
+        """A sentence that names the deleted objects, if there are any."""
         return deletions(self.deleted)
 
     @property
@@ -166,7 +169,7 @@ class CheckReport(Report, kw_only=True):
 
     @property
     def left_out(self) -> tuple[str, ...]:
-        """How many findings are not reported, and why."""
+        """Sentences that say how many findings are not reported, and why."""
         lines = []
         if self.in_base:
             lines.append(f"{counted(self.in_base, 'finding')} no worse than in the base manifests")

@@ -27,24 +27,24 @@ from kschedx.simulate.scenarios.drain.report import BlockedPod, DrainOutcome, Dr
 from kschedx.snapshot.snapshot import key_of
 
 MAX_DRAINED_NODES: Final = 10
-"""So many nodes are drained for each budget, those with the most of its pods first."""
+"""Maximum number of nodes to drain for each budget, starting with the most of its pods."""
 _OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 
 
 class _Budget(Record):
-    """A budget that covers a workload of the manifests."""
+    """A disruption budget that covers a workload of the manifests."""
 
     item: PodDisruptionBudget
     subject: ObjectName
-    """The object that a finding blames: the budget if the manifests hold it."""
+    """The object to report. This is the budget if it is in the manifests, else a workload."""
     targets: tuple[Target, ...]
-    """The workloads of the manifests that it covers."""
+    """The workloads in the manifests that the budget covers."""
     workloads: tuple[Object, ...]
-    """All workloads in the cluster that it covers."""
+    """All workloads that the budget covers, in the cluster or in the manifests."""
 
     @property
     def pods(self) -> int:
-        """How many pods there should be."""
+        """The total number of replicas of the covered workloads."""
         return sum(map(replicas_of, self.workloads))
 
 
@@ -60,7 +60,7 @@ class BlocksDrain(CheckRule):
     )
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
-        yield from self._over_jobs(context.applied)
+        yield from self._budgets_over_jobs(context.applied)
         drains = _Drains(context.applied)
         for key, budget in sorted(_budgets(context.applied).items()):
             if not never_allows(budget.item.spec, budget.pods):
@@ -75,47 +75,50 @@ class BlocksDrain(CheckRule):
             )
             yield Finding(self.code, budget.subject, sentence, about=budget.item.name)
 
-    def _over_jobs(self, applied: Applied) -> Iterator[Finding]:
-        """Budgets that need a number of replicas, and also select the pods of a Job, which has none.
+    def _budgets_over_jobs(self, applied: Applied) -> Iterator[Finding]:
+        """Report budgets that need a replica count but select the pods of a Job, which has none.
 
         Upstream: pkg/controller/disruption/disruption.go getExpectedScale (v1.35.4).
         """
         budgets = applied.with_non_workloads.all(PodDisruptionBudget)
         index = BudgetIndex(budgets, ())
-        own = {ObjectName.of(budget) for budget in applied.manifest_budgets}
-        ours: dict[ObjectName, Object] = {
+        in_manifests = {ObjectName.of(budget) for budget in applied.manifest_budgets}
+        new_jobs: dict[ObjectName, Object] = {
             t.shown: t.item for t in applied.targets if isinstance(t.item, Job)
         }
-        ours |= {ObjectName.of(hook.item): hook.item for hook in applied.delivery.manifests.hooks}
-        stored = applied.with_non_workloads.all(Job).values() if own else ()
+        new_jobs |= {
+            ObjectName.of(hook.item): hook.item for hook in applied.delivery.manifests.hooks
+        }
+        stored = applied.with_non_workloads.all(Job).values() if in_manifests else ()
         jobs = {
             ObjectName(*(owner_of(job.metadata) or Owner.of(job))): job for job in stored
-        } | ours
+        } | new_jobs
         selected: dict[str, list[ObjectName]] = {}
         for name, job in jobs.items():
             for key in index.of(_pod_like(job)) if isinstance(job, Job) else ():
-                if name in ours or ObjectName.of(budgets[key]) in own:
+                if name in new_jobs or ObjectName.of(budgets[key]) in in_manifests:
                     selected.setdefault(key, []).append(name)
         for key, names in sorted(selected.items()):
             spec, budget = budgets[key].spec, ObjectName.of(budgets[key])
             if spec.max_unavailable is not None or isinstance(spec.min_available, str):
                 sentence = (
-                    f"{'it' if budget in own else budget} also selects the pods of "
+                    f"{'it' if budget in in_manifests else budget} also selects the pods of "
                     f"{listed(sorted(map(str, names)))}: with {rule(spec)} it allows no eviction while "
                     f"one of them exists, finished or not"
                 )
-                subject = budget if budget in own else names[0]
+                subject = budget if budget in in_manifests else names[0]
                 yield Finding(self.code, subject, sentence, about=f"jobs {budget.name}")
 
     def _blocked_nodes(self, budget: _Budget, drains: _Drains, key: str) -> Iterator[Finding]:
-        """Nodes on which pods stay because of the budget."""
+        """Report the nodes that cannot be drained because this budget blocks an eviction."""
         if any(target.change == CHANGED for target in budget.targets):
             return  # where its pods are is known only after the rollout
-        there = drains.uncertain(budget)
+        pods_by_node = drains.pods_over_allowance(budget)
         blocked: dict[str, list[BlockedPod]] = {}
-        for node in sorted(there, key=lambda node: (-there[node], node))[:MAX_DRAINED_NODES]:
+        fullest_first = sorted(pods_by_node, key=lambda node: (-pods_by_node[node], node))
+        for node in fullest_first[:MAX_DRAINED_NODES]:
             run = drains.run(node)
-            stay = [each for each in run.blocked if key in each.budgets]
+            stay = [pod for pod in run.blocked if key in pod.budgets]
             if stay and run.outcome is DrainOutcome.STUCK:
                 blocked[node] = stay
         if not blocked:
@@ -123,7 +126,8 @@ class BlocksDrain(CheckRule):
         worst = max(blocked, key=lambda node: (len(blocked[node]), node))
         sentence = f"{worst} cannot be drained: {blocked[worst][0].message}"
         lines = [
-            f"{node}: {part_of(len(stay), there[node], 'pod')} {'stays' if len(stay) == 1 else 'stay'}"
+            f"{node}: {part_of(len(stay), pods_by_node[node], 'pod')} "
+            f"{'stays' if len(stay) == 1 else 'stay'}"
             for node, stay in sorted(blocked.items())
         ]
         details = (*drains.run(worst).held_by, *lines)
@@ -132,13 +136,13 @@ class BlocksDrain(CheckRule):
 
 
 def _pod_like(item: Object) -> Pod:
-    """A pod with the namespace and the labels of a workload's pods."""
+    """Return an empty pod with the namespace and the labels of the workload's pods."""
     labels = template_of(item).metadata.labels
     return Pod(metadata=ObjectMeta(namespace=item.namespace, labels=labels))
 
 
 def _budgets(applied: Applied) -> dict[str, _Budget]:
-    """Budgets of the manifests, and others that cover a workload that the manifests change."""
+    """Return the budgets that are in the manifests or cover a workload that they change."""
     index = BudgetIndex(applied.with_non_workloads.all(PodDisruptionBudget), ())
     targets = {target.owner: target for target in applied.targets}
     items = [target.item for target in applied.targets]
@@ -152,7 +156,7 @@ def _budgets(applied: Applied) -> dict[str, _Budget]:
         if replicas_of(item) and not isinstance(item, Job):
             for key in index.of(_pod_like(item)):
                 covered.setdefault(key, []).append(item)
-    own = {ObjectName.of(budget) for budget in applied.manifest_budgets}
+    in_manifests = {ObjectName.of(budget) for budget in applied.manifest_budgets}
     budgets = {}
     for key, workloads in covered.items():
         of_manifests = [targets[o] for item in workloads if (o := Owner.of(item)) in targets]
@@ -161,8 +165,8 @@ def _budgets(applied: Applied) -> dict[str, _Budget]:
         ]
         item = applied.with_non_workloads.all(PodDisruptionBudget)[key]
         name = ObjectName.of(item)
-        if name in own or changed:
-            subject = name if name in own else of_manifests[0].shown
+        if name in in_manifests or changed:
+            subject = name if name in in_manifests else of_manifests[0].shown
             budgets[key] = _Budget(item, subject, tuple(of_manifests), tuple(workloads))
     return budgets
 
@@ -172,14 +176,14 @@ def _is_smaller(target: Target) -> bool:
 
 
 class _Drains:
-    """The cluster after the manifests, with one of its nodes drained."""
+    """Simulates and caches the drains of single nodes after the manifests are applied."""
 
     def __init__(self, applied: Applied) -> None:
         self._applied = applied
         self._runs: dict[str, DrainRun] = {}
 
-    def uncertain(self, budget: _Budget) -> Counter[str]:
-        """How many pods of the budget each node has, without nodes from which all may go at once."""
+    def pods_over_allowance(self, budget: _Budget) -> Counter[str]:
+        """Count the budget's pods on each node that has more than may be evicted at once."""
         state = self._applied.control_plane.initial_state(self._applied.after)
         index, spec = state.budgets, budget.item.spec
         pods = [state.pods[key] for key in index.pods.get(key_of(budget.item), ())]
@@ -188,11 +192,11 @@ class _Drains:
         allowed = health(spec, healthy, budget.pods).allowed
         if any(is_one_per_node(live.pod) or len(index.of(live.pod)) > 1 for live in pods):
             allowed = 0  # the API server refuses every eviction, whatever the numbers say
-        there = Counter(live.node for live in pods)
-        return Counter({node: count for node, count in there.items() if count > allowed})
+        pods_by_node = Counter(live.node for live in pods)
+        return Counter({node: count for node, count in pods_by_node.items() if count > allowed})
 
     def run(self, node: str) -> DrainRun:
-        """How its drain goes; it is simulated once for all budgets."""
+        """Return the result of draining this node. Each node is simulated only once."""
         if node not in self._runs:
             plan = Maintenance(self._applied.control_plane, self._applied.after, (node,), _OPTIONS)
             self._runs[node] = describe(plan.simulate())

@@ -1,4 +1,4 @@
-"""The rule cannot-lose-a-node: pods without a place if their node is lost."""
+"""The rule cannot-lose-a-node: pods that fit no other node if their node is lost."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from kschedx.simulate.scenarios.drain.node_loss import lose
 
 
 class _Loss(Record):
-    """What the loss of one node does to a workload."""
+    """The effect that the loss of one node has on one workload."""
 
     node: str
     pods: int
-    """Its pods on the node."""
+    """The number of the workload's pods on the lost node."""
     unplaced: int
-    """Those that get no other node."""
+    """The number of lost pods whose replacement gets no node."""
 
 
 class CannotLoseANode(CheckRule):
@@ -53,16 +53,19 @@ class CannotLoseANode(CheckRule):
 
 
 def _losses(applied: Applied, node: str) -> Iterator[tuple[ObjectName, _Loss]]:
-    """The workloads of the manifests with pods on the node, if controllers recreate them."""
-    there: dict[ObjectName, Target] = {}
+    """Simulate the loss of the node, and yield its effect on each workload of the manifests.
+
+    Bare pods and DaemonSets are left out, because their pods do not move to another node.
+    """
+    on_node: dict[ObjectName, Target] = {}
     for pod in applied.world.cluster.nodes[node].pods:
         target = applied.by_pod.get(pod.key)
         if target is not None and not isinstance(target.item, Pod | DaemonSet):
-            there[target.shown] = target
-    if not there:
+            on_node[target.shown] = target
+    if not on_node:
         return
     after = lose(applied.control_plane, applied.after, node)
-    for subject, target in there.items():
+    for subject, target in on_node.items():
         before = [live for live in applied.pods(target) if live.active]
         here = sum(live.node == node for live in before)
         new = after.pods_of_workload(target.owner)

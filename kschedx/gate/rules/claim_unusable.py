@@ -20,7 +20,7 @@ class ClaimUnusable(CheckRule):
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
         for pending in context.new_pods.pending:
-            if pending.rejected and pending.diagnosis.by_volumes:
+            if pending.rejected and pending.diagnosis.blocked_by_volumes:
                 yield context.new_pods.no_node_finding(self.code, pending)
         for blocked in context.new_pods.blocked_volumes:
             if not blocked.volume.driver:

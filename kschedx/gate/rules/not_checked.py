@@ -1,4 +1,4 @@
-"""The rule not-checked: what could not be decided."""
+"""The rule not-checked: objects for which the check could not reach a verdict."""
 
 from __future__ import annotations
 

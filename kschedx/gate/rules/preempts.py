@@ -51,7 +51,7 @@ class Preempts(CheckRule):
 
 
 def _left_pending(applied: Applied, victims: Collection[str]) -> Iterator[str]:
-    """Successors of evicted pods that have no node at the end."""
+    """Yield a line that names the replacements of evicted pods that stay Pending, if any."""
     world = applied.world
     owners = {
         event.pod.owner

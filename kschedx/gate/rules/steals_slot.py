@@ -1,4 +1,4 @@
-"""The rule steals-slot: a waiting pod that takes the room of a rolling set."""
+"""The rule steals-slot: a new pod that takes the resources which a rollout frees."""
 
 from __future__ import annotations
 

@@ -35,7 +35,9 @@ class Unschedulable(CheckRule):
 
     def _pending_pods(self, new_pods: NewPods) -> Iterator[Finding]:
         applied = new_pods.applied
-        rejected = (p for p in new_pods.pending if p.rejected and not p.diagnosis.by_volumes)
+        rejected = (
+            p for p in new_pods.pending if p.rejected and not p.diagnosis.blocked_by_volumes
+        )
         for index, pending in enumerate(rejected):
             fix = None
             if applied.with_fixes and index < MAX_FIX_SEARCHES:
