@@ -39,8 +39,8 @@ PLATFORMS: Final = {
     # as Go and krew name them: as wheels name them
     "linux-amd64": ("manylinux2014_x86_64", "manylinux_2_17_x86_64", "manylinux_2_28_x86_64"),
     "linux-arm64": ("manylinux2014_aarch64", "manylinux_2_17_aarch64", "manylinux_2_28_aarch64"),
-    "darwin-amd64": ("macosx_12_0_x86_64",),
-    "darwin-arm64": ("macosx_12_0_arm64",),
+    "darwin-amd64": ("macosx_15_0_x86_64",),
+    "darwin-arm64": ("macosx_15_0_arm64",),
 }
 UNUSED: Final = {"aiohttp", "aiohttp-retry"}
 """Only the asynchronous half of the Kubernetes client imports them; kschedx does not."""

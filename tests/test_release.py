@@ -98,6 +98,15 @@ def test_the_single_file_needs_only_python(dist: Path, home: Path, screen: str) 
     assert [path.name for path in home.iterdir()] == [".cache"]
 
 
+def test_the_single_file_loads_re2(dist: Path, home: Path) -> None:
+    ran(dist / f"kschedx-{__version__}-{HERE}.pyz", "--version", home=home)
+    folder = next((home / ".cache" / "kschedx").iterdir())
+    code = "from kschedx.cel.regex import find; print(find('[0-9]+', 'A100'))"
+    code = f"import sys; sys.path.insert(0, {str(folder)!r}); {code}"
+
+    assert ran(Path(python()), "-I", "-c", code, home=home) == (0, "100\n", "")
+
+
 def test_the_single_file_runs_on_the_other_python(dist: Path, home: Path, screen: str) -> None:
     other = os.environ.get("KSCHEDX_OTHER_PYTHON", "")
     if not other:

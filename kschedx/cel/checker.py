@@ -12,7 +12,7 @@ from typing import Final
 from kschedx.cel import strings, tree
 from kschedx.cel.errors import Mistake
 from kschedx.cel.functions import FUNCTIONS, SINCE, Overload
-from kschedx.cel.regex import PatternError, compiled
+from kschedx.cel.regex import PatternError, compile_pattern
 from kschedx.cel.tree import Call, Fold, ListOf, Literal, MapOf, Name, Node, Select
 from kschedx.cel.types import (
     BOOL,
@@ -252,7 +252,7 @@ class Checker:
         match node:
             case Call(function="matches", args=(Literal(value=str() as pattern) as arg, *_)):
                 try:
-                    compiled(pattern)
+                    compile_pattern(pattern)
                 except PatternError:
                     self.mistake(arg, "invalid matches argument")
             case Call(function="format", target=Literal(value=str() as text), args=(ListOf(),)):

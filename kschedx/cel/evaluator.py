@@ -306,7 +306,7 @@ class Planner:
                 return lambda scope: BINARY["@in"](args[0](scope), args[1](scope))
         pattern = self.constant(nodes[1]) if function in _PATTERNS else None
         if pattern:
-            self.now(lambda: regex.compiled(str(pattern[0])))
+            self.now(lambda: regex.compile_pattern(str(pattern[0])))
         return _applied(function, overloads, args, texts_only=bool(pattern))
 
     def grows(self, node: Call) -> bool:

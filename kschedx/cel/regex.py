@@ -1,546 +1,207 @@
-r"""Regular expressions as RE2 takes them, matched in time proportional to pattern times text.
+r"""Go's regular expressions, matched by RE2 in linear time, with Go's error texts.
 
-Python's own engine tries one way after the other, and some patterns make it try for hours. This
-one follows all ways at once.
-
-Upstream: Go regexp/syntax/parse.go, regexp/exec.go (1.26).
-Differences: `\p{Greek}` and other scripts are not evaluated, only categories such as `\p{Lu}`.
+Upstream: Go regexp/syntax/parse.go, regexp/regexp.go (1.26).
+Differences: other spellings of Unicode classes, such as `\p{Letter}` or `\p{greek}`, are not
+evaluated. `\p{C}` lacks the unassigned characters. RE2 has its own version of Unicode.
 """
 
 from __future__ import annotations
 
-import unicodedata
+import re
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
-from typing import Final, NamedTuple
+from itertools import islice
+from typing import Any, Final
 
 from kschedx.cel.errors import NotEvaluatedError
 
-_MOST_PARTS: Final = 50_000
-_MOST_STEPS: Final = 5_000_000
-_MOST_REPEATS: Final = 1000
-_LAST: Final = 0x10FFFF
-_PERL: Final = {
-    "d": ("09",),
-    "s": ("\t\n", "\f\r", "  "),
-    "w": ("09", "AZ", "__", "az"),
+_MAX_SIZE: Final = 50_000
+"""Maximum length of a pattern, also with its repetitions written out."""
+_MAX_REPEATS: Final = 1000
+_MAX_DEPTH: Final = 249
+"""Maximum depth of groups. Go rejects a syntax tree of 1,000 levels; a group adds up to 4."""
+_MAX_STEPS: Final = 500_000_000
+"""Maximum of instructions times bytes of text, which bounds the work of RE2."""
+_TOO_LARGE: Final = "a regular expression is too large for kschedx"
+_MISSING_PARENTHESIS: Final = "missing closing )"
+_INVALID_RANGE: Final = "invalid character class range"
+_GO_PROBLEMS: Final = {
+    "bad repetition operator": "invalid nested repetition operator",
+    "invalid named capture group": "invalid named capture",
+    "invalid perl operator": "invalid or unsupported Perl syntax",
+    "invalid repetition size": "invalid repeat count",
+    "missing )": _MISSING_PARENTHESIS,
+    "missing ]": "missing closing ]",
+    "no argument for repetition operator": "missing argument to repetition operator",
+    "trailing \\": "trailing backslash at end of expression",
 }
-_POSIX: Final = {
-    "alnum": ("09", "AZ", "az"),
-    "alpha": ("AZ", "az"),
-    "ascii": ("\0\x7f",),
-    "blank": ("\t\t", "  "),
-    "cntrl": ("\0\x1f", "\x7f\x7f"),
-    "digit": ("09",),
-    "graph": ("!~",),
-    "lower": ("az",),
-    "print": (" ~",),
-    "punct": ("!/", ":@", "[`", "{~"),
-    "space": ("\t\r", "  "),
-    "upper": ("AZ",),
-    "word": ("09", "AZ", "az", "__"),
-    "xdigit": ("09", "AF", "af"),
+"""Go's wording of RE2's errors, where the two differ."""
+_TOKEN: Final = r"""(?sax)
+      (?P<modifier> [*+?] | \(\? [-imsU]* \) | \\Q\\E )
+    | \\Q .*? (?: \\E | \Z )
+    | \[ \^? \]? (?: \[:\^?[a-z]+:\] | \\. | [^\]] )*+ \]?
+    | \\[pPx]\{ [^}]* \}?
+    | (?P<escape> \\C )
+    | \\.
+    | (?P<name> \(\?P?< (?! \w+> | \Z ) [^>]* >? )
+    | (?P<count> \{ (?P<min> 0 | [1-9]\d* ) (?: , (?P<max> 0 | [1-9]\d* )? )? \} )
+    | (?P<open> \( )
+    | (?P<close> \) )
+    | .
+"""
+"""One token of a pattern. A class in brackets and a quoted text are one token each."""
+_INVALID_IN_GO: Final = {
+    "escape": "invalid escape sequence",
+    "name": "invalid named capture",
+    "count": "invalid repeat count",
 }
-_CONTROL: Final = dict(zip("aftnrv", "\a\f\t\n\r\v", strict=True))
-_CATEGORIES: Final = frozenset(
-    [
-        "C",
-        "Cc",
-        "Cf",
-        "Co",
-        "Cs",
-        "L",
-        "Ll",
-        "Lm",
-        "Lo",
-        "Lt",
-        "Lu",
-        "M",
-        "Mc",
-        "Me",
-        "Mn",
-        "N",
-        "Nd",
-        "Nl",
-        "No",
-        "P",
-        "Pc",
-        "Pd",
-        "Pe",
-        "Pf",
-        "Pi",
-        "Po",
-        "Ps",
-        "S",
-        "Sc",
-        "Sk",
-        "Sm",
-        "So",
-        "Z",
-        "Zl",
-        "Zp",
-        "Zs",
-    ]
-)
-_OCTAL: Final = "01234567"
 
 
 class PatternError(Exception):
-    """The pattern is not valid; str() is upstream's text."""
+    """An invalid pattern. str() is Go's error text."""
 
     def __init__(self, problem: str, part: str) -> None:
         super().__init__(f"error parsing regexp: {problem}: `{part}`")
+        self.problem = problem
+        self.part = part
 
 
-class _Class(NamedTuple):
-    """Characters: ranges, categories and classes of their own, or everything else."""
-
-    ranges: tuple[tuple[int, int], ...] = ()
-    categories: tuple[str, ...] = ()
-    others: tuple[_Class, ...] = ()
-    negated: bool = False
-    any_case: bool = False
-
-    def has(self, character: str) -> bool:
-        if self.any_case:
-            plain = self._replace(any_case=False, negated=False)
-            lower, upper = character.lower(), character.upper()
-            forms = {character, lower, upper, upper.lower(), lower.upper()}
-            return any(plain.has(form) for form in forms if len(form) == 1) is not self.negated
-        code = ord(character)
-        found = any(low <= code <= high for low, high in self.ranges)
-        if not found and self.categories:
-            found = unicodedata.category(character).startswith(self.categories)
-        return (found or any(other.has(character) for other in self.others)) is not self.negated
+@lru_cache(maxsize=64)  # each may take 8 MB
+def compile_pattern(pattern: str) -> Any:
+    """Return RE2's program for a pattern. Raises PatternError, NotEvaluatedError."""
+    if len(pattern) > _MAX_SIZE:
+        raise NotEvaluatedError(_TOO_LARGE)
+    tokens = list(re.finditer(_TOKEN, pattern))
+    try:
+        _check_go_syntax(tokens)
+        too_large = _expanded_size(tokens) > _MAX_SIZE  # RE2 may need minutes to compile it
+        program = _compile_with_re2(pattern, only_parse=too_large)
+    except PatternError as error:
+        if error.problem == _INVALID_RANGE and _may_be_go_class(error.part):
+            unknown = f"kschedx does not know the characters of {error.part[:64]}"
+            raise NotEvaluatedError(unknown) from None
+        raise
+    if program is None:
+        raise NotEvaluatedError(_TOO_LARGE)
+    return program
 
 
-class _Part(NamedTuple):
-    """A piece of a pattern: "class", "assert", "all of", "one of" or "repeat"."""
-
-    kind: str
-    of: tuple[_Part, ...] = ()
-    characters: _Class = _Class()
-    name: str = ""
-    least: int = 0
-    most: int | None = None
-    greedy: bool = True
-
-
-_EMPTY: Final = _Part("all of")
-
-
-class _Parser:
-    def __init__(self, pattern: str) -> None:
-        self.pattern = pattern
-        self.at = 0
-        self.flags = ""
-
-    @property
-    def rest(self) -> str:
-        return self.pattern[self.at :]
-
-    def take(self, text: str) -> bool:
-        found = self.pattern.startswith(text, self.at)
-        self.at += len(text) if found else 0
-        return found
-
-    def everything(self) -> _Part:
-        part = self.alternatives()
-        if self.at < len(self.pattern):
-            raise PatternError("unexpected )", self.pattern)
-        return part
-
-    def alternatives(self) -> _Part:
-        flags, options = self.flags, [self.sequence()]
-        while self.take("|"):
-            options.append(self.sequence())
-        self.flags = flags
-        return options[0] if len(options) == 1 else _Part("one of", tuple(options))
-
-    def sequence(self) -> _Part:
-        parts: list[_Part] = []
-        while self.at < len(self.pattern) and self.pattern[self.at] not in "|)":
-            part = self.atom()
-            if part is not None:
-                parts.append(self.repeated(part))
-        return parts[0] if len(parts) == 1 else _Part("all of", tuple(parts))
-
-    def atom(self) -> _Part | None:
-        """The next piece; None for flags such as (?i), which are none."""
-        start, character = self.at, self.pattern[self.at]
-        self.at += 1
-        match character:
-            case "(":
-                return self.group(start)
-            case "[":
-                return _Part("class", characters=self.bracket(start))
-            case ".":
-                line_end = () if "s" in self.flags else ((10, 10),)
-                return _Part("class", characters=_Class(line_end, negated=True))
-            case "^":
-                return _Part("assert", name="line start" if "m" in self.flags else "start")
-            case "$":
-                return _Part("assert", name="line end" if "m" in self.flags else "end")
-            case "*" | "+" | "?":
-                raise PatternError("missing argument to repetition operator", character)
-            case "\\":
-                return self.escaped()
-        return self.literal(character)
-
-    def literal(self, character: str) -> _Part:
-        code = ord(character)
-        return _Part("class", characters=_Class(((code, code),), any_case="i" in self.flags))
-
-    def escaped(self) -> _Part:
-        if self.take("Q"):
-            text, _, _ = self.rest.partition("\\E")
-            self.at = min(self.at + len(text) + 2, len(self.pattern))
-            return _Part("all of", tuple(map(self.literal, text)))
-        names = {"A": "start", "z": "end", "b": "word edge", "B": "no word edge"}
-        if self.rest[:1] in names:
-            self.at += 1
-            return _Part("assert", name=names[self.pattern[self.at - 1]])
-        characters = self.escaped_class()
-        if characters:
-            return _Part("class", characters=characters)
-        return self.literal(self.escaped_character())
-
-    def escaped_class(self) -> _Class | None:
-        r"""`\d`, `\W`, `\p{Lu}` and the like, after the backslash."""
-        letter = self.rest[:1]
-        if letter.lower() in _PERL:
-            self.at += 1
-            return _ranges(_PERL[letter.lower()], negated=letter.isupper())
-        if letter not in ("p", "P"):
-            return None
-        start = self.at - 1
-        self.at += 1
-        name = self.rest[:1]
-        self.at += 1
-        if name == "{":
-            name, closed, _ = self.rest.partition("}")
-            self.at += len(name) + 1
-            if not closed:
-                raise PatternError("invalid character class range", self.pattern[start:])
-        negated = (letter == "P") is not name.startswith("^")
-        name = name.removeprefix("^")
-        if name == "Any":
-            return _Class(((0, _LAST),), negated=negated)
-        if name in _CATEGORIES:
-            return _Class(categories=(name,), negated=negated, any_case="i" in self.flags)
-        if name.isalpha() and len(name) > 2:  # noqa: PLR2004 - longer than a category
-            raise NotEvaluatedError(f"kschedx does not know the characters of \\p{{{name[:60]}}}")
-        raise PatternError("invalid character class range", self.pattern[start : self.at])
-
-    def escaped_character(self) -> str:
-        """One character, after the backslash."""
-        start = self.at - 1
-        character = self.rest[:1]
-        if not character:
-            raise PatternError("trailing backslash at end of expression", "")
-        self.at += 1
-        following = self.rest[:1]
-        if character in _CONTROL:
-            return _CONTROL[character]
-        if character in _OCTAL and (character == "0" or (following and following in _OCTAL)):
-            digits = character
-            while len(digits) < 3 and self.rest[:1] and self.rest[0] in _OCTAL:  # noqa: PLR2004
-                digits += self.rest[0]
-                self.at += 1
-            return chr(int(digits, 8))
-        if character == "x":
-            if following == "{":
-                digits, closed, _ = self.rest[1:].partition("}")
-                self.at += len(digits) + 2
-            else:
-                digits, closed = self.rest[:2], "}"
-                self.at += 2
-            hexadecimal = set(digits) <= set("0123456789abcdefABCDEF")
-            least = 1 if following == "{" else 2
-            if closed and hexadecimal and least <= len(digits) and int(digits, 16) <= _LAST:
-                return chr(int(digits, 16))
-            raise PatternError("invalid escape sequence", self.pattern[start : self.at])
-        if character.isascii() and not character.isalnum():
-            return character
-        raise PatternError("invalid escape sequence", f"\\{character}")
-
-    def group(self, start: int) -> _Part | None:
-        outer = self.flags
-        if self.take("?"):
-            if self.take("P<") or self.take("<"):
-                name, closed, _ = self.rest.partition(">")
-                self.at += len(name) + 1
-                if not closed or not name or not name.replace("_", "a").isalnum():
-                    raise PatternError("invalid named capture", self.pattern[start : self.at])
-            elif self.new_flags(start):
-                return None
-        part = self.alternatives()
-        self.flags = outer
-        if not self.take(")"):
-            raise PatternError("missing closing )", self.pattern)
-        return part
-
-    def new_flags(self, start: int) -> bool:
-        """Reads "i-s:" or "i)". Whether it was the latter, for the rest of the group."""
-        on, seen = True, False
-        while True:
-            letter = self.rest[:1]
-            self.at += 1
-            if letter and letter in "imsU":
-                self.flags = self.flags.replace(letter, "") + (letter if on else "")
-                seen = True
-            elif letter == "-" and on:
-                on, seen = False, False
-            elif letter and letter in ":)" and (on or seen):
-                return letter == ")"
-            else:
-                raise PatternError(
-                    "missing closing )" if not letter else "invalid or unsupported Perl syntax",
-                    self.pattern if not letter else self.pattern[start : self.at],
-                )
-
-    def bracket(self, start: int) -> _Class:
-        negated = self.take("^")
-        ranges: list[tuple[int, int]] = []
-        others: list[_Class] = []
-        first = True
-        while first or not self.rest.startswith("]"):
-            if self.at >= len(self.pattern):
-                raise PatternError("missing closing ]", self.pattern[start:])
-            first = False
-            name, closed, _ = self.rest[2:].partition(":]")
-            if closed and self.rest.startswith("[:"):
-                self.at += len(name) + 4
-                if name.removeprefix("^") not in _POSIX:
-                    raise PatternError("invalid character class range", f"[:{name}:]")
-                others.append(_ranges(_POSIX[name.removeprefix("^")], negated=name.startswith("^")))
+def _check_go_syntax(tokens: Iterable[re.Match[str]]) -> None:
+    """Raise Go's error if the first mistake is one that RE2 accepts or reports differently."""
+    for token in tokens:
+        if token.lastgroup == "count":
+            low, high = _bounds(token)
+            if low <= high <= _MAX_REPEATS:
                 continue
-            if self.take("\\"):
-                characters = self.escaped_class()
-                if characters:
-                    others.append(characters)
-                    continue
-                self.at -= 1
-            ranges.append(self.span())
-        self.at += 1
-        any_case = "i" in self.flags
-        return _Class(tuple(ranges), (), tuple(others), negated=negated, any_case=any_case)
-
-    def span(self) -> tuple[int, int]:
-        """ "a" or "a-z" in brackets."""
-        start = self.at
-        low = high = self.one()
-        if self.rest.startswith("-") and self.rest[1:2] not in ("", "]"):
-            self.at += 1
-            high = self.one()
-            if high < low:
-                raise PatternError("invalid character class range", self.pattern[start : self.at])
-        return low, high
-
-    def one(self) -> int:
-        if self.take("\\"):
-            return ord(self.escaped_character())
-        self.at += 1
-        return ord(self.pattern[self.at - 1])
-
-    def repeated(self, part: _Part) -> _Part:
-        """The part with the operators behind it: `*`, `+?`, `{2,5}`."""
-        before = None
-        while bounds := self.bounds():
-            operator_start, least, most = bounds
-            greedy = self.take("?") is ("U" in self.flags)
-            if before is not None:
-                operators = self.pattern[before : self.at]
-                raise PatternError("invalid nested repetition operator", operators)
-            before = operator_start
-            if max(least, most or 0) * _repeats(part) > _MOST_REPEATS:
-                text = self.pattern[operator_start : self.at]
-                raise PatternError("invalid repeat count", text)
-            part = _Part("repeat", (part,), least=least, most=most, greedy=greedy)
-        return part
-
-    def bounds(self) -> tuple[int, int, int | None] | None:
-        start, operator = self.at, self.rest[:1]
-        simple = {"*": (0, None), "+": (1, None), "?": (0, 1)}
-        if operator in simple:
-            self.at += 1
-            return start, *simple[operator]
-        if operator != "{":
-            return None
-        text, closed, _ = self.rest[1:].partition("}")
-        least, comma, most = text.partition(",")
-        numbers = [number for number in (least, most) if number]
-        if not closed or not least or not all(n.isascii() and n.isdecimal() for n in numbers):
-            return None  # "{" is an ordinary character then
-        if any(len(number) > 1 and number[0] == "0" for number in numbers):
-            return None
-        self.at += len(text) + 2
-        low = int(least[:5])
-        high = int(most[:5]) if most else None if comma else low
-        if max(low, high or 0) > _MOST_REPEATS or (high is not None and high < low):
-            raise PatternError("invalid repeat count", f"{{{text}}}")
-        return start, low, high
+        if token.lastgroup in _INVALID_IN_GO:
+            if _problem_of(token.string[: token.start()]) in (None, _MISSING_PARENTHESIS):
+                raise PatternError(_INVALID_IN_GO[token.lastgroup], token[0])
+            return
 
 
-def _ranges(pairs: tuple[str, ...], *, negated: bool) -> _Class:
-    return _Class(tuple((ord(pair[0]), ord(pair[1])) for pair in pairs), negated=negated)
+def _bounds(count: re.Match[str]) -> tuple[int, int]:
+    """Return the numbers of a repetition such as `{2,5}`. Five digits show that one is too large."""
+    return int(count["min"][:5]), int((count["max"] or count["min"])[:5])
 
 
-def _repeats(part: _Part) -> int:
-    """How often the most repeated piece of a part is repeated."""
-    inner = max(map(_repeats, part.of), default=1)
-    return inner * max(part.least, part.most or 0, 1)
-
-
-class _Step(NamedTuple):
-    """An instruction: go to one or two others, or on to the next under a condition."""
-
-    kind: str  # "class", "assert", "go" or "match"
-    characters: _Class = _Class()
-    name: str = ""
-    to: tuple[int, ...] = ()
-    """In the order in which they are preferred."""
-
-
-class Pattern:
-    """A compiled pattern."""
-
-    def __init__(self, pattern: str) -> None:
-        self.steps: list[_Step] = []
-        self.add(_Parser(pattern).everything())
-        self.steps.append(_Step("match"))
-
-    def add(self, part: _Part) -> None:
-        """Append the instructions for a part."""
-        steps = self.steps
-        if len(steps) > _MOST_PARTS:
-            raise NotEvaluatedError("a regular expression is too large for kschedx")
-        if part.kind in ("class", "assert"):
-            steps.append(_Step(part.kind, part.characters, part.name))
-        elif part.kind == "all of":
-            for each in part.of:
-                self.add(each)
-        elif part.kind == "one of":
-            jumps = []
-            for each in part.of[:-1]:
-                split = self.hole()
-                self.add(each)
-                jumps.append(self.hole())
-                steps[split] = _Step("go", to=(split + 1, len(steps)))
-            self.add(part.of[-1])
-            for jump in jumps:
-                steps[jump] = _Step("go", to=(len(steps),))
+def _expanded_size(tokens: Iterable[re.Match[str]]) -> int:
+    """Count the tokens with repetitions written out. Raises NotEvaluatedError for deep groups."""
+    size, last_start = 0, 0
+    group_starts: list[int] = []
+    for token in tokens:
+        if token.lastgroup == "count":
+            low, high = _bounds(token)
+            size += (size - last_start) * max(high - 1, 0) + max(high - low, 0)
+        elif token.lastgroup == "open":
+            group_starts.append(size)
+        elif token.lastgroup == "close" and group_starts:
+            last_start = group_starts.pop()
+        elif token.lastgroup == "modifier":  # a repetition after it repeats what is before it
+            size += 1
         else:
-            self.repeat(part)
-
-    def hole(self) -> int:
-        """The number of an instruction that is written later."""
-        self.steps.append(_Step("go"))
-        return len(self.steps) - 1
-
-    def repeat(self, part: _Part) -> None:
-        endless = part.most is None
-        for _ in range(part.least - 1 if endless else part.least):
-            self.add(part.of[0])
-        splits = []
-        for _ in range(part.least == 0 if endless else (part.most or 0) - part.least):
-            splits.append(self.hole())
-            if not endless:
-                self.add(part.of[0])
-        if endless:
-            again = len(self.steps)
-            self.add(part.of[0])
-            to = (again, len(self.steps) + 1)
-            self.steps.append(_Step("go", to=to if part.greedy else to[::-1]))
-        for split in splits:
-            to = (split + 1, len(self.steps))
-            self.steps[split] = _Step("go", to=to if part.greedy else to[::-1])
-
-    def search(self, text: str, start: int = 0) -> tuple[int, int] | None:
-        """Where the leftmost match from `start` on begins and ends."""
-        best = None
-        threads: list[tuple[int, int]] = []
-        effort = 0
-        for at in range(start, len(text) + 1):
-            ready: list[tuple[int, int]] = []
-            seen: set[int] = set()
-            if best is None:
-                threads.append((0, at))
-            for step, begin in threads:
-                ready += ((to, begin) for to in self.follow(step, text, at, seen))
-            effort += len(seen) + 1
-            if effort > _MOST_STEPS:
-                raise NotEvaluatedError("a regular expression takes kschedx too long")
-            threads = []
-            for step, begin in ready:
-                instruction = self.steps[step]
-                if instruction.kind == "match":
-                    best = begin, at
-                    break
-                if at < len(text) and instruction.characters.has(text[at]):
-                    threads.append((step + 1, begin))
-            if best is not None and not threads:
-                break
-        return best
-
-    def follow(self, step: int, text: str, at: int, seen: set[int]) -> list[int]:
-        """The steps from here that read a character or match, the preferred ones first."""
-        ready, waiting = [], [step]
-        while waiting:
-            step = waiting.pop()
-            if step in seen:
-                continue
-            seen.add(step)
-            instruction = self.steps[step]
-            if instruction.kind == "go":
-                waiting += reversed(instruction.to)
-            elif instruction.kind != "assert":
-                ready.append(step)
-            elif _holds(instruction.name, text, at):
-                waiting.append(step + 1)
-        return ready
+            last_start = size
+            size += len(token[0]) if token[0].startswith(r"\Q") else 1
+        if len(group_starts) > _MAX_DEPTH:
+            raise NotEvaluatedError("the expression is nested too deeply for kschedx")
+        if size > _MAX_SIZE:
+            break
+    return size
 
 
-def _holds(name: str, text: str, at: int) -> bool:
-    match name:
-        case "start":
-            return at == 0
-        case "end":
-            return at == len(text)
-        case "line start":
-            return at == 0 or text[at - 1] == "\n"
-        case "line end":
-            return at == len(text) or text[at] == "\n"
-    edge = _is_word(text[at - 1 : at] if at else "") is not _is_word(text[at : at + 1])
-    return edge is (name == "word edge")
+def _may_be_go_class(part: str) -> bool:
+    r"""Return whether Go may know a Unicode class that RE2 does not, such as `\p{Letter}`."""
+    unicode_class = re.fullmatch(r"\\[pP]\{?\^?([-A-Za-z_ ]+)\}?", part)
+    if unicode_class is None or ("{" in part) != ("}" in part):
+        return False
+    name = unicode_class[1].capitalize()
+    return len(name) > len("Lu") or name in ("Cn", "Lc") or not _problem_of(f"\\p{{{name}}}")
 
 
-def _is_word(character: str) -> bool:
-    return character.isascii() and (character.isalnum() or character == "_")
+def _problem_of(pattern: str) -> str | None:
+    """Return the kind of error that RE2 finds in a pattern, or None if it is valid."""
+    try:
+        _compile_with_re2(pattern, only_parse=True)
+    except PatternError as error:
+        return error.problem
+    return None
 
 
-@lru_cache(maxsize=256)
-def compiled(pattern: str) -> Pattern:
-    """The pattern, ready to use. Raises PatternError."""
-    return Pattern(pattern)
+def _compile_with_re2(pattern: str, *, only_parse: bool) -> Any:
+    """Return the program; None if it is too large, or with `only_parse`. Raises PatternError."""
+    try:
+        import re2
+    except ImportError as error:  # the single file on a system that is too old for it
+        raise NotEvaluatedError(f"kschedx cannot load google-re2: {error}") from None
+    options = re2.Options()
+    options.log_errors = False
+    options.never_capture = True
+    if only_parse:
+        options.max_mem = 16  # too little for any program
+    re2.purge()  # compile_pattern has the cache
+    try:
+        return re2.compile(_utf8(pattern), options)
+    except re2.error as error:
+        problem, _, part = error.args[0].decode(errors="replace").partition(": ")
+    if problem.startswith("pattern too large"):
+        return None
+    if part in (r"\p", r"\P") and pattern.endswith(part):  # RE2 differs inside of brackets
+        problem = _INVALID_RANGE
+    raise PatternError(_GO_PROBLEMS.get(problem, problem), part)
+
+
+def _utf8(text: str) -> bytes:
+    """Encode a text. A lone surrogate becomes U+FFFD, as in Go's decoder of JSON."""
+    try:
+        return text.encode()
+    except UnicodeEncodeError:
+        return re.sub("[\ud800-\udfff]", "\ufffd", text).encode()
+
+
+def _matches(pattern: str, text: str) -> Iterator[str]:
+    """Yield the successive matches. As in Go, an empty one directly after another is skipped."""
+    program, data = compile_pattern(pattern), _utf8(text)
+    position, last_end, steps = 0, -1, 0
+    while position <= len(data):
+        steps += program.programsize * (len(data) - position)
+        if steps > _MAX_STEPS:
+            raise NotEvaluatedError("a regular expression takes kschedx too long")
+        match = program.search(data, position)
+        if match is None:
+            return
+        begin, end = match.span()
+        # RE2 also finds empty matches between the bytes of one character.
+        inside_character = b"\x80" <= data[begin : begin + 1] < b"\xc0"
+        if not inside_character and end != last_end:
+            yield data[begin:end].decode()
+        position, last_end = max(end, begin + 1), end
 
 
 @lru_cache(maxsize=16384)
-def search(pattern: str, text: str) -> tuple[int, int] | None:
-    """Where the first match begins and ends. Raises PatternError."""
-    return compiled(pattern).search(text)
+def find(pattern: str, text: str) -> str | None:
+    """Return the leftmost match, or None. Raises PatternError, NotEvaluatedError."""
+    return next(_matches(pattern, text), None)
 
 
-def find_all(pattern: str, text: str, most: int) -> list[str]:
-    """The texts of all matches, or the first `most` if that is not negative."""
-    found: list[str] = []
-    at, last_end = 0, -1
-    while at <= len(text) and (most < 0 or len(found) < most):
-        match = compiled(pattern).search(text, at)
-        if match is None:
-            break
-        begin, end = match
-        if end > at or begin != last_end:
-            found.append(text[begin:end])
-        at = end if end > at else at + 1
-        last_end = end
-    return found
+def find_all(pattern: str, text: str, limit: int) -> list[str]:
+    """Return the first `limit` matches, or all of them if `limit` is negative."""
+    return list(islice(_matches(pattern, text), limit if limit >= 0 else None))

@@ -55,17 +55,16 @@ def trim(text: str) -> str:
 
 def matches(text: str, pattern: str) -> bool:
     try:
-        return regex.search(pattern, text) is not None
+        return regex.find(pattern, text) is not None
     except regex.PatternError as error:
         raise EvaluationError(str(error)) from None
 
 
 def find(text: str, pattern: str) -> str:
     try:
-        begin, end = regex.search(pattern, text) or (0, 0)
+        return regex.find(pattern, text) or ""
     except regex.PatternError as error:
         raise EvaluationError(f"Illegal regex: {error}") from None
-    return text[begin:end]
 
 
 def find_all(text: str, pattern: str, most: int = -1) -> list[str]:
