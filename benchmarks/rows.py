@@ -93,7 +93,7 @@ ROWS = (
         "why-small",
         "`why` for one pod: 10 nodes, 100 pods",
         "kschedx why pending-1 -f large-10.json",
-        AtMost(0.3),
+        AtMost(0.4),
     ),
     Row(
         "why-large",

@@ -1,6 +1,5 @@
 """Where the process starts, for `kschedx` and for `python -m kschedx`."""
 
-import gc
 import os
 import sys
 from contextlib import suppress
@@ -14,7 +13,9 @@ def main() -> None:
         with suppress(OSError):  # the usual way reports it
             os.write(1, f"kschedx {__version__}\n".encode())
             return
-    gc.disable()  # until the snapshot is read: none of it becomes garbage
+    from kschedx.cli import garbage_collection
+
+    garbage_collection.pause_until_read()  # before the imports, which make many objects too
     from kschedx.cli.main import run_and_exit
 
     run_and_exit()

@@ -4,7 +4,6 @@
 141 the output pipe was closed. A command returns its exit code, or None for 0.
 """
 
-import gc
 import inspect
 import io
 import os
@@ -21,10 +20,10 @@ import typer.completion
 from kschedx import __version__
 from kschedx.api.errors import EXIT_INPUT_UNUSABLE, EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.words import printable
+from kschedx.cli import garbage_collection
 from kschedx.cli.completion import completion_script
 from kschedx.cli.kubectl_options import as_typer_reads
 from kschedx.cli.options import VERBOSE, HelpCommand, Verbose
-from kschedx.cli.plain_values import take_plain_values
 
 EXIT_INTERRUPTED: Final = 130
 EXIT_PIPE_CLOSED: Final = 141
@@ -44,8 +43,6 @@ COMMANDS: Final = (
     "mcp",
 )
 """Each is a function in a module of its name."""
-
-take_plain_values()
 
 app = typer.Typer(
     add_completion=False,  # its script for zsh evaluates the names that it is offered
@@ -125,7 +122,7 @@ def run_and_exit() -> NoReturn:
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # for terminals that only support ASCII
     code = run(sys.argv[1:], program=_program_name())
-    gc.freeze()  # so that Python does not look for garbage when it ends
+    garbage_collection.skip_collection_at_exit()
     sys.exit(code)  # noqa: TID251 - the one place that exits
 
 

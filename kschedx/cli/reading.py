@@ -1,7 +1,6 @@
 """From the options of a command to a snapshot and the schedulers to replay."""
 
 import enum
-import gc
 import math
 import stat
 import sys
@@ -10,10 +9,11 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import asdict
 from fractions import Fraction
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from kschedx.api.errors import EXIT_USAGE, KschedxError, UsageError
 from kschedx.api.words import printable
+from kschedx.cli import garbage_collection
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.progress import progress_bar
@@ -25,9 +25,6 @@ if TYPE_CHECKING:
     from kschedx.schedulers.factory import Request
     from kschedx.snapshot.files.sources import OnRead
     from kschedx.snapshot.snapshot import Snapshot
-
-_COLLECT_AFTER: Final = 100_000
-"""Allocations between garbage collections. With more, simulations need more memory and get slower."""
 
 
 class Need(enum.Enum):
@@ -98,7 +95,7 @@ def read(
     setup = set_up(request, snapshot.version)
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
-    _collect_garbage_beside(snapshot)
+    garbage_collection.resume_after_reading(snapshot)
     if not display.quiet:
         for note in snapshot.notes:
             print(f"note: {printable(note)}", file=sys.stderr)  # noqa: T201
@@ -156,17 +153,6 @@ def _is_pipe(path: str) -> bool:
     except (OSError, ValueError):  # reading reports it
         return False
     return not (stat.S_ISREG(mode) or stat.S_ISDIR(mode))
-
-
-def _collect_garbage_beside(snapshot: "Snapshot") -> None:
-    """Start the garbage collector. It skips what was read."""
-    # A frozen cycle keeps the objects until the process ends: freeing them one by one takes long.
-    kept: list[object] = [snapshot]
-    kept.append(kept)
-    gc.freeze()
-    objects = sum(map(len, snapshot.objects.values()))
-    gc.set_threshold(max(_COLLECT_AFTER, 10 * objects))  # the views of a cluster are no garbage
-    gc.enable()
 
 
 def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":

@@ -1,6 +1,5 @@
 """The cluster of a command that keeps running: read again when it may have changed."""
 
-import gc
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -8,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kschedx.api.errors import KschedxError, UsageError
+from kschedx.cli import garbage_collection
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.reading import Need, read
@@ -60,8 +60,7 @@ class Rereader:
 
         Whoever still holds the last snapshot keeps its memory in use.
         """
-        gc.unfreeze()  # each reading freezes its objects
-        gc.collect()
+        garbage_collection.free_old_snapshots()
         states = self._states()
         result = read(
             self.sources,

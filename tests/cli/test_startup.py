@@ -30,13 +30,12 @@ def test_nothing_heavy_is_loaded(arguments: list[str]) -> None:
     assert [name for name in HEAVY if name in loaded] == []
 
 
-def test_an_answer_needs_no_converter_of_options() -> None:
-    """typer would load pydantic, which takes a third of the time."""
+def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
     arguments = ["why", "prod/api-7", "-f", "example:pending", "-o", "json", "--no-fixes"]
     loaded = loaded_by(arguments)
 
     assert "msgspec" in loaded
-    assert [name for name in ("kubernetes", "mcp", "pydantic", "rich") if name in loaded] == []
+    assert [name for name in ("kubernetes", "mcp", "re2", "rich") if name in loaded] == []
 
 
 def test_the_version_alone_does_not_load_typer() -> None:

@@ -1,0 +1,40 @@
+"""All settings of Python's garbage collector.
+
+A snapshot has millions of objects, none of which becomes garbage. The collector must not scan them.
+"""
+
+import gc
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from kschedx.snapshot.snapshot import Snapshot
+
+_MIN_THRESHOLD: Final = 100_000
+"""Allocations between collections. With more, simulations need more memory and get slower."""
+
+
+def pause_until_read() -> None:
+    """Turn the collector off until a snapshot has been read."""
+    gc.disable()
+
+
+def resume_after_reading(snapshot: "Snapshot") -> None:
+    """Turn the collector on, and exclude the snapshot and all other existing objects from it."""
+    # A frozen cycle keeps the objects until the process ends: freeing them one by one takes long.
+    kept: list[object] = [snapshot]
+    kept.append(kept)
+    gc.freeze()
+    objects = sum(map(len, snapshot.objects.values()))
+    gc.set_threshold(max(_MIN_THRESHOLD, 10 * objects))  # the views of a cluster are no garbage
+    gc.enable()
+
+
+def free_old_snapshots() -> None:
+    """Free the snapshots that were read earlier and are no longer in use."""
+    gc.unfreeze()
+    gc.collect()
+
+
+def skip_collection_at_exit() -> None:
+    """Keep Python from scanning all objects when the process ends."""
+    gc.freeze()
