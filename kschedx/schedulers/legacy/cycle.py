@@ -12,6 +12,7 @@ from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.never_tried import SchedulerNotServed
+from kschedx.engine.plugin import CycleError
 from kschedx.engine.queue import Rank
 from kschedx.engine.rules import Supposition
 from kschedx.engine.scheduler import Ability, PodByPodScheduler
@@ -25,6 +26,7 @@ from kschedx.schedulers.legacy.supposition import suppose_resolved
 from kschedx.schedulers.legacy.unknown_fields import unknown_fields
 from kschedx.schedulers.legacy.wording import (
     NO_NODES,
+    aggregate_error,
     error_in,
     fit_error,
     is_own,
@@ -93,18 +95,16 @@ class LegacyScheduler(PodByPodScheduler):
             return replace(attempt, message=NO_NODES)
         every = every_rule or self.policy.always_check_all_predicates
         attempt = replace(attempt, traces=predicates.traces(cluster, every=every))
-        firsts = [trace.first for trace in attempt.traces.values()]
-        errors = {text: first for first in firsts if first and (text := error_in(first))}
+        reported = [predicates.reported(trace) for trace in attempt.traces.values()]
+        errors = [verdict for verdicts in reported for verdict in verdicts if error_in(verdict)]
         if errors:
-            texts = (text for first in firsts if (text := error_in(first)))
-            return _failed(attempt, next(iter(errors.values())), joined_errors(texts))
+            return _failed(attempt, errors[0], joined_errors(map(error_in, errors)))
         if attempt.feasible:
             return self._scored(attempt, cluster)
         if attempt.outcome is Outcome.NOT_CHECKED:
             return attempt
         per_node = (
-            [text for verdict in predicates.reported(trace) for text in texts_of(verdict)]
-            for trace in attempt.traces.values()
+            [text for verdict in verdicts for text in texts_of(verdict)] for verdicts in reported
         )
         return replace(
             attempt,
@@ -120,7 +120,11 @@ class LegacyScheduler(PodByPodScheduler):
         if len(feasible) == 1:
             return replace(attempt, winners=feasible)
         nodes = [cluster.nodes[name] for name in feasible]
-        scores = score_nodes(priorities, attempt.pod, cluster, nodes)
+        try:
+            scores = score_nodes(priorities, attempt.pod, cluster, nodes)
+        except CycleError as error:
+            message = aggregate_error(str(error), len(nodes))
+            return replace(attempt, traces={}, weights=(), error=str(error), message=message)
         any_may_win = any(extender.scores for extender in self.policy.extenders)
         winners = tuple(sorted(scores)) if any_may_win else top_scorers(scores)
         return replace(attempt, scores=scores, winners=winners)

@@ -24,7 +24,9 @@ from kschedx.api.scheduler_policy import (
 )
 from kschedx.cluster.accounting import is_extended
 from kschedx.engine.plugin import FilterPlugin
+from kschedx.schedulers.legacy.predicates.general_predicates import GeneralPredicates
 from kschedx.schedulers.legacy.predicates.node_label_presence import NodeLabelPresence
+from kschedx.schedulers.legacy.predicates.pod_fits_resources import PodFitsResources
 from kschedx.schedulers.legacy.predicates.registry import DEFAULT, PREDICATES
 from kschedx.schedulers.legacy.predicates.service_affinity import ServiceAffinity
 from kschedx.schedulers.legacy.priorities.inter_pod_affinity import InterPodAffinity
@@ -98,14 +100,16 @@ def parse_policy(value: object, source: str = "scheduler policy") -> Policy:
         raise unusable_policy(source, f"apiVersion is not {API_VERSION}")
     written = read_policy(value, source)
     try:
-        return Policy(
-            _predicates(written.predicates),
-            _priorities(written.priorities, written.hard_pod_affinity_symmetric_weight),
-            tuple(_extenders(written.extenders)),
-            written.always_check_all_predicates,
-        )
+        predicates = _predicates(written.predicates)
+        priorities = _priorities(written.priorities, written.hard_pod_affinity_symmetric_weight)
+        extenders = tuple(_extenders(written.extenders))
     except _RefusedError as refused:
         raise unusable_policy(source, str(refused), refused.hint) from None
+    if ignored := [name for extender in extenders for name in extender.ignored_resources]:
+        resources = PodFitsResources(ignored)
+        by_type = {PodFitsResources: resources, GeneralPredicates: GeneralPredicates(resources)}
+        predicates = tuple(by_type.get(type(predicate), predicate) for predicate in predicates)
+    return Policy(predicates, priorities, extenders, written.always_check_all_predicates)
 
 
 def _predicates(written: Sequence[PredicatePolicy] | None) -> tuple[FilterPlugin, ...]:

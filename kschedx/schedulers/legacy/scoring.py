@@ -16,7 +16,10 @@ from kschedx.schedulers.legacy.priorities.registry import Priorities
 def score_nodes(
     priorities: Priorities, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
 ) -> dict[str, NodeScore]:
-    """Score the feasible nodes with the priorities, and return the scores by node name."""
+    """Score the feasible nodes with the priorities, and return the scores by node name.
+
+    Raises CycleError if a priority fails.
+    """
     raw: dict[str, Mapping[str, int]] = {}
     weighted: dict[str, dict[str, int]] = {}
     for name, priority, weight in priorities:

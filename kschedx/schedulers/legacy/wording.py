@@ -123,3 +123,8 @@ def joined_errors(errors: Iterable[str]) -> str:
         for text, count in sorted(Counter(errors).items())
     ]
     return counted[0] if len(counted) == 1 else f"[{', '.join(counted)}]"
+
+
+def aggregate_error(error: str, node_count: int) -> str:
+    """Build the message of a priority that fails on several nodes; it lists the error for each."""
+    return f"[{', '.join([error] * node_count)}]"

@@ -1,7 +1,8 @@
 """NodeAffinityPriority: prefer nodes that match the pod's preferred node affinity.
 
 Upstream: pkg/scheduler/algorithm/priorities/node_affinity.go (v1.11.10).
-Differences: none. A term's matchFields count for nothing.
+Differences: terms that the API server rejects have a general error message. As upstream, a term's
+matchFields count for nothing.
 """
 
 from __future__ import annotations
@@ -9,7 +10,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
-from kschedx.api.selectors import NodeSelectorTerm, NodeTerm
+from kschedx.api.label_syntax import quoted, value_complaint, wording
+from kschedx.api.numbers import parse_integer
+from kschedx.api.selectors import (
+    GREATER_THAN,
+    LESS_THAN,
+    NodeSelectorRequirement,
+    NodeSelectorTerm,
+    NodeTerm,
+)
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.plugin import CycleError, default_normalize
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
@@ -38,7 +47,7 @@ class NodeAffinity(Priority):
                 continue
             term = NodeTerm(NodeSelectorTerm(match_expressions=expressions))
             if not term.valid:
-                raise CycleError("a preferred node affinity term cannot be parsed")
+                raise CycleError(_error_in(expressions))
             terms.append((preferred.weight, term))
         return terms
 
@@ -47,3 +56,14 @@ class NodeAffinity(Priority):
 
     def normalize(self, state: Any, scores: Mapping[str, int]) -> Mapping[str, int]:
         return default_normalize(scores, reverse=False, highest=MAX_PRIORITY)
+
+
+def _error_in(expressions: Sequence[NodeSelectorRequirement]) -> str:
+    """Return the error for the first invalid value in a term. Upstream: labels.NewRequirement."""
+    for expression in expressions:
+        for value in expression.values:
+            if expression.operator in (GREATER_THAN, LESS_THAN) and parse_integer(value) is None:
+                return "for 'Gt', 'Lt' operators, the value must be an integer"
+            if complaint := value_complaint(value):
+                return f"invalid label value: {quoted(value)}: {wording(complaint, minor=11)}"
+    return "a preferred node affinity term cannot be parsed"
