@@ -1,7 +1,9 @@
 """Preemption with enableTopologyAwarePreemption, which does dry runs like kube-scheduler.
 
 Upstream: pkg/scheduler/actions/preempt/preempt.go, topologyAwarePreempt (v1.15).
-Differences: the search begins with the first node, where upstream begins with any.
+Differences: the search begins with the first node, where upstream begins with any. A dry run checks
+all predicates, where upstream checks only pod affinity and devices. It fails if the queue still
+cannot allocate the task without all victims, where upstream evicts them.
 """
 
 from __future__ import annotations
@@ -9,6 +11,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from kschedx.engine.attempt import Candidate
+from kschedx.engine.candidates import ranked
+from kschedx.schedulers.kube.preemption import CRITERIA
 from kschedx.schedulers.volcano.configuration import Arguments
 from kschedx.schedulers.volcano.jobs import Task
 from kschedx.schedulers.volcano.nodes import Node
@@ -34,13 +39,13 @@ def preempt_by_dry_run(
     found: list[tuple[Node, list[Task]]] = []
     for node in nodes:
         victims = _victims_on(session, task, node, candidates(node), reason)
-        if victims is not None:
+        if victims:
             found.append((node, victims))
         if len(found) >= wanted:
             break
     if not found:
         return False
-    node, victims = min(found, key=lambda candidate: _harm(candidate[1]))
+    node, victims = max(found, key=lambda candidate: _rank(*candidate))
     for victim in victims:
         statement.evict(victim, reason, task)
     evicted = any(not victim.request.empty for victim in victims)
@@ -55,12 +60,21 @@ def _wanted(nodes: int, arguments: Arguments) -> int:
 
 def _victims_on(
     session: Session, task: Task, node: Node, victims: Sequence[Task], reason: str
-) -> list[Task] | None:
-    """Return the victims that must be evicted, or None if evicting all of them is not enough."""
+) -> list[Task]:
+    """Return the victims that must be evicted, most important first.
+
+    The list is empty if the task fits without evictions, or if evicting all is not enough.
+    """
+    heap = session.victims_in_order(task, victims)
+    # Evictions change the order of jobs, which upstream's dry run does not.
+    ordered = [heap.pop() for _ in victims]
     away = {}
-    for victim in victims:
+    possible = False
+    for victim in ordered:
         away[victim.uid] = Statement(session)
         away[victim.uid].evict(victim, reason)
+        if possible := _fits(session, task, node):
+            break
 
     def back(victim: Task) -> None:
         last = victim.last
@@ -69,8 +83,7 @@ def _victims_on(
         session.kube.restore(victim.view, node.name)
 
     needed = []
-    possible = _fits(session, task, node)
-    for victim in sorted(victims, key=_importance):
+    for victim in reversed(ordered[: len(away)]):
         if not possible:
             back(victim)
             continue
@@ -82,7 +95,7 @@ def _victims_on(
             needed.append(victim)
     for victim in needed:
         back(victim)
-    return needed if possible else None
+    return needed
 
 
 def _fits(session: Session, task: Task, node: Node) -> bool:
@@ -95,19 +108,10 @@ def _fits(session: Session, task: Task, node: Node) -> bool:
     )
 
 
-def _importance(task: Task) -> tuple[int, str]:
-    """Return a sort key that puts higher priority first, then earlier start time."""
-    return -task.view.priority, task.view.pod.status.start_time or ""
+def _rank(node: Node, victims: Sequence[Task]) -> tuple[float, ...]:
+    """Return a sort key that is highest for the least disruptive victims.
 
-
-def _harm(victims: Sequence[Task]) -> tuple[object, ...]:
-    """Return a sort key that puts the least disruptive set of victims first.
-
-    Victims that started later are preferred, so the characters of the start time are negated.
+    Upstream has a copy of kube-scheduler's pickOneNodeForPreemption, without disruption budgets.
     """
-    if not victims:
-        return (float("-inf"), 0, 0, ())
-    highest = max(victim.view.priority for victim in victims)
-    starts = [v.view.pod.status.start_time or "" for v in victims if v.view.priority == highest]
-    latest = tuple(-ord(character) for character in min(starts))
-    return (highest, sum(victim.view.priority for victim in victims), len(victims), latest)
+    views = tuple(victim.view for victim in victims)
+    return ranked(Candidate(node.name, views, violations=0), CRITERIA).rank
