@@ -14,6 +14,7 @@ from kschedx.api.workloads import DaemonSet
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.daemon_pods import DaemonNodes
 from kschedx.cluster.device_claims import device_claim_name
+from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.devices import DeviceClaimPending, TooFewDevices
@@ -140,9 +141,7 @@ def _agent(
             continue
         excluded = [node.name for node in nodes if not DaemonNodes(item).include(node)]
         missing = [
-            node.name
-            for node in nodes
-            if node.name not in excluded and not _runs(item, node, cluster)
+            node.name for node in nodes if node.name not in excluded and not _runs(item, node)
         ]
         # Usually it is meant for some nodes only.
         everywhere = len(nodes) == len(cluster.nodes)
@@ -162,10 +161,8 @@ def _agent(
                 )
 
 
-def _runs(item: DaemonSet, node: NodeView, cluster: ClusterView) -> bool:
-    for pod in node.pods:
-        owner = pod.pod.metadata.controller
-        if owner is not None and (owner.kind, owner.name) == ("DaemonSet", item.name):
-            ready = pod.pod.condition("Ready")
-            return pod.namespace == item.namespace and (ready is None or ready.status == "True")
-    return False
+def _runs(item: DaemonSet, node: NodeView) -> bool:
+    """Return whether the DaemonSet has a pod on the node that is Ready or has no such condition."""
+    owner = Owner.of(item)
+    pods = (view.pod for view in node.pods if owner_of(view.pod.metadata) == owner)
+    return any((ready := pod.condition("Ready")) is None or ready.status == "True" for pod in pods)

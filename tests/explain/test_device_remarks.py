@@ -1,5 +1,7 @@
 """Remarks about devices that no small cluster shows."""
 
+import pytest
+
 from kschedx.api.devices import (
     AllocationResult,
     ResourceClaim,
@@ -9,6 +11,7 @@ from kschedx.api.devices import (
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+from kschedx.api.workloads import DaemonSet
 from kschedx.engine.causes.devices import SelectorFailed
 from tests.builders import node, pod, replay, snapshot
 
@@ -71,3 +74,32 @@ def test_the_scheduler_frees_devices_that_no_pod_can_reach() -> None:
     assert replay(held).explain(asked).explanation.waiting == (
         "Waiting may help: the scheduler frees the devices of default/shared and retries"
     )
+
+
+@pytest.mark.parametrize(
+    ("pods", "missing"),
+    [
+        pytest.param([("gpu", "False")], True, id="not Ready"),
+        pytest.param([("other", "True")], True, id="Ready in another namespace"),
+        pytest.param([("other", "True"), ("gpu", "True")], False, id="in both namespaces"),
+        pytest.param([("gpu", "False"), ("gpu", "True")], False, id="the second pod is Ready"),
+    ],
+)
+def test_any_ready_pod_of_the_device_plugin_counts(
+    pods: list[tuple[str, str]], *, missing: bool
+) -> None:
+    plugin = DaemonSet(metadata=ObjectMeta(name="nvidia-device-plugin", namespace="gpu"))
+    owner = {"kind": "DaemonSet", "name": plugin.name, "controller": True}
+    running = [
+        pod(
+            f"plugin-{number}",
+            namespace=namespace,
+            node="n1",
+            metadata={"ownerReferences": [owner]},
+            status={"conditions": [{"type": "Ready", "status": ready}]},
+        )
+        for number, (namespace, ready) in enumerate(pods)
+    ]
+    said = messages(node("n1"), plugin, *running, pod("new", requests={"nvidia.com/gpu": "1"}))
+
+    assert ("device-plugin-missing" in said) is missing
