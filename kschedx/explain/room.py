@@ -8,7 +8,8 @@ from kschedx.api.pod import Pod
 from kschedx.api.published import published
 from kschedx.api.quantity import PODS, show
 from kschedx.api.record import Record
-from kschedx.cluster.ownership import is_one_per_node, template_owner
+from kschedx.api.workloads import DaemonSet
+from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, template_owner
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.room import InsufficientResource
 
@@ -98,7 +99,7 @@ def room(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[NodeRoom, 
 
 def _same_workload(pod: Pod, other: Pod, cluster: ClusterView) -> bool:
     workload = _workload(pod, cluster)
-    return bool(workload) and workload == _workload(other, cluster)
+    return workload is not None and workload == _workload(other, cluster)
 
 
 def resident(node: NodeView, resource: str) -> int:
@@ -117,8 +118,8 @@ def holders(
     The text is empty if nothing is used. Pods of one workload are summed, and reservations for
     nominated pods are included. If `residents` is set, only DaemonSet and static pods are listed.
     """
-    amounts: dict[str, int] = {}
-    names: dict[str, list[PodView]] = {}
+    amounts: dict[Owner | str, int] = {}
+    names: dict[Owner | str, list[PodView]] = {}
     for other in node.pods:
         if residents and not is_one_per_node(other.pod):
             continue
@@ -143,21 +144,18 @@ def holders(
     return " + ".join(parts)
 
 
-def _workload(pod: Pod, cluster: ClusterView) -> str:
-    """Return the pod's workload as "Kind namespace/name"; empty if the pod has no controller."""
+def _workload(pod: Pod, cluster: ClusterView) -> Owner | None:
+    """Return the pod's workload, or None if the pod has no controller."""
     item = template_owner(pod, cluster.snapshot)
-    if item is not None:
-        return f"{type(item).__name__} {item.namespace}/{item.name}"
-    owner = pod.metadata.controller
-    return f"{owner.kind} {pod.namespace}/{owner.name}" if owner is not None else ""
+    return Owner.of(item) if item is not None else owner_of(pod.metadata)
 
 
-def _holder(key: str, pods: list[PodView], namespace: str) -> str:
-    kind, _, name = key.rpartition(" ")
-    if kind != "DaemonSet" and len(pods) == 1:
+def _holder(owner: Owner | str, pods: list[PodView], namespace: str) -> str:
+    """Name the workload of the pods. A single pod has its own name, unless a DaemonSet owns it."""
+    if isinstance(owner, Owner) and (len(pods) > 1 or owner.kind == DaemonSet.__name__):
+        name = f"{owner.kind} {_short(f'{owner.namespace}/{owner.name}', namespace)}"
+    else:
         name = _short(pods[0].key, namespace)
-    elif kind:
-        name = f"{kind} {_short(name, namespace)}"
     states = []
     if any(pod.terminating for pod in pods):
         states.append("terminating")

@@ -30,7 +30,7 @@ from kschedx.cluster.claims import (
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import Cause
+from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.causes.claims import (
     ClaimBeingDeleted,
     ClaimNotBound,
@@ -116,7 +116,7 @@ def _unbound_claims(attempt: Attempt, causes: Causes, cluster: ClusterView) -> I
             )
         elif not cause.class_exists and cause.storage_class:
             message = existing
-            if "immediate" in attempt.message:
+            if _reports_unbound_claim(attempt):
                 message += (
                     '; the scheduler treats a missing class as Immediate, hence "immediate" in its '
                     "message"
@@ -129,6 +129,16 @@ def _unbound_claims(attempt: Attempt, causes: Causes, cluster: ClusterView) -> I
                 storage_class=cause.storage_class,
                 class_count=len(classes),
             )
+
+
+def _reports_unbound_claim(attempt: Attempt) -> bool:
+    """Return whether an unbound claim is the first cause, and so is in the scheduler's message."""
+    verdicts = (attempt.prefilter, *(trace.first for trace in attempt.traces.values()))
+    for verdict in filter(None, verdicts):
+        certain = (cause for cause in verdict.causes if cause.outcome > Outcome.NOT_CHECKED)
+        if isinstance(next(certain, None), ClaimNotBound):
+            return True
+    return False
 
 
 def _inaccessible_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:

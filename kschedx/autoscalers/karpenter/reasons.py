@@ -6,7 +6,6 @@ none of which has to be true.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterable
 from typing import Final
 
@@ -34,8 +33,6 @@ from kschedx.autoscalers.karpenter.room import Room
 from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, ZONE
 
 _MOST_SHOWN: Final = 3
-_LISTED: Final = re.compile(r"^(In|NotIn) \[(.*)\]$")
-"""A pattern for the operator and values of a requirement as Karpenter prints it."""
 
 
 def why_not(refusal: Refusal, template: Template, request: Request) -> str:
@@ -69,16 +66,19 @@ def _labels(reason: UnknownLabel | Clashes, subject: str) -> str:
     if isinstance(reason, UnknownLabel):
         return f"{subject} label {reason.label}, which the NodePool does not define"
     first = reason.clashes[0]
-    wanted, offered = (
-        _LISTED.sub(_in_brackets, text.removeprefix(f"{first.label} "))
-        for text in (first.wanted, first.offered)
-    )
-    return f"{subject} {first.label} {wanted}, the NodePool has {offered.removeprefix('in ')}"
+    wanted, offered = _condition(first.wanted), _condition(first.offered, operator="")
+    return f"{subject} {first.label} {wanted}, the NodePool has {offered}"
 
 
-def _in_brackets(found: re.Match[str]) -> str:
-    """Rewrite Karpenter's "In [a b]" as "in (a, b)", the form that kschedx uses elsewhere."""
-    return f"{'in' if found[1] == 'In' else 'not in'} ({found[2].replace(' ', ', ')})"
+def _condition(requirement: Requirement, operator: str = "in ") -> str:
+    """Format a plain list of values as "in (a, b)", and anything else as Karpenter does.
+
+    `operator` is the text before a list of allowed values.
+    """
+    limits = (requirement.at_least, requirement.at_most, requirement.min_values)
+    if not requirement.values or any(limit is not None for limit in limits):
+        return requirement.condition()
+    return f"{'not in ' if requirement.others else operator}({requirement.values_text(', ')})"
 
 
 def _limit(left: Room, template: Template, machines: Collection[Machine], which: str) -> str:

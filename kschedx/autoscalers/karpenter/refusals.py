@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import reduce
-from typing import ClassVar, Final
+from typing import TYPE_CHECKING, ClassVar, Final
 
 from kschedx.api.node import Taint
 from kschedx.api.quantity import CPU
@@ -22,6 +22,9 @@ from kschedx.autoscalers.karpenter.room import (
     smallest,
     total,
 )
+
+if TYPE_CHECKING:
+    from kschedx.autoscalers.karpenter.requirements import Requirement
 
 _MOST_COUNTS: Final = 25
 _CPU_LOOKS_LIKE_A_TYPO: Final = 10**9
@@ -64,8 +67,8 @@ class Clash(Record):
     """A label for which the wanted values and the offered values do not overlap."""
 
     label: str
-    wanted: str
-    offered: str
+    wanted: Requirement
+    offered: Requirement
 
     def __str__(self) -> str:
         return f"key {self.label}, {self.wanted} not in {self.offered}"

@@ -104,12 +104,19 @@ class Requirement(Record):
 
     def __str__(self) -> str:
         """Format the requirement as Karpenter's messages do."""
-        text = f"{self.key} {self.operator}"
+        return f"{self.key} {self.condition()}"
+
+    def values_text(self, separator: str) -> str:
+        """Join the first few values in sorted order, and count the rest."""
+        text = separator.join(sorted(self.values)[:_MOST_SHOWN])
+        rest = len(self.values) - _MOST_SHOWN
+        return f"{text} and {rest} others" if rest > 0 else text
+
+    def condition(self) -> str:
+        """Format the operator, values and bounds as Karpenter's messages do."""
+        text = self.operator
         if self.values:
-            shown = sorted(self.values)
-            if len(shown) > _MOST_SHOWN:
-                shown[_MOST_SHOWN:] = [f"and {len(shown) - _MOST_SHOWN} others"]
-            text += f" [{' '.join(shown)}]"
+            text += f" [{self.values_text(' ')}]"
         if self.at_least is not None:
             text += f" >={self.at_least}"
         if self.at_most is not None:
@@ -241,7 +248,7 @@ def clash(node: Requirements, pod: Requirements) -> Clashes | None:
             continue
         if _accepts_absence(own) and _accepts_absence(incoming):
             continue
-        found.append(Clash(key, str(incoming), str(own)))
+        found.append(Clash(key, incoming, own))
     return Clashes(tuple(sorted(found, key=str))) if found else None
 
 

@@ -1,0 +1,24 @@
+"""Plain explanations of why a NodePool creates no node."""
+
+import pytest
+
+from kschedx.autoscalers.karpenter.reasons import _labels
+from kschedx.autoscalers.karpenter.requirements import Requirement, clash, exactly
+
+OFFERED = {
+    "(a, b)": exactly("k", "b", "a"),
+    "(a, b, c, d, e and 2 others)": exactly("k", *"abcdefg"),
+    "not in (x)": Requirement("k", frozenset("x"), others=True),
+    "DoesNotExist": exactly("k"),
+    "Exists >=3": Requirement("k", others=True, at_least=3),
+    "NotIn [4] <=5": Requirement("k", frozenset("4"), others=True, at_most=5),
+    "In [a b] minValues 2": Requirement("k", frozenset("ab"), min_values=2),
+}
+
+
+@pytest.mark.parametrize("text", OFFERED)
+def test_a_label_that_the_node_pool_cannot_provide(text: str) -> None:
+    reason = clash({"k": OFFERED[text]}, {"k": exactly("k", "x")})
+
+    assert reason is not None
+    assert _labels(reason, "it requires") == f"it requires k in (x), the NodePool has {text}"
