@@ -34,6 +34,17 @@ def costly_law(*, examples: int, random_examples: int) -> settings:
     )
 
 
+def conditional_law(*, examples: int) -> settings:
+    """Settings for a law whose `assume` rejects most draws; `examples` counts the accepted ones.
+
+    Hypothesis fails the law if it accepts none.
+    """
+    return settings(
+        max_examples=examples,
+        suppress_health_check=[HealthCheck.too_slow, HealthCheck.filter_too_much],
+    )
+
+
 @pytest.fixture
 def golden(request: pytest.FixtureRequest) -> Callable[[str, str], None]:
     """`golden("why/pending.txt", text)`: the text equals that file; a missing one fails.

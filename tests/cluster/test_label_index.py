@@ -1,4 +1,4 @@
-from hypothesis import given
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
@@ -35,7 +35,6 @@ def test_the_pin_of_a_selector_hides_no_match(
 ) -> None:
     selector = parse(LabelSelector(exact, (LabelSelectorRequirement(key, operator, ("a", "b")),)))
     labels |= exact
+    assume(selector.matches(labels))
 
-    found = list(LabelIndex([(selector, pin_of(selector))]).near(labels))
-
-    assert found or not selector.matches(labels)
+    assert list(LabelIndex([(selector, pin_of(selector))]).near(labels))

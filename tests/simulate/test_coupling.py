@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from hypothesis import HealthCheck, given, settings
+import pytest
+from hypothesis import HealthCheck, Phase, assume, given, settings
 from hypothesis import strategies as st
 
 from kschedx.answers.upgrade import simulate_upgrade
@@ -20,6 +21,7 @@ from kschedx.simulate.scenarios.rollout.room_to_spare import RoomToSpare
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
+from tests.conftest import conditional_law
 from tests.simulate.clusters import (
     POLICIES,
     TIMING,
@@ -189,11 +191,47 @@ def test_default_spread_constraints_relate_pods_to_other_nodes() -> None:
     assert remembered == run(snapshot, forgetful(by_default), SchedulingPolicy())
 
 
-@LAW
-@given(entangled())
-def test_what_is_proved_completes(snapshot: Snapshot) -> None:
-    if RoomToSpare(control_plane(scheduler()), snapshot).proves(workload(snapshot, "web")):
-        report = simulate_upgrade(
-            snapshot, [touched(workload(snapshot, "web"))], choice(), options()
+@st.composite
+def on_small_nodes(draw: Any, make: Any) -> Snapshot:
+    """Return a cluster whose pending pods are too large for the nodes of `web`.
+
+    They can hinder its rollout only from other nodes, so the proof often applies.
+    """
+    homes = [f"small{number}" for number in range(draw(st.integers(1, 2)))]
+    others = [f"large{number}" for number in range(draw(st.integers(1, 2)))]
+    nodes = [
+        node(name, "1" if name in homes else "2", labels={"zone": f"z{number % 2}"})
+        for names in (homes, others)
+        for number, name in enumerate(names)
+    ]
+    web = make("web", "1", *homes, **draw(shapes(nothing, nothing, nothing, apart, spread)))
+    beside = [pod(f"beside-{name}", draw(CPUS), on=name) for name in others if draw(st.booleans())]
+    waiting = [
+        pod(
+            f"waiting-{number}",
+            "2",
+            labels={"app": draw(st.sampled_from(APPS))},
+            priority=draw(st.sampled_from([0, 0, 0, 20])),
+            **draw(shapes(apart, apart, spread)),
         )
-        assert report.outcome is RolloutOutcome.COMPLETES
+        for number in range(draw(st.integers(1, 2)))
+    ]
+    return cluster(*nodes, web, *beside, *waiting)
+
+
+SURGE_IS_TAKEN = pytest.mark.xfail(
+    raises=AssertionError, reason="the proof counts on surge capacity that a pending pod takes"
+)
+
+
+@pytest.mark.parametrize("make", [stateful_set, pytest.param(deployment, marks=SURGE_IS_TAKEN)])
+@settings(conditional_law(examples=100), phases=[Phase.generate], report_multiple_bugs=False)
+@given(data=st.data())
+def test_what_is_proved_completes(make: Any, data: st.DataObject) -> None:
+    snapshot = data.draw(on_small_nodes(make))
+    web = workload(snapshot, "web")
+    assume(RoomToSpare(control_plane(scheduler()), snapshot).proves(web))
+
+    report = simulate_upgrade(snapshot, [touched(web)], choice(), options())
+
+    assert report.outcome is RolloutOutcome.COMPLETES

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
 from kschedx.api.policy import PodDisruptionBudget
@@ -64,6 +64,7 @@ def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: Replacement | None
     played = drained(snapshot, *NODES[:2], replacement=how, timeout_seconds=600)
     world = played.world
     ready = {live.uid: live.pod for live in world.initial.pods.values() if live.ready}
+    evictions = []
     for event in world.events:
         if event.code == "ready":
             ready[event.pod.uid] = event.pod.pod
@@ -73,7 +74,11 @@ def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: Replacement | None
             covered = sum(key in world.initial.budgets.of(pod) for pod in ready.values())
             spec = snapshot.all(PodDisruptionBudget)[key].spec
             size = len(world.initial.budgets.pods[key])
-            assert covered >= health(spec, covered, size).desired, (event.at, event.pod.key)
+            evictions.append((event, covered, health(spec, covered, size).desired))
+    assume(evictions)
+
+    for event, covered, desired in evictions:
+        assert covered >= desired, (event.at, event.pod.key)
 
 
 @LAWS

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from hypothesis import HealthCheck, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from kschedx.answers.upgrade import simulate_upgrade
@@ -17,6 +17,7 @@ from kschedx.simulate.scenarios.rollout.new_pods import MOST_SIMULATED, extra_po
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
+from tests.conftest import conditional_law
 from tests.simulate.clusters import (
     Raw,
     choice,
@@ -210,19 +211,19 @@ def crowded(draw: Any) -> Snapshot:
     return cluster(*nodes, *parts)
 
 
-@settings(max_examples=80, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@conditional_law(examples=40)
 @given(crowded())
 def test_no_new_pod_stops_a_rollout_that_is_reported_to_complete(snapshot: Snapshot) -> None:
     report = _report(snapshot)
-    if report.outcome is not RolloutOutcome.COMPLETES or report.new_pods is None:
-        return
-    if not report.new_pods.complete:
-        return
+    assume(report.outcome is RolloutOutcome.COMPLETES)
+    assume(report.new_pods is not None and report.new_pods.complete)
     undisturbed = rolled(snapshot, name="db")
     stopped = [event for event in undisturbed.events if event.code == "stopped"]
     stops = {event.pod.key for event in stopped if event.workload == undisturbed.owner}
-    for owner, new in extra_pods(control_plane(scheduler()), snapshot).items():
-        if owner.name == "db":
-            continue
+    extra = extra_pods(control_plane(scheduler()), snapshot)
+    others = [new for owner, new in extra.items() if owner.name != "db"]
+    assume(stops and others)
+
+    for new in others:
         for key in sorted(stops):
             assert rolled(snapshot, name="db", arrivals={key: new.pod}).succeeds, (new, key)

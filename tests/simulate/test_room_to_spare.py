@@ -1,6 +1,6 @@
 """A workload that is proved to complete also completes in a simulation."""
 
-from hypothesis import HealthCheck, given, settings
+from hypothesis import assume, given
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.simulate.scenarios.rollout.change import touched
@@ -9,6 +9,7 @@ from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.scenarios.rollout.room_to_spare import RoomToSpare
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
+from tests.conftest import conditional_law
 from tests.simulate.clusters import (
     choice,
     cluster,
@@ -31,28 +32,25 @@ def _proved(snapshot: Snapshot, name: str = "web") -> bool:
     return room_to_spare.proves(workload(snapshot, name))
 
 
-def _outcome(snapshot: Snapshot) -> RolloutOutcome:
-    steps = [touched(workload(snapshot, "web"))]
+def _outcome(snapshot: Snapshot, name: str = "web") -> RolloutOutcome:
+    steps = [touched(workload(snapshot, name))]
     return simulate_upgrade(snapshot, steps, choice(), options()).outcome
 
 
-@settings(max_examples=120, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@conditional_law(examples=60)
 @given(clusters())
 def test_what_is_proved_completes_in_every_order(snapshot: Snapshot) -> None:
-    if _proved(snapshot):
-        report = simulate_upgrade(
-            snapshot, [touched(workload(snapshot, "web"))], choice(), options()
-        )
-        assert report.outcome is RolloutOutcome.COMPLETES
+    assume(_proved(snapshot))
+
+    assert _outcome(snapshot) is RolloutOutcome.COMPLETES
 
 
-@settings(max_examples=120, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@conditional_law(examples=60)
 @given(crowded())
 def test_what_is_proved_completes_with_any_new_pod(snapshot: Snapshot) -> None:
-    item = workload(snapshot, "db")
-    if _proved(snapshot, "db"):
-        report = simulate_upgrade(snapshot, [touched(item)], choice(), options())
-        assert report.outcome is RolloutOutcome.COMPLETES
+    assume(_proved(snapshot, "db"))
+
+    assert _outcome(snapshot, "db") is RolloutOutcome.COMPLETES
 
 
 TWO = (node("n1"), node("n2"))

@@ -6,7 +6,7 @@ from collections.abc import Callable, Hashable, Mapping
 from typing import Any, Final
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
 from kschedx.api.quantity import PODS
@@ -18,6 +18,7 @@ from kschedx.schedulers.volcano.nodes import Node
 from kschedx.schedulers.volcano.resources import Resources
 from kschedx.schedulers.volcano.session import Session
 from tests.conformance.volcano import Object, cluster_of
+from tests.conftest import conditional_law
 from tests.schedulers.volcano.objects import gang, node, queue
 
 LAWS: Final = settings(max_examples=40, suppress_health_check=[HealthCheck.too_slow])
@@ -93,31 +94,37 @@ def test_no_node_gets_more_than_it_holds(objects: list[Object], shares: str) -> 
         assert len(session.kube.nodes[host.name].pods) <= host.max_tasks
 
 
-@LAWS
+@conditional_law(examples=40)
 @given(clusters(), SHARES)
 def test_no_gang_starts_below_its_minimum(objects: list[Object], shares: str) -> None:
     session = played(objects, shares)
+    started = [
+        job
+        for job in session.jobs.values()
+        if any(task.key in session.binds for task in job.tasks.values())
+    ]
+    assume(started)
 
-    for job in session.jobs.values():
-        if any(task.key in session.binds for task in job.tasks.values()):
-            # Volcano counts pods that request nothing before they have a node.
-            assert job.count(HOLDING) + job.pending_best_effort >= job.min_available
+    for job in started:
+        # Volcano counts pods that request nothing before they have a node.
+        assert job.count(HOLDING) + job.pending_best_effort >= job.min_available
 
 
-@LAWS
+@conditional_law(examples=40)
 @given(clusters(), SHARES)
 def test_no_queue_gets_beyond_its_capability(objects: list[Object], shares: str) -> None:
     session = played(objects, shares)
+    grown = {
+        task.job.queue
+        for task in session.tasks.values()
+        if task.key in session.binds and task.job is not None and task.request.cpu
+    }
+    limits = {name: limit for name in grown if (limit := session.queues[name].spec.capability)}
+    assume(limits)
 
-    for name, own in session.queues.items():
-        bound = [
-            task
-            for task in session.tasks.values()
-            if task.key in session.binds and task.job is not None and task.job.queue == name
-        ]
-        if own.spec.capability and any(task.request.cpu for task in bound):
-            held = sum(job.allocated.cpu for job in session.jobs.values() if job.queue == name)
-            assert held <= Resources.of(own.spec.capability).cpu
+    for name, limit in limits.items():
+        held = sum(job.allocated.cpu for job in session.jobs.values() if job.queue == name)
+        assert held <= Resources.of(limit).cpu
 
 
 class Forgetful(Memory):

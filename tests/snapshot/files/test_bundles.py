@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given, reject, settings
 from hypothesis import strategies as st
 
 from kschedx.api.errors import KschedxError
@@ -320,7 +320,7 @@ def test_damaged_bundles_cause_one_error_message(
     except KschedxError as error:
         refusal = error
     else:
-        return
+        reject()  # the damage hit nothing that is read
 
     assert refusal.exit_code == 3
     assert "\n" not in refusal.message

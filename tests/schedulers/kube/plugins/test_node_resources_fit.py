@@ -2,7 +2,7 @@ from typing import Any
 
 import msgspec
 import pytest
-from hypothesis import given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from kschedx.api.devices import DeviceClass
@@ -15,6 +15,7 @@ from kschedx.engine.causes.room import InsufficientResource, SidecarsDisabled, T
 from kschedx.engine.verdict import Verdict
 from kschedx.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
 from tests.builders import cluster, node, pod, rejections, scores, snapshot
+from tests.conftest import conditional_law
 
 MI = 1024 * 1024
 GI = 1024 * MI
@@ -170,7 +171,7 @@ def test_unread_device_classes_matter_where_no_node_offers_the_resource() -> Non
     assert found(none, minor=35) == {"none": (beyond(GPU, 2, 0, 0),)}
 
 
-@settings(deadline=None)
+@conditional_law(examples=100)
 @given(
     request=st.integers(0, 9000),
     used=st.integers(0, 9000),
@@ -183,7 +184,9 @@ def test_more_room_never_rejects(request: int, used: int, room: int, more: int) 
         view = cluster(node("n1", allocatable={"cpu": f"{cpu}m"}), there)
         return rejections(rule(), pod(requests={"cpu": f"{request}m"}), view) == {"n1": ()}
 
-    assert fits(room + more) or not fits(room)
+    assume(fits(room))
+
+    assert fits(room + more)
 
 
 def strategy(kind: str, *resources: tuple[str, int], shape: Any = None) -> dict[str, Any]:

@@ -3,7 +3,7 @@ from typing import Any
 
 import msgspec
 import pytest
-from hypothesis import given, settings
+from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from kschedx.api.errors import KschedxError
@@ -518,8 +518,7 @@ def test_the_state_after_a_change_is_that_of_the_changed_cluster(
     view, waiting = world
     rule = plugin(minor)
     prepared = rule.prepare(waiting, view)
-    if prepared.skip:
-        return
+    assume(not prepared.skip)
     state = prepared.state
     removed: list[PodView] = []
     for step in range(4):

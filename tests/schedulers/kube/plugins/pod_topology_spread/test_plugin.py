@@ -3,7 +3,7 @@ from typing import Any
 
 import msgspec
 import pytest
-from hypothesis import given, settings
+from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from kschedx.api.errors import KschedxError
@@ -475,8 +475,8 @@ def test_the_state_after_a_change_is_that_of_the_changed_cluster(
     view, waiting = world
     rule = plugin(minor)
     keys = {each.topology_key for each in waiting.pod.spec.topology_spread_constraints}
-    if minor < 33 and len(keys) < len(waiting.pod.spec.topology_spread_constraints):
-        return  # shared counts are kept up by sums, but built by the last constraint
+    # Before 1.33, counts that constraints share are updated by sums, but built by the last one.
+    assume(minor >= 33 or len(keys) == len(waiting.pod.spec.topology_spread_constraints))
     state = rule.prepare(waiting, view).state
     for step in range(3):
         name = data.draw(st.sampled_from(sorted(view.nodes)))
