@@ -1,14 +1,17 @@
-"""What all tests share: goldens, and how Hypothesis draws."""
+"""What all tests share: goldens, the quick selection, and how Hypothesis draws."""
 
+import os
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from hypothesis import HealthCheck, Phase, settings
+from hypothesis import HealthCheck, Phase, is_hypothesis_test, settings
 
 from tests.render.schemas import checked
 
 GOLDENS = Path(__file__).parent / "fixtures" / "goldens"
+NOT_QUICK = ("tests/conformance", "tests/judges", "tests/live", "*_laws.py", "test_vectors.py")
+"""Folders and files that --quick leaves out: they judge many cases, or test the judges."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -16,6 +19,29 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--update-goldens", action="store_true", help="write the golden files instead of comparing"
     )
     parser.addoption("--random-laws", action="store_true", help="draw new examples every time")
+    parser.addoption("--quick", action="store_true", help="run the first case of each quick test")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    return (config.getoption("--quick") and any(map(collection_path.match, NOT_QUICK))) or None
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """With --quick, keep the first case of each test that is neither a law nor marked `slow`."""
+    if config.getoption("--quick"):
+        first: dict[str, pytest.Item] = {}
+        for item in items:
+            if not item.get_closest_marker("slow") and not is_hypothesis_test(item.obj):
+                first.setdefault(item.nodeid.partition("[")[0], item)
+        kept = set(first.values())
+        config.hook.pytest_deselected(items=[item for item in items if item not in kept])
+        items[:] = first.values()
+
+
+def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
+    """Use one process to write golden files, or to share one real control plane."""
+    serial = config.getoption("--update-goldens") or os.environ.get("KSCHEDX_CONTROL_PLANE")
+    return 0 if serial else None
 
 
 def pytest_configure(config: pytest.Config) -> None:

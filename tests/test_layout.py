@@ -85,6 +85,7 @@ def snake_case(name: str) -> str:
     return re.sub(r"(?<=[a-z])(?=[A-Z])", "_", name).lower()
 
 
+@pytest.mark.slow
 def test_every_module_says_what_it_is() -> None:
     assert [place(path) for path in modules(PACKAGE) if not module_docstring(path)] == []
 
@@ -93,6 +94,7 @@ def module_name(path: Path) -> str:
     return ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__")
 
 
+@pytest.mark.slow
 def test_no_modules_import_each_other() -> None:
     """Imports inside functions and for type checkers count as well."""
     paths = {module_name(path): path for path in modules(PACKAGE)}
@@ -143,12 +145,14 @@ def reason_codes() -> list[tuple[str, str]]:
     ]
 
 
+@pytest.mark.slow
 def test_codes_are_kebab_case() -> None:
     kebab = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)*")
 
     assert [found for found in reason_codes() if not kebab.fullmatch(found[0])] == []
 
 
+@pytest.mark.slow
 def test_one_cause_has_one_code() -> None:
     uses = Counter(code for code, _ in reason_codes())
 

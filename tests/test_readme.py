@@ -22,6 +22,7 @@ def test_the_screen_is_real(command: str, text: str, capsys: pytest.CaptureFixtu
     assert f"```console\n$ kschedx {command}\n{capsys.readouterr().out}```" in text
 
 
+@pytest.mark.slow
 def test_every_command_works(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """In their order, with the bundled example in place of a cluster."""
     monkeypatch.chdir(tmp_path)

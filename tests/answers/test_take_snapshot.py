@@ -78,6 +78,7 @@ WORDS = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("family", FAMILIES)
 def test_generated_clusters(family: str) -> None:
     for case in cases(family, FAMILIES[family], "redact", EACH):

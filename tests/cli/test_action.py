@@ -13,6 +13,8 @@ import pytest
 from kschedx.snapshot.files.yaml_values import read_value
 from tests.gate.sets import COMPLETE, node, workload
 
+pytestmark = pytest.mark.slow
+
 ACTION = Path(__file__).parents[2] / "action.yml"
 OFF = "check: {failOn: never}\n"
 

@@ -61,6 +61,7 @@ def environment(tmp_path: Path) -> dict[str, str]:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("line", "words", "expected"), SPLIT.values(), ids=SPLIT)
 def test_words_are_put_together(
     environment: dict[str, str], line: str, words: str, expected: list[str]

@@ -86,6 +86,7 @@ def test_sarif_validates(here: Path, capsys: pytest.CaptureFixture[str]) -> None
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("file", "failures"), [("broken.yaml", "2"), ("fine.yaml", "0")])
 def test_junit_validates(
     file: str, failures: str, here: Path, capsys: pytest.CaptureFixture[str]
@@ -152,6 +153,7 @@ def test_text(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert ask(capsys, "y.yaml") == (0, TEXT, "")
 
 
+@pytest.mark.slow
 def test_exit_codes(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (here / "y.yaml").write_text(FINE + budget("y", "y", minAvailable=1))
     (here / "t.yaml").write_text("a: {{ .Values.x }}\n")
@@ -189,6 +191,7 @@ def test_settings_of_the_folder_are_read(here: Path, capsys: pytest.CaptureFixtu
     )
 
 
+@pytest.mark.slow
 def test_one_cause_is_one_problem_that_names_all_workloads(
     here: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

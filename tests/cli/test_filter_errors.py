@@ -40,6 +40,7 @@ def failures(file: str, pod: str, node: str, views: Iterable[str] = VIEWS) -> li
     return failed
 
 
+@pytest.mark.slow
 def test_a_selector_that_fails_once_the_victims_are_gone() -> None:
     file = str(HOSTILE / "nodes-table-selector-error.yaml")
 
@@ -58,6 +59,7 @@ WHERE: dict[str, Callable[[NodeView, str], bool]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("example", "where"), list(itertools.product(EXAMPLES, WHERE)))
 def test_a_filter_that_fails(example: Any, where: str, monkeypatch: pytest.MonkeyPatch) -> None:
     plugin, file, pod, name = example

@@ -15,6 +15,8 @@ import pytest
 from kschedx.cli.main import run
 from tests.simulate.clusters import Raw, deployment, node, pod
 
+pytestmark = pytest.mark.slow
+
 GIB = 1 << 30
 CPU_SECONDS = 20
 

@@ -114,6 +114,7 @@ def test_a_shell_is_offered_nothing_that_it_would_evaluate(cluster: str) -> None
     assert complete_pod(Context(), "") == ["db-0", "elsewhere", "waits"]  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_every_command_is_built_from_arguments() -> None:
     """kschedx.fixes.commands quotes them; a command with a name in it must not be glued together."""
     glued = []

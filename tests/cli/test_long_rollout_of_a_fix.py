@@ -51,6 +51,7 @@ def test_short_rollouts_and_those_with_evictions_are_played_to_the_end(
     )
 
 
+@pytest.mark.slow
 def test_a_fix_that_loses_room_to_other_pods_is_not_shown(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

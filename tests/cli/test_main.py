@@ -204,6 +204,7 @@ def test_a_closed_pipe_ends_quietly(arguments: list[str]) -> None:
     assert run_process(*arguments, close_stdout=pipe_without_reader) == (141, "")
 
 
+@pytest.mark.slow
 def test_a_standard_output_that_is_closed_from_the_start() -> None:
     command = 'exec "$0" -m kschedx why prod/api-7 -f example:pending --no-fixes >&-'
     process = subprocess.run(

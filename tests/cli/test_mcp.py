@@ -17,6 +17,8 @@ from kschedx.cli.mcp_tools import server
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.rereading import Rereader
 
+pytestmark = pytest.mark.slow
+
 MOST_CHARACTERS: Final = 2_000 * 4
 """2,000 tokens."""
 Call = tuple[str, dict[str, Any]]

@@ -65,6 +65,7 @@ def test_the_answer_from_the_file_is_the_same(tmp_path: Path, capsys: Captured) 
     assert capsys.readouterr().out == before
 
 
+@pytest.mark.slow
 def test_standard_output() -> None:
     ended = subprocess.run(
         [sys.executable, "-m", "kschedx", "snapshot", "-", "-f", "example:spread"],

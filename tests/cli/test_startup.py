@@ -30,6 +30,7 @@ def test_nothing_heavy_is_loaded(arguments: list[str]) -> None:
     assert [name for name in HEAVY if name in loaded] == []
 
 
+@pytest.mark.slow
 def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
     arguments = ["why", "prod/api-7", "-f", "example:pending", "-o", "json", "--no-fixes"]
     loaded = loaded_by(arguments)
@@ -46,6 +47,7 @@ def test_the_version_alone_does_not_load_typer() -> None:
     assert "typer" not in ended.stderr
 
 
+@pytest.mark.slow
 def test_closed_standard_input_is_empty() -> None:
     command = ["sh", "-c", '"$0" -m kschedx why -f - <&-', sys.executable]
     ended = subprocess.run(command, capture_output=True, text=True, check=False)

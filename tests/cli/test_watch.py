@@ -52,6 +52,7 @@ def waiting(**changes: object) -> PendingWorkload:
     return PendingWorkload(**(dict(plain) | changes))  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_it_follows_a_file_until_it_is_stopped(tmp_path: Path) -> None:
     file = tmp_path / "cluster.yaml"
     file.write_text(CLUSTER.replace("CPUS", "2"))
@@ -180,6 +181,7 @@ def test_prometheus_accepts_the_alerts() -> None:
     subprocess.run([promtool, "check", "rules", str(ALERTS)], check=True, capture_output=True)
 
 
+@pytest.mark.slow
 def test_no_pod_of_an_earlier_reading_stays_in_memory() -> None:
     def views_after_a_reading() -> int:
         run(["why", "-f", "example:spread"])

@@ -32,6 +32,7 @@ def outcomes(report: dict[str, Any]) -> dict[str, str]:
 # Real clusters, without options
 
 
+@pytest.mark.slow
 def test_openshift(ask: Ask) -> None:
     file = "real/openshift-4.18.json.gz"
     report = ask(file, "verify")
@@ -59,6 +60,7 @@ def test_troubleshoot(ask: Ask) -> None:
     assert set(outcomes(ask(file, "simulate-upgrade", "--all")).values()) == {"completes"}
 
 
+@pytest.mark.slow
 def test_harvester(ask: Ask) -> None:
     file = "real/harvester-1.21.zip"
     report = ask(file, "verify")

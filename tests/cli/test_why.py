@@ -243,6 +243,7 @@ def test_verbose_reports_the_input(capsys: pytest.CaptureFixture[str]) -> None:
     assert "12 Node" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_same_input_same_bytes() -> None:
     def output(seed: str, columns: str) -> bytes:
         environment = {**os.environ, "PYTHONHASHSEED": seed, "COLUMNS": columns}
@@ -282,6 +283,7 @@ def on_terminal(*arguments: str, columns: int, **environment: str) -> str:
     return b"".join(chunks).decode().replace("\r\n", "\n")
 
 
+@pytest.mark.slow
 def test_a_terminal_gets_colour_and_its_own_width() -> None:
     text = on_terminal(*API_7, columns=140)
 
@@ -289,6 +291,7 @@ def test_a_terminal_gets_colour_and_its_own_width() -> None:
     assert "closest worker-2: needs 9 cpu, 3 of 12 free" in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "environment"),
     [(("--no-color",), {}), ((), {"NO_COLOR": "1"}), ((), {"TERM": "dumb"})],

@@ -95,6 +95,7 @@ ANSWERS: dict[str, tuple[list[Raw], Raw, bool | None]] = {
 RULE = {True: set(), False: {"unschedulable"}, None: {"not-checked"}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cluster", "spec", "adds"), ANSWERS.values(), ids=ANSWERS)
 def test_answers(cluster: list[Raw], spec: Raw, adds: bool | None, asker: Asker) -> None:
     asked = [*cluster, pending(spec)]
@@ -126,6 +127,7 @@ def test_node_pools_that_were_not_read(asker: Asker) -> None:
     assert asker.report("check", manifest, "-f", file)["counts"]["error"] == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cluster", [ON_AWS, AUTO_MODE, ON_AZURE, [node_pool(AUTO, GENERAL)]])
 def test_a_spread_over_zones_that_are_not_known(cluster: list[Raw], asker: Asker) -> None:
     """Nodes came for it without end, or without a zone."""

@@ -5,12 +5,15 @@ import json
 from collections import Counter
 from pathlib import Path
 
+import pytest
+
 from tests.judges.helm.verdicts import replayed, verdict
 
 FILE = Path(__file__).parents[1] / "fixtures" / "upgrades" / "helm-4.2.0.jsonl.gz"
 MAX_NOT_CHECKED = 0.05
 
 
+@pytest.mark.slow
 def test_no_false_pass_and_no_false_error(tmp_path):
     records = [json.loads(line) for line in gzip.decompress(FILE.read_bytes()).splitlines()]
     verdicts = [

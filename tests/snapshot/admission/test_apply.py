@@ -44,6 +44,7 @@ def _stored(value: dict[str, Any]) -> dict[str, Any]:
     return {k: part for k, part in value.items() if part != {} and k != CHANGED_FIELDS}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["apply", "create", "server"])
 def test_as_kubectl_does_it(how: str) -> None:
     """`create`: without a last-applied configuration; `server`: with --server-side."""
