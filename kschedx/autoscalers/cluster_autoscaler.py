@@ -1,4 +1,4 @@
-"""Would Cluster Autoscaler, or anything else that adds equal nodes, add one for this pod?
+"""Predicts whether Cluster Autoscaler, or another scaler of node groups, adds a node for a pod.
 
 Upstream: cluster-autoscaler core/scaleup/orchestrator: kube-scheduler's filters are asked about one
 blank node of each group.
@@ -46,43 +46,43 @@ from kschedx.snapshot.group_members import (
 )
 
 _STOPPED: Final = "it does nothing while so many nodes of the cluster are not ready"
-_EXPENDABLE: Final = -10
-"""Pods of lower priority are ignored (--expendable-pods-priority-cutoff)."""
+_EXPENDABLE_PRIORITY_CUTOFF: Final = -10
+"""Priority below which the autoscaler ignores pods (--expendable-pods-priority-cutoff)."""
 
 
 class NodeGroup(Record):
-    """Nodes that are alike, and what the autoscaler says of them."""
+    """A group of similar nodes, with the status that the autoscaler reports for it."""
 
     name: str
-    """With its zone if the pool has a group for each."""
+    """The pool's name, followed by the zone if the pool has one group for each zone."""
     pool: str
     nodes: tuple[NodeView, ...]
     size: int
-    """How many nodes it has, or is about to have."""
+    """Number of nodes that the group has or is about to have."""
     status: NodeGroupStatus | None = None
-    """None if the autoscaler does not report it."""
+    """The group's entry in the autoscaler's status; None if it has none."""
     unmanaged: bool = False
-    """The autoscaler reports others, and not this one under another name."""
+    """Whether the autoscaler's status shows that it does not manage this group."""
 
     @property
     def starting(self) -> int:
-        """How many of its nodes are still to join, if nothing is wrong with them."""
+        """Number of nodes that have yet to join; 0 if the group is unhealthy or in backoff."""
         well = self.status is not None and self.status.health.status != "Unhealthy"
         return max(self.size - len(self.nodes), 0) if well and not self.in_backoff else 0
 
     @property
     def full(self) -> bool:
-        """Whether it has as many nodes as it may have."""
+        """Whether the group has reached its maximum size."""
         return self.status is not None and self.size >= self.status.health.max_size
 
     @property
     def in_backoff(self) -> bool:
-        """Whether the cloud refused it a node, and the autoscaler tries again later."""
+        """Whether the cloud failed to provide a node, so that the autoscaler retries later."""
         return self.status is not None and self.status.scale_up.status == "Backoff"
 
     @property
-    def left_out(self) -> str:
-        """Why the autoscaler does not ask the group; empty if it does."""
+    def skip_reason(self) -> str:
+        """The reason why the autoscaler skips the group; empty if it considers the group."""
         if self.unmanaged:
             return "Cluster Autoscaler does not manage it"
         if self.status is None:
@@ -96,7 +96,10 @@ class NodeGroup(Record):
         return f"at its maximum of {most}" if self.full else ""
 
     def templates(self) -> dict[str, list[NodeView]]:
-        """By zone, a ready node of each size and set of taints. The next node may be like any."""
+        """Return, by zone, one ready node of each size and set of taints.
+
+        The group's next node may be like any of them.
+        """
         kinds: dict[str, dict[object, NodeView]] = {}
         for node in filter(_ready, self.nodes):
             size = node.allocatable.get(CPU), node.labels.get(INSTANCE_TYPE)
@@ -106,26 +109,30 @@ class NodeGroup(Record):
 
 
 def node_groups(cluster: ClusterView, status: AutoscalerStatus | None) -> list[NodeGroup]:
-    """All node groups that a label or the autoscaler names, by name."""
+    """Return all node groups that a label or the autoscaler's status names, sorted by name."""
     nodes = (view.node for view in cluster.nodes.values())
-    found = group_members(nodes, status.node_groups if status is not None else ())
+    all_members = group_members(nodes, status.node_groups if status is not None else ())
     all_known = status is not None and all(
-        own.nodes or not target_of(own.statuses) for own in found
+        members.nodes or not target_of(members.statuses) for members in all_members
     )
-    names = Counter(own.name for own in found)
+    names = Counter(members.name for members in all_members)
     groups = []
-    for own in found:
-        name = f"{own.name} in {own.zone}" if own.zone and names[own.name] > 1 else own.name
-        views = tuple(cluster.nodes[node.name] for node in own.nodes)
-        unreported = NodeGroup(name, own.name, views, len(views), unmanaged=all_known)
-        parts = [_part(unreported, own, each) for each in own.statuses]
+    for members in all_members:
+        name = (
+            f"{members.name} in {members.zone}"
+            if members.zone and names[members.name] > 1
+            else members.name
+        )
+        views = tuple(cluster.nodes[node.name] for node in members.nodes)
+        unreported = NodeGroup(name, members.name, views, len(views), unmanaged=all_known)
+        parts = [_with_status(unreported, members, each) for each in members.statuses]
         # If the nodes of several parts look alike, the part that can grow speaks for them.
-        groups.append(min(parts, key=lambda part: bool(part.left_out), default=unreported))
+        groups.append(min(parts, key=lambda part: bool(part.skip_reason), default=unreported))
     return groups
 
 
-def _part(group: NodeGroup, members: Members, status: NodeGroupStatus) -> NodeGroup:
-    """The group as one of its statuses describes it."""
+def _with_status(group: NodeGroup, members: Members, status: NodeGroupStatus) -> NodeGroup:
+    """Return the group with the size and status of one of its entries in the autoscaler's status."""
     target = status.health.cloud_provider_target
     of_others = target_of(members.statuses) - target
     size = max(target, len(members.nodes) - of_others)
@@ -139,7 +146,7 @@ def _ready(node: NodeView) -> bool:
 
 
 class NodeGroupAnswers:
-    """Answers for the pods of one cluster."""
+    """Predictions of what Cluster Autoscaler does for the pods of one cluster."""
 
     def __init__(
         self, cluster: ClusterView, scheduler: Scheduler, status: AutoscalerStatus | None
@@ -151,13 +158,16 @@ class NodeGroupAnswers:
         self._groups = node_groups(cluster, status)
 
     def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
-        """What the autoscaler does for a pod that fits no node. `with_fixes`: and what would help."""
+        """Return what the autoscaler does for a pod that fits no node.
+
+        With `with_fixes`, the answer includes fixes.
+        """
         base = ScaleUp(CLUSTER_AUTOSCALER, "node group")
-        reason = _STOPPED if self._stopped else _ignored(pod)
+        reason = _STOPPED if self._stopped else _why_ignored(pod)
         if reason:
             return replace(base, reason=reason)
-        answers = [(own, self._ask(own, pod, with_fixes=with_fixes)) for own in self._groups]
-        willing = list(dict.fromkeys(own.pool for own, answer in answers if not answer.reason))
+        answers = [(group, self._ask(group, pod, with_fixes=with_fixes)) for group in self._groups]
+        willing = list(dict.fromkeys(group.pool for group, answer in answers if not answer.reason))
         if willing:
             node = NewNode(f"node group {listed(willing, 'or')}")
             return replace(base, node=node, reported=self._reports)
@@ -165,11 +175,11 @@ class NodeGroupAnswers:
             base,
             reported=self._reports,
             answers=(*self._other_groups(), *(answer for _, answer in answers)),
-            retries=any(own.in_backoff and answer.closeness for own, answer in answers),
+            retries=any(group.in_backoff and answer.closeness for group, answer in answers),
         )
 
     def _other_groups(self) -> Iterator[GroupAnswer]:
-        """Why there may be more groups than the snapshot shows."""
+        """Yield the reason why there may be more node groups than the snapshot shows, if any."""
         creator = group_creator([view.node for view in self._cluster.nodes.values()])
         if creator:
             why = (
@@ -181,11 +191,11 @@ class NodeGroupAnswers:
             yield GroupAnswer(OTHERS, why, decided=False)
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
-        """The nodes that it adds, each as full as the scheduler would make it."""
+        """Return the nodes that the autoscaler adds for these pods, filling each before the next."""
         cluster, groups = self._cluster, list(self._groups)
         ordered: list[OrderedNode] = []
         names = new_names(cluster)
-        waiting = [pod for pod in pods if not self._stopped and not _ignored(pod)]
+        waiting = [pod for pod in pods if not self._stopped and not _why_ignored(pod)]
         for pod in sorted(waiting, key=lambda own: (-(own.spec.priority or 0), own.key)):
             for place, own in enumerate(ordered):
                 if self._fits(pod, own.node.name, cluster):
@@ -196,7 +206,7 @@ class NodeGroupAnswers:
                 name = next(names)
                 for number, group in enumerate(groups):
                     likes = next(iter(group.templates().values()), [])
-                    if not likes or group.status is None or group.left_out:
+                    if not likes or group.status is None or group.skip_reason:
                         continue
                     nodes = [in_group(twin(like.node, name), group.status) for like in likes]
                     larger = [
@@ -224,15 +234,17 @@ class NodeGroupAnswers:
             zone: [self._rejection(like, pod) for like in likes]
             for zone, likes in templates.items()
         }
-        rejected = {zone: own[0] for zone, own in reasons.items() if all(own)}
+        rejected = {
+            zone: zone_reasons[0] for zone, zone_reasons in reasons.items() if all(zone_reasons)
+        }
         if len(rejected) == len(reasons):
             return GroupAnswer(group.name, next(iter(rejected.values())))
-        if group.left_out:
+        if group.skip_reason:
             if group.full and group.starting:
                 start = "node starts" if group.starting == 1 else "nodes start"
-                why = f"{group.left_out}, but {group.starting} {start} now and may take the pod"
+                why = f"{group.skip_reason}, but {group.starting} {start} now and may take the pod"
                 return GroupAnswer(group.name, why, decided=False)
-            why = f"{group.left_out}; one more would take the pod"
+            why = f"{group.skip_reason}; one more would take the pod"
             if not (with_fixes and group.full):
                 return GroupAnswer(group.name, why, closeness=1)
             edit = RaiseGroupMaximum(group.name, group.size + 1)
@@ -247,7 +259,13 @@ class NodeGroupAnswers:
                 "one more would take the pod, but it is not known whether the autoscaler manages it"
             )
             return GroupAnswer(group.name, why, decided=False)
-        mixed = (why for zone, own in reasons.items() if zone not in rejected for why in own if why)
+        mixed = (
+            why
+            for zone, zone_reasons in reasons.items()
+            if zone not in rejected
+            for why in zone_reasons
+            if why
+        )
         if why := next(mixed, ""):
             why = f"its nodes differ, and a new one like some of them would not take the pod: {why}"
             return GroupAnswer(group.name, why, decided=False)
@@ -263,17 +281,17 @@ class NodeGroupAnswers:
         return GroupAnswer(group.name, "")
 
     def _rejection(self, like: NodeView, pod: Pod) -> str:
-        """Why a blank node like this one does not take the pod; empty if it does."""
+        """Return why a new node like this one would reject the pod; empty if the pod fits."""
         edit = AddNode.of(like)
         return rejection(pod, edit.name, edit.apply_to_cluster(self._cluster), self._scheduler)
 
 
 def _without_template(group: NodeGroup) -> GroupAnswer:
-    """The answer of a group of which no ready node is known."""
+    """Return the answer for a group that has no ready node to use as a template."""
     lost = group.size > 0 and not group.nodes
     in_progress = group.status is not None and group.status.scale_up.status == "InProgress"
-    if group.left_out and not in_progress:
-        return GroupAnswer(group.name, group.left_out)
+    if group.skip_reason and not in_progress:
+        return GroupAnswer(group.name, group.skip_reason)
     state, remedy = "none of its nodes is ready", ""
     if lost:
         state = "nothing shows which nodes are its own"
@@ -284,7 +302,7 @@ def _without_template(group: NodeGroup) -> GroupAnswer:
 
 
 def rejection(pod: Pod, node: str, cluster: ClusterView, scheduler: Scheduler) -> str:
-    """Why the scheduler does not put the pod on a node; empty if it may."""
+    """Return why the scheduler rejects a node for the pod; empty if the pod fits."""
     try:
         rules = scheduler.rules(cluster.view(pod), cluster)
         causes = causes_of(rules.verdicts_on(cluster.nodes[node]))
@@ -293,12 +311,12 @@ def rejection(pod: Pod, node: str, cluster: ClusterView, scheduler: Scheduler) -
     return causes[0].message if causes else ""
 
 
-def _ignored(pod: Pod) -> str:
-    """Why it does not look at the pod at all; empty if it does."""
+def _why_ignored(pod: Pod) -> str:
+    """Return why the autoscaler ignores the pod; empty if it considers the pod."""
     if is_one_per_node(pod):
         return LEAVES_DAEMONS
     if pod.status.nominated_node_name:
         return "the pod waits for a preemption"
-    if (pod.spec.priority or 0) < _EXPENDABLE:
-        return f"it ignores pods with a priority below {_EXPENDABLE}"
+    if (pod.spec.priority or 0) < _EXPENDABLE_PRIORITY_CUTOFF:
+        return f"it ignores pods with a priority below {_EXPENDABLE_PRIORITY_CUTOFF}"
     return ""

@@ -1,4 +1,4 @@
-"""Would Karpenter add a node for this pod, and if not, what would help?"""
+"""Predicts whether Karpenter adds a node for a pod, and finds fixes if it does not."""
 
 from __future__ import annotations
 
@@ -58,11 +58,11 @@ from kschedx.explain.scale_up import KARPENTER, LEAVES_DAEMONS, GroupAnswer, New
 from kschedx.fixes.edits.autoscaler import AllowCapacityType, NodePoolEdit, RaiseNodePoolLimit
 from kschedx.fixes.fix import Fix, steps
 from kschedx.fixes.harm import harm
-from kschedx.fixes.search import Limits, Problem, Trial, search
+from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.snapshot.instance_types import UNKNOWN_RESOURCES
 from kschedx.snapshot.snapshot import Snapshot
 
-_GAVE_UP: Final = PodCondition(type="PodScheduled", status="False", reason="Unschedulable")
+_UNSCHEDULABLE: Final = PodCondition(type="PodScheduled", status="False", reason="Unschedulable")
 _ON_DEMAND: Final = "on-demand"
 _CHECKS: Final = (
     LimitReached,
@@ -74,46 +74,49 @@ _CHECKS: Final = (
     TooManyVolumes,
     Deferred,
 )
-"""What a pod has passed tells how close it comes to a node. Limits are checked before the pod."""
+"""Karpenter's reasons for rejecting a NodePool, in the order of its checks.
+
+The later the check that fails, the closer the pod is to getting a node.
+"""
 _NO_TYPES: Final = (candidates.NO_INSTANCE_TYPES, candidates.NOTHING_FOR_SALE)
 _MOST_PODS: Final = 500
-"""With more pods that wait, no remedies are tried: each is a whole pass."""
+"""Maximum number of pending pods at which fixes are searched. Each replay plans all of them."""
 
 
 class KarpenterAnswers:
-    """Answers for the pods of one snapshot."""
+    """Predictions of what Karpenter does for the pods of one snapshot."""
 
     def __init__(
         self,
         cluster: ClusterView,
         scheduler: Scheduler,
-        known: Catalogue,
+        catalogue: Catalogue,
         settings: Settings,
         on_progress: OnProgress = no_progress,
     ) -> None:
         self._cluster = cluster
         self._scheduler = scheduler
-        self._known = known
+        self._catalogue = catalogue
         self._settings = settings
         self._on_progress = on_progress
 
     def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
-        """What Karpenter does for a pod that fits no node. `with_fixes`: and what would help."""
-        given_up = _given_up(pod)
-        if given_up is pod:
-            snapshot, found = self._cluster.snapshot, self._as_it_is
+        """Return what Karpenter does for a pod that fits no node, with fixes if `with_fixes`."""
+        unschedulable = _mark_unschedulable(pod)
+        if unschedulable is pod:
+            snapshot, planned = self._cluster.snapshot, self._current_plan
         else:
-            snapshot = self._cluster.snapshot.with_objects((given_up,))
-            found = self._plan(snapshot)
-        base = ScaleUp(KARPENTER, "NodePool", notes=tuple(self._notes(found, pod)))
-        node = next((own for own in found.new if any(p.key == pod.key for p in own.pods)), None)
+            snapshot = self._cluster.snapshot.with_objects((unschedulable,))
+            planned = self._plan(snapshot)
+        base = ScaleUp(KARPENTER, "NodePool", notes=tuple(self._notes(planned, pod)))
+        node = next((own for own in planned.new if any(p.key == pod.key for p in own.pods)), None)
         if node is not None:
-            new, in_vain = _new_node(node, pod), self._in_vain(node, pod)
+            new, rejected = _new_node(node, pod), self._scheduler_rejection(node, pod)
             failed = failing(node.template.node_pool)
             return replace(
-                base, node=new, trouble=in_vain or failed, retries=not in_vain and bool(failed)
+                base, node=new, trouble=rejected or failed, retries=not rejected and bool(failed)
             )
-        starting = self._starting(found, pod)
+        starting = self._starting_machine(planned, pod)
         if starting is not None:
             node_pool = snapshot.all(NodePool).get(starting.labels.get(NODE_POOL, ""))
             kind = "node" if starting.node is not None else "NodeClaim"
@@ -122,46 +125,46 @@ class KarpenterAnswers:
             )
             failed = failing(node_pool) if node_pool is not None else ""
             return replace(base, node=new, trouble=failed, retries=bool(failed))
-        unread = unread_kind(pod, snapshot) if pod.key in found.rejected else ""
+        unread = unread_kind(pod, snapshot) if pod.key in planned.rejected else ""
         if unread:
             why = f"the snapshot contains no {unread} objects"
             unknown = (GroupAnswer(name, why, decided=False) for name in snapshot.all(NodePool))
             return replace(base, answers=tuple(unknown))
-        reason = _ignored(found, pod)
+        reason = _why_ignored(planned, pod)
         if reason:
             return replace(base, reason=reason)
-        answers = self._answers(found, pod, snapshot, with_fixes=with_fixes)
+        answers = self._answers(planned, pod, snapshot, with_fixes=with_fixes)
         return replace(base, answers=tuple(answers))
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
-        """The nodes that it makes for these pods, and machines that start already and suit them."""
+        """Return the nodes that Karpenter adds for these pods, and starting nodes that fit them."""
         snapshot = self._cluster.snapshot
-        found = self._plan(snapshot.with_objects(map(_given_up, pods)))
+        planned = self._plan(snapshot.with_objects(map(_mark_unschedulable, pods)))
         healthy = {own.name for own in snapshot.all(NodePool).values() if not failing(own)}
         names = new_names(self._cluster)
         made = [
             (node_of(own, next(names)), own.pods)
-            for own in found.new
+            for own in planned.new
             if own.template.name in healthy
         ]
         made += [
-            (started(own.claim), list(found.existing[own.name]))
+            (started(own.claim), list(planned.existing[own.name]))
             for own in machinery(snapshot)
-            if own.node is None and own.claim is not None and own.name in found.existing
+            if own.node is None and own.claim is not None and own.name in planned.existing
             if own.labels.get(NODE_POOL) in healthy
         ]
         return [OrderedNode(node, node, tuple(pod.key for pod in own)) for node, own in made]
 
     @cached_property
-    def _as_it_is(self) -> Plan:
+    def _current_plan(self) -> Plan:
         on_progress = partial(self._on_progress, "pods planned by Karpenter")
-        return plan(self._cluster.snapshot, self._known.machines, self._settings, on_progress)
+        return plan(self._cluster.snapshot, self._catalogue.machines, self._settings, on_progress)
 
     def _plan(self, snapshot: Snapshot) -> Plan:
-        return plan(snapshot, self._known.machines, self._settings)
+        return plan(snapshot, self._catalogue.machines, self._settings)
 
-    def _in_vain(self, node: PlannedNode, pod: Pod) -> str:
-        """Why kube-scheduler would not put the pod on the new node; empty if it would."""
+    def _scheduler_rejection(self, node: PlannedNode, pod: Pod) -> str:
+        """Return why the scheduler would reject the new node for the pod; empty if it would not."""
         if Ability.JUDGE_NODES not in self._scheduler.abilities:
             return ""
         new = node_of(node, next(new_names(self._cluster)))
@@ -169,41 +172,45 @@ class KarpenterAnswers:
         why = rejection(pod, new.name, larger, self._scheduler)
         return f"the scheduler would not put the pod on it: {why}" if why else ""
 
-    def _starting(self, found: Plan, pod: Pod) -> Machinery | None:
-        """The machine that is starting and has room for the pod."""
-        name = _expected_on(found, pod)
+    def _starting_machine(self, planned: Plan, pod: Pod) -> Machinery | None:
+        """Return the node or NodeClaim that is still starting and is expected to take the pod."""
+        name = _expected_on(planned, pod)
         nodes = machinery(self._cluster.snapshot) if name else ()
         return next((own for own in nodes if own.name == name and not own.initialized), None)
 
-    def _notes(self, found: Plan, pod: Pod) -> Iterator[str]:
-        refused = found.refused.get(pod.key)
+    def _notes(self, planned: Plan, pod: Pod) -> Iterator[str]:
+        refused = planned.refused.get(pod.key)
         reasons = tuple(refused.by_pool.values()) if refused is not None else ()
-        if not reasons or any(isinstance(own, NoInstanceType | LimitReached) for own in reasons):
-            yield f"instance types: {self._known.source}"
-        if found.waits_for_machine:
+        if not reasons or any(
+            isinstance(reason, NoInstanceType | LimitReached) for reason in reasons
+        ):
+            yield f"instance types: {self._catalogue.source}"
+        if planned.waits_for_machine:
             yield "Karpenter makes no other node until the cloud has answered for its newest NodeClaim"
         if any(
-            isinstance(own, NoInstanceType)
-            and not (own.tests.requirements_met or own.tests.fits or own.tests.has_offering)
-            and not self._zones_unread(own, found.templates[name])
-            and name not in self._known.partial
-            for name, own in (refused.by_pool if refused is not None else {}).items()
+            isinstance(reason, NoInstanceType)
+            and not (
+                reason.tests.requirements_met or reason.tests.fits or reason.tests.has_offering
+            )
+            and not self._zones_unread(reason, planned.templates[name])
+            and name not in self._catalogue.partial
+            for name, reason in (refused.by_pool if refused is not None else {}).items()
         ):
             yield "Karpenter's own event lists three possible causes; the one above is the true one"
 
     def _answers(
-        self, found: Plan, pod: Pod, snapshot: Snapshot, *, with_fixes: bool
+        self, planned: Plan, pod: Pod, snapshot: Snapshot, *, with_fixes: bool
     ) -> Iterator[GroupAnswer]:
-        refused = found.refused.get(pod.key)
+        refused = planned.refused.get(pod.key)
         request = request_of(pod, snapshot, self._settings)
-        waiting = len(found.refused) + sum(len(node.pods) for node in found.new)
+        waiting = len(planned.refused) + sum(len(node.pods) for node in planned.new)
         for name, reason in (refused.by_pool if refused is not None else {}).items():
-            template = found.templates[name]
+            template = planned.templates[name]
             edits = (
                 _remedies(reason, template, request) if with_fixes and waiting <= _MOST_PODS else ()
             )
             problem = _NodePoolProblem(edits, pod, self._cluster, snapshot, self._plan)
-            fix = next(iter(search(problem, Limits(max_fixes=1)).items), None)
+            fix = next(iter(search(problem, SearchLimits(max_fixes=1)).items), None)
             edit = fix.edits[0] if fix is not None else None
             unread = self._zones_unread(reason, template)
             yield GroupAnswer(
@@ -214,35 +221,37 @@ class KarpenterAnswers:
                 fix,
                 _CHECKS.index(type(reason)) if type(reason) in _CHECKS else 0,
             )
-        for name, why in found.skipped.items():
-            reason_ = _left_out(name, why, snapshot)
+        for name, why in planned.skipped.items():
+            reason_ = _why_skipped(name, why, snapshot)
             would = (
-                why == candidates.NOT_READY and with_fixes and self._if_ready(name, pod, snapshot)
+                why == candidates.NOT_READY
+                and with_fixes
+                and self._adds_node_if_ready(name, pod, snapshot)
             )
             also = "; once ready, it takes the pod" if would else ""
             decided = why != candidates.OTHER_PROVIDER and not (
-                name in self._known.partial and why.startswith(_NO_TYPES)
+                name in self._catalogue.partial and why.startswith(_NO_TYPES)
             )
             closeness = len(_CHECKS) if would else 0
             yield GroupAnswer(name, f"{reason_}{also}", decided, closeness=closeness)
 
     def _zones_unread(self, reason: Refusal, template: Template) -> str:
-        """Why nobody knows in which zones the NodePool's nodes can be, if the pod wants some."""
-        own = template.node_pool.spec.template.spec.node_class_ref
+        """Return why the NodePool's zones are unknown, if the pod needs certain zones."""
+        node_class = template.node_pool.spec.template.spec.node_class_ref
         wants_zone = (isinstance(reason, NoInstanceType) and ZONE in reason.requirements) or (
             isinstance(reason, NoDomain) and reason.label == ZONE
         )
         if (
             not wants_zone
-            or PROVIDERS[own.group].ec2 is None
+            or PROVIDERS[node_class.group].ec2 is None
             or node_class_of(template.node_pool, self._cluster.snapshot) is not None
         ):
             return ""
-        return f"its zones are not known, since {own.kind} {own.name} was not read"
+        return f"its zones are not known, since {node_class.kind} {node_class.name} was not read"
 
     def _may_know_more(self, reason: Refusal, template: Template) -> bool:
-        """Whether Karpenter may know a label, a zone or an instance type that is missing here."""
-        partial = template.name in self._known.partial
+        """Return whether the rejection may be due to labels, zones or types unknown to kschedx."""
+        partial = template.name in self._catalogue.partial
         if isinstance(reason, Incompatible) and isinstance(reason.reason, UnknownLabel):
             unknown = PROVIDERS[template.node_pool.provider].unknown_labels
             hidden = bool(unknown) and self._cluster.snapshot.redacted  # it has a pseudonym
@@ -254,15 +263,15 @@ class KarpenterAnswers:
             or any(_may_offer(name, amount, template) for name, amount in reason.needs.items())
         )
 
-    def _if_ready(self, name: str, pod: Pod, snapshot: Snapshot) -> bool:
-        """Whether a NodePool would make a node for the pod if it were ready."""
+    def _adds_node_if_ready(self, name: str, pod: Pod, snapshot: Snapshot) -> bool:
+        """Return whether a NodePool would create a node for the pod if it were ready."""
         node_pool = snapshot.all(NodePool)[name]
         conditions = tuple(Condition(own, "True") for own in READY)
         ready = replaced(node_pool, status=replaced(node_pool.status, conditions=conditions))
         return _adds_node(self._plan(snapshot.with_objects((ready,))), pod)
 
 
-class _NodePoolProblem(Problem[Trial]):
+class _NodePoolProblem(FixProblem[Trial]):
     """A NodePool that creates no node for a pod. Each replay is a whole pass of Karpenter."""
 
     def __init__(
@@ -286,7 +295,7 @@ class _NodePoolProblem(Problem[Trial]):
     def replay(self, trial: Trial) -> Fix | None:
         (edit,) = trial.edits
         assert isinstance(edit, NodePoolEdit)
-        node_pool = edit.changed(self.snapshot.all(NodePool)[edit.node_pool])
+        node_pool = edit.apply_to_node_pool(self.snapshot.all(NodePool)[edit.node_pool])
         if not _adds_node(self.make_plan(self.snapshot.with_objects((node_pool,))), self.pod):
             return None
         reason = harm(trial.edits, self.pod, self.cluster)
@@ -302,23 +311,26 @@ def _adds_node(planned: Plan, pod: Pod) -> bool:
 
 
 def _may_offer(resource: str, amount: int, template: Template) -> bool:
-    """Whether a node may have enough of a resource of which the table of EC2 knows too little."""
+    """Return whether a node may have enough of a resource that the EC2 table does not cover."""
     machines = template.machines
     if resource == EPHEMERAL_STORAGE:  # the node class sets the size of the disk
-        return all(own.allocatable.get(resource, 0) < amount for own in machines)
+        return all(machine.allocatable.get(resource, 0) < amount for machine in machines)
     unknown = resource.startswith(UNKNOWN_RESOURCES)
-    return unknown and not any(resource in own.capacity for own in machines)
+    return unknown and not any(resource in machine.capacity for machine in machines)
 
 
-def _given_up(pod: Pod) -> Pod:
-    """As if kube-scheduler had tried the pod in vain."""
+def _mark_unschedulable(pod: Pod) -> Pod:
+    """Return the pod with the Unschedulable condition, which Karpenter waits for."""
     if any(
-        (own.type, own.status, own.reason) == (_GAVE_UP.type, _GAVE_UP.status, _GAVE_UP.reason)
-        for own in pod.status.conditions
+        (condition.type, condition.status, condition.reason)
+        == (_UNSCHEDULABLE.type, _UNSCHEDULABLE.status, _UNSCHEDULABLE.reason)
+        for condition in pod.status.conditions
     ):
         return pod
-    others = tuple(own for own in pod.status.conditions if own.type != _GAVE_UP.type)
-    return replaced(pod, status=replaced(pod.status, conditions=(*others, _GAVE_UP)))
+    others = tuple(
+        condition for condition in pod.status.conditions if condition.type != _UNSCHEDULABLE.type
+    )
+    return replaced(pod, status=replaced(pod.status, conditions=(*others, _UNSCHEDULABLE)))
 
 
 def _new_node(node: PlannedNode, pod: Pod) -> NewNode:
@@ -332,38 +344,40 @@ def _new_node(node: PlannedNode, pod: Pod) -> NewNode:
     )
 
 
-def _ignored(found: Plan, pod: Pod) -> str:
-    """Why no NodePool is asked about the pod; empty if they are."""
-    why = found.rejected.get(pod.key, "")
+def _why_ignored(planned: Plan, pod: Pod) -> str:
+    """Return why Karpenter tries no NodePool for the pod; empty if it tries them."""
+    why = planned.rejected.get(pod.key, "")
     if why == candidates.AVOIDS_KARPENTER:
         return f"it ignores pods that require or prefer nodes without {NODE_POOL}"
     if why:
         return f"it ignores the pod: {why.replace(candidates.LABEL_HELP, '')}"
-    if pod.key in found.not_considered:
+    if pod.key in planned.not_considered:
         if pod.status.nominated_node_name:
             return "the pod waits for a preemption"
         return LEAVES_DAEMONS
-    name = _expected_on(found, pod)
+    name = _expected_on(planned, pod)
     if name:
         return f"it expects the pod to fit {name}, where the scheduler rejects it"
-    refused = found.refused.get(pod.key)
-    if refused is not None and refused.overall is not None and not found.skipped:
+    refused = planned.refused.get(pod.key)
+    if refused is not None and refused.overall is not None and not planned.skipped:
         return str(refused.overall)
     return ""
 
 
-def _expected_on(found: Plan, pod: Pod) -> str:
-    """The node that has room for the pod in Karpenter's eyes."""
-    nodes = found.existing.items()
-    return next((name for name, own in nodes if any(each.key == pod.key for each in own)), "")
+def _expected_on(planned: Plan, pod: Pod) -> str:
+    """Return the existing node on which Karpenter expects the pod to fit; empty if none."""
+    nodes = planned.existing.items()
+    return next((name for name, pods in nodes if any(each.key == pod.key for each in pods)), "")
 
 
 def failing(node_pool: NodePool) -> str:
-    """What happened to the newest machines of a NodePool; empty if they became nodes.
+    """Return how the NodePool's latest machines failed to become nodes; empty if they did not fail.
 
     Upstream: pkg/controllers/nodeclaim/lifecycle/liveness.go updateNodePoolRegistrationHealth.
     """
-    health = next((own for own in node_pool.status.conditions if own.type == HEALTHY), None)
+    health = next(
+        (condition for condition in node_pool.status.conditions if condition.type == HEALTHY), None
+    )
     if health is None or health.status != "False":
         return ""
     if health.reason == NEVER_JOINED:
@@ -372,8 +386,8 @@ def failing(node_pool: NodePool) -> str:
     return f"the last launches of NodePool {node_pool.name} failed{f': {why}' if why else ''}"
 
 
-def _left_out(name: str, why: str, snapshot: Snapshot) -> str:
-    """Why a NodePool is not used at all."""
+def _why_skipped(name: str, why: str, snapshot: Snapshot) -> str:
+    """Return the reason why Karpenter skips a NodePool for all pods."""
     if why.startswith(f"{candidates.NOTHING_FOR_SALE}: "):
         return "its instance types offer too little choice for minValues"
     if why == candidates.OTHER_PROVIDER:
@@ -388,27 +402,34 @@ def _left_out(name: str, why: str, snapshot: Snapshot) -> str:
     node_pool = snapshot.all(NodePool)[name]
     owner = node_class_of(node_pool, snapshot)
     conditions = (*(owner.status.conditions if owner else ()), *node_pool.status.conditions)
-    unmet = [own for own in conditions if own.status != "True"]
+    unmet = [condition for condition in conditions if condition.status != "True"]
     # Snapshots hold no messages.
-    states = [own.message or f"{own.type} is {own.reason or own.status}" for own in unmet]
+    states = [
+        condition.message or f"{condition.type} is {condition.reason or condition.status}"
+        for condition in unmet
+    ]
     return f"not ready{f', {states[0]}' if states else ''}"
 
 
 def _remedies(reason: Refusal, template: Template, request: Request) -> Iterator[NodePoolEdit]:
-    """Changes that may help, the smallest first."""
+    """Yield edits of the NodePool that may remove the rejection, the smallest first."""
     if isinstance(reason, LimitReached) and reason.nodes:
         nodes = whole(template.node_pool.spec.limits[room.NODES]) + 1
         yield RaiseNodePoolLimit(template.name, ((room.NODES, str(nodes)),))
     elif isinstance(reason, LimitReached | NoInstanceType) and reason.left:
         yield from _higher_limits(reason.left, template, request)
     if isinstance(reason, NoInstanceType):
-        for place, own in enumerate(template.node_pool.spec.template.spec.requirements):
-            if own.key == CAPACITY_TYPE and own.operator == IN and _ON_DEMAND not in own.values:
+        for place, requirement in enumerate(template.node_pool.spec.template.spec.requirements):
+            if (
+                requirement.key == CAPACITY_TYPE
+                and requirement.operator == IN
+                and _ON_DEMAND not in requirement.values
+            ):
                 yield AllowCapacityType(template.name, _ON_DEMAND, place)
 
 
 def _higher_limits(left: Room, template: Template, request: Request) -> Iterator[NodePoolEdit]:
-    """The limits that are too low for one more machine, raised for the smallest that will do."""
+    """Yield edits that raise the limits enough for one more machine, the smallest type first."""
     limits = template.node_pool.spec.limits
     if any(milli(limits[name]) == 0 for name in left):
         return  # somebody has switched the NodePool off

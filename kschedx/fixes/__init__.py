@@ -1,1 +1,1 @@
-"""Fixes that get a pod a node or let a rollout complete; each is replayed before it is shown."""
+"""Fixes for pending pods, stuck rollouts and drains. Each fix is replayed before it is shown."""

@@ -1,4 +1,4 @@
-"""Which edits could remove one cause on one node. Guesses: only a replay proves them."""
+"""Candidate edits for each cause that makes a node reject a pod. A replay must confirm them."""
 
 from __future__ import annotations
 
@@ -73,13 +73,16 @@ from kschedx.fixes.edits.resources import (
 
 _MOST_DELETED: Final = 3
 _MOST_CONTAINERS: Final = 10
-"""Containers whose request is tried lower: those that request most."""
+"""Maximum number of containers for which a lower request is tried, the largest requests first."""
 _MOST_YOUNG: Final = 2
-"""Pods of a crowded domain that are tried, one instead of the other."""
+"""Maximum number of pods in an overfull topology domain whose deletion is tried, one at a time."""
 _MOST_VALUES: Final = 8
-"""Values of a missing label: nobody reads a command with more of them."""
-_WIDER: Final = {HOSTNAME: (ZONE, REGION), ZONE: (REGION,), REGION: ()}
-"""Topology key -> keys of larger domains, the smallest first; for other keys ZONE and REGION."""
+"""Maximum number of distinct values in an edit that adds a missing label, to keep it readable."""
+_WIDER_KEYS: Final = {HOSTNAME: (ZONE, REGION), ZONE: (REGION,), REGION: ()}
+"""Keys of the larger domains for each topology key, the smallest first.
+
+Other keys use ZONE and REGION.
+"""
 _SAME_LABELS: Final = {
     ZONE: (
         BETA_ZONE,
@@ -92,11 +95,11 @@ _SAME_LABELS: Final = {
     BETA_ZONE: (ZONE,),
     BETA_REGION: (REGION,),
 }
-"""Topology key -> labels with the same value, the best known first."""
+"""Labels that have the same value as each topology key, the most common first."""
 
 
 class Blocked(Record):
-    """The pod, and one node that rejects it."""
+    """A pending pod and one node that rejects it."""
 
     pod: PodView
     node: NodeView
@@ -104,19 +107,19 @@ class Blocked(Record):
 
 
 def edits_for(cause: Cause, on: Blocked) -> Iterator[Edit]:
-    """Single edits that could remove the cause on this node, cheapest first."""
-    known = _EDITS.get(type(cause))
-    return iter(()) if known is None else known(cause, on)
+    """Yield single edits that could remove the cause on this node, the cheapest first."""
+    propose = _EDITS.get(type(cause))
+    return iter(()) if propose is None else propose(cause, on)
 
 
 # Rules about nodes
 
 
-def _cordoned(cause: NodeCordoned, on: Blocked) -> Iterator[Edit]:
+def _cordon_edits(cause: NodeCordoned, on: Blocked) -> Iterator[Edit]:
     yield Uncordon(on.node.name)
 
 
-def _taint(cause: UntoleratedTaint, on: Blocked) -> Iterator[Edit]:
+def _taint_edits(cause: UntoleratedTaint, on: Blocked) -> Iterator[Edit]:
     if cause.key == UNSCHEDULABLE.key:
         yield Uncordon(on.node.name)
     elif not cause.key.startswith(UNHEALTHY):  # a pod on an unhealthy node would not run
@@ -124,8 +127,8 @@ def _taint(cause: UntoleratedTaint, on: Blocked) -> Iterator[Edit]:
         yield RemoveTaint(on.node.name, cause.key, cause.value, cause.effect)
 
 
-def _node_affinity(cause: NodeAffinityMismatch, on: Blocked) -> Iterator[Edit]:
-    """Several labels may be wrong: each edit corrects one, and candidates combine edits."""
+def _node_affinity_edits(cause: NodeAffinityMismatch, on: Blocked) -> Iterator[Edit]:
+    """Yield edits for a node affinity or nodeSelector mismatch, one for each label that fails."""
     pod = on.pod.pod
     selector = pod.spec.node_selector
     for failed in cause.failed:
@@ -143,11 +146,15 @@ def _node_affinity(cause: NodeAffinityMismatch, on: Blocked) -> Iterator[Edit]:
 
 
 def without_node_affinity(pod: Pod) -> Iterator[Edit]:
-    """Removes the required node affinity, unless that ties the pod to its node."""
+    """Yield the edit that removes the required node affinity, unless the pod is tied to its node."""
     affinity = pod.spec.affinity
-    own = affinity.node_affinity if affinity is not None else None
-    if own is not None and own.required is not None and not is_one_per_node(pod):
-        terms = own.required.node_selector_terms
+    node_affinity = affinity.node_affinity if affinity is not None else None
+    if (
+        node_affinity is not None
+        and node_affinity.required is not None
+        and not is_one_per_node(pod)
+    ):
+        terms = node_affinity.required.node_selector_terms
         keys = tuple(each.key for term in terms for each in term.match_expressions)
         yield DropNodeAffinity(" or ".join(map(show_node_term, terms)), keys)
 
@@ -155,18 +162,20 @@ def without_node_affinity(pod: Pod) -> Iterator[Edit]:
 # Room
 
 
-def _largest(pod: Pod, resource: str) -> list[Container]:
-    """The containers that request most of a resource, in the pod's order."""
+def _largest_containers(pod: Pod, resource: str) -> list[Container]:
+    """Return the containers with the largest requests for a resource, in the pod's order."""
     containers = (*pod.spec.containers, *pod.spec.init_containers)
-    requested = [amount(resource, own.resources.requests.get(resource, 0)) for own in containers]
+    requested = [
+        amount(resource, container.resources.requests.get(resource, 0)) for container in containers
+    ]
     places = sorted(range(len(containers)), key=lambda place: -requested[place])
     return [containers[place] for place in sorted(places[:_MOST_CONTAINERS])]
 
 
-def _resource(cause: InsufficientResource, on: Blocked) -> Iterator[Edit]:
+def _resource_edits(cause: InsufficientResource, on: Blocked) -> Iterator[Edit]:
     free = cause.allocatable - cause.used
     pod = on.pod.pod
-    yield from _served(cause.resource, on)
+    yield from _device_class_edits(cause.resource, on)
     steps_first = InitStepsFirst.of(pod)
     if steps_first is not None:
         yield steps_first
@@ -177,7 +186,7 @@ def _resource(cause: InsufficientResource, on: Blocked) -> Iterator[Edit]:
     if overhead is not None:
         yield overhead
     if free > 0:
-        for container in _largest(pod, cause.resource):
+        for container in _largest_containers(pod, cause.resource):
             edit = largest_request(
                 pod,
                 container,
@@ -187,15 +196,15 @@ def _resource(cause: InsufficientResource, on: Blocked) -> Iterator[Edit]:
             if edit is not None:
                 yield edit
     if cause.requested <= cause.allocatable:
-        yield from _free_room(
+        yield from _deletions_that_free(
             on,
             lambda pods: sum(p.requests.get(cause.resource, 0) for p in pods),
             cause.short_by() or 0,
         )
 
 
-def _served(resource: str, on: Blocked) -> Iterator[Edit]:
-    """A class with devices of the same vendor, if no node reports the resource."""
+def _device_class_edits(resource: str, on: Blocked) -> Iterator[Edit]:
+    """Yield edits that let a DeviceClass of the same vendor serve a resource that no node reports."""
     vendor = resource.partition("/")[0].split(".")[-2:]
     if any(resource in node.node.status.capacity for node in on.cluster.nodes.values()):
         return
@@ -204,14 +213,20 @@ def _served(resource: str, on: Blocked) -> Iterator[Edit]:
             yield ServeResource(name, resource)
 
 
-def _pod_slots(cause: TooManyPods, on: Blocked) -> Iterator[Edit]:
-    yield from _free_room(on, len, cause.pods + 1 - cause.allocatable)
+def _pod_limit_edits(cause: TooManyPods, on: Blocked) -> Iterator[Edit]:
+    yield from _deletions_that_free(on, len, cause.pods + 1 - cause.allocatable)
     if cause.allocatable > 0:
         yield RaiseMaxPods(on.node.name, cause.allocatable, cause.pods + 1)
 
 
-def _free_room(on: Blocked, freed: Callable[[list[PodView]], int], needed: int) -> Iterator[Edit]:
-    """The smallest pods that free enough alone; else the largest ones, as few as possible."""
+def _deletions_that_free(
+    on: Blocked, freed: Callable[[list[PodView]], int], needed: int
+) -> Iterator[Edit]:
+    """Yield deletions of pods that free the needed amount on the node.
+
+    The smallest pods that suffice alone are tried. If there are none, as few of the largest pods as
+    possible are deleted together.
+    """
     pods = sorted(_deletable(on), key=lambda pod: (freed([pod]), pod.key))
     alone = [pod for pod in pods if freed([pod]) >= needed]
     # A terminating pod first: deleting it disturbs nobody.
@@ -232,11 +247,14 @@ def _deletable(on: Blocked) -> list[PodView]:
 
 
 def _may_be_deleted(pod: PodView, on: Blocked) -> bool:
-    """Not if it is more important than the waiting pod, tied to its node, or static."""
+    """Return whether a pod may be deleted to free capacity for the pending pod.
+
+    It must not have a higher priority, and must not be a DaemonSet pod or a static pod.
+    """
     return pod.priority <= on.pod.priority and not is_one_per_node(pod.pod)
 
 
-def _host_port(cause: HostPortTaken, on: Blocked) -> Iterator[Edit]:
+def _host_port_edits(cause: HostPortTaken, on: Blocked) -> Iterator[Edit]:
     # On the host's network every port is a host port: one cannot be removed alone.
     on_host = on.pod.pod.spec.host_network
     yield LeaveHostNetwork() if on_host else DropHostPort(cause.port, cause.protocol)
@@ -250,29 +268,32 @@ def _host_port(cause: HostPortTaken, on: Blocked) -> Iterator[Edit]:
         yield DeletePods(on.node.name, tuple(sorted(holders)))
 
 
-def _volume_limit(cause: VolumeLimitReached, on: Blocked) -> Iterator[Edit]:
+def _volume_limit_edits(cause: VolumeLimitReached, on: Blocked) -> Iterator[Edit]:
     with_volumes = [pod for pod in _deletable(on) if pod.pod.spec.volumes]
     for pod in sorted(with_volumes, key=lambda pod: (not pod.terminating, pod.key)):
         yield DeletePods(on.node.name, (pod.key,))
 
 
-def _claim_in_use(cause: ClaimInUse, on: Blocked) -> Iterator[Edit]:
-    yield from _delete_only(cause.pods, len(cause.pods), on)
+def _claim_in_use_edits(cause: ClaimInUse, on: Blocked) -> Iterator[Edit]:
+    yield from _delete_only_conflict(cause.pods, len(cause.pods), on)
 
 
-def _disk_in_use(cause: DiskInUse, on: Blocked) -> Iterator[Edit]:
-    yield from _delete_only((cause.pod,), 1, on)
+def _disk_in_use_edits(cause: DiskInUse, on: Blocked) -> Iterator[Edit]:
+    yield from _delete_only_conflict((cause.pod,), 1, on)
 
 
-def _delete_only(pods: Sequence[str], count: int, on: Blocked) -> Iterator[Edit]:
-    """Deletes the pod if it is the only one in the way, and not more important."""
+def _delete_only_conflict(pods: Sequence[str], count: int, on: Blocked) -> Iterator[Edit]:
+    """Yield the deletion of the conflicting pod, if it is the only one and has no higher priority."""
     pod = on.cluster.find(pods[0]) if count == 1 else None
     if pod is not None and pod.priority <= on.pod.priority:
         yield DeletePods(pod.pod.spec.node_name or on.node.name, (pod.key,))
 
 
-def _out_of_reach(cause: VolumeOutOfReach, on: Blocked) -> Iterator[Edit]:
-    """Only if no other pod uses the claim: its data may be lost."""
+def _unreachable_volume_edits(cause: VolumeOutOfReach, on: Blocked) -> Iterator[Edit]:
+    """Yield the edit that recreates a claim whose volume the node cannot reach.
+
+    The claim's data may be lost, so no other pod may be using it.
+    """
     claim = on.cluster.snapshot.get(PersistentVolumeClaim, cause.claim)
     used = any(
         f"{pod.namespace}/{claim_name(pod.pod, volume)}" == cause.claim
@@ -285,7 +306,7 @@ def _out_of_reach(cause: VolumeOutOfReach, on: Blocked) -> Iterator[Edit]:
         yield edit
 
 
-def _provisioned_elsewhere(cause: ProvisionedElsewhere, on: Blocked) -> Iterator[Edit]:
+def _selected_node_edits(cause: ProvisionedElsewhere, on: Blocked) -> Iterator[Edit]:
     if cause.node not in on.cluster.nodes:
         yield ForgetNode(cause.claim, cause.node)
 
@@ -293,8 +314,8 @@ def _provisioned_elsewhere(cause: ProvisionedElsewhere, on: Blocked) -> Iterator
 # Devices
 
 
-def _devices(cause: NoDevices, on: Blocked) -> Iterator[Edit]:
-    """Only if one request comes short: several would need several edits."""
+def _device_edits(cause: NoDevices, on: Blocked) -> Iterator[Edit]:
+    """Yield edits for a node that lacks devices, if exactly one request is not satisfied."""
     if cause.stopped_at is not None or len(cause.lacking) != 1:
         return
     request = cause.lacking[0]
@@ -327,22 +348,22 @@ def _devices(cause: NoDevices, on: Blocked) -> Iterator[Edit]:
         names = {pod.key for pod in pods}
         return sum(number for users, number in held if users <= names)
 
-    yield from _free_room(on, freed, request.missing)
+    yield from _deletions_that_free(on, freed, request.missing)
 
 
 # Neighbours
 
 
-def _skew(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
+def _skew_edits(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
     yield HonorTaints(cause.topology_key)
     if TEMPLATE_HASH_LABEL in on.pod.labels:
         yield CountOwnRevision(cause.topology_key)
     yield RaiseMaxSkew(cause.topology_key, cause.max_skew, cause.skew)
-    yield from _thin_out(cause, on)
+    yield from _skew_deletions(cause, on)
 
 
-def _thin_out(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
-    """Deletes as few of the domain's pods as possible, the youngest: they came last."""
+def _skew_deletions(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
+    """Yield deletions of as few pods as possible in the overfull domain, the youngest first."""
     needed = cause.short_by()
     if needed > _MOST_DELETED:
         return
@@ -357,7 +378,7 @@ def _thin_out(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
         for pod in pods
         if selector.matches(pod.labels) and not pod.terminating and _may_be_deleted(pod, on)
     ]
-    youngest = sorted(sorted(counted, key=lambda pod: pod.key), key=_age, reverse=True)
+    youngest = sorted(sorted(counted, key=lambda pod: pod.key), key=_creation_order, reverse=True)
     if needed == 1:
         for pod in youngest[:_MOST_YOUNG]:
             yield DeletePods(pod.pod.spec.node_name, (pod.key,))
@@ -368,40 +389,40 @@ def _thin_out(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
         yield DeletePods(nodes.pop(), tuple(sorted(pod.key for pod in chosen)))
 
 
-def _age(pod: PodView) -> tuple[str, int]:
-    """When it was created; in a StatefulSet higher ordinals come later."""
+def _creation_order(pod: PodView) -> tuple[str, int]:
+    """Return a key that sorts pods by creation time, then by StatefulSet ordinal."""
     number = ordinal(pod.pod)
     return pod.pod.metadata.creation_timestamp or "", -1 if number is None else number
 
 
-def _near(cause: NoPodToBeNear, on: Blocked) -> Iterator[Edit]:
-    for wider in _WIDER.get(cause.topology_key, (ZONE, REGION)):
+def _pod_affinity_edits(cause: NoPodToBeNear, on: Blocked) -> Iterator[Edit]:
+    for wider in _WIDER_KEYS.get(cause.topology_key, (ZONE, REGION)):
         if wider in on.node.labels:
             yield WidenPodAffinity(cause.topology_key, wider, cause.selector)
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
 
 
-def _apart(cause: PodToBeApartFrom, on: Blocked) -> Iterator[Edit]:
+def _anti_affinity_edits(cause: PodToBeApartFrom, on: Blocked) -> Iterator[Edit]:
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=True)
-    yield from _delete_only((cause.pod,), cause.count, on)
+    yield from _delete_only_conflict((cause.pod,), cause.count, on)
 
 
-def _repelled(cause: RepelledByPod, on: Blocked) -> Iterator[Edit]:
-    yield from _delete_only((cause.pod,), cause.count, on)
+def _existing_anti_affinity_edits(cause: RepelledByPod, on: Blocked) -> Iterator[Edit]:
+    yield from _delete_only_conflict((cause.pod,), cause.count, on)
 
 
-def _no_spread_label(cause: SpreadLabelMissing, on: Blocked) -> Iterator[Edit]:
+def _spread_label_edits(cause: SpreadLabelMissing, on: Blocked) -> Iterator[Edit]:
     yield SpreadIfPossible(cause.topology_key)
     yield from missing_labels(cause.topology_key, on.cluster)
 
 
-def _no_affinity_label(cause: AffinityLabelMissing, on: Blocked) -> Iterator[Edit]:
+def _affinity_label_edits(cause: AffinityLabelMissing, on: Blocked) -> Iterator[Edit]:
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
     yield from missing_labels(cause.topology_key, on.cluster)
 
 
 def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
-    """The label for all nodes that lack it, if other labels say the value."""
+    """Yield the edit that adds a missing label to nodes, if their names or labels give its value."""
     nodes = [node for node in cluster.nodes.values() if key not in node.labels]
     source, values = "", tuple[tuple[str, str], ...]()
     if key == HOSTNAME:
@@ -416,22 +437,22 @@ def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
 
 
 _EDITS: Final[dict[type[Cause], Callable[[Any, Blocked], Iterator[Edit]]]] = {
-    NodeCordoned: _cordoned,
-    UntoleratedTaint: _taint,
-    NodeAffinityMismatch: _node_affinity,
-    InsufficientResource: _resource,
-    TooManyPods: _pod_slots,
-    HostPortTaken: _host_port,
-    VolumeLimitReached: _volume_limit,
-    ClaimInUse: _claim_in_use,
-    DiskInUse: _disk_in_use,
-    VolumeOutOfReach: _out_of_reach,
-    ProvisionedElsewhere: _provisioned_elsewhere,
-    NoDevices: _devices,
-    SkewTooLarge: _skew,
-    NoPodToBeNear: _near,
-    PodToBeApartFrom: _apart,
-    RepelledByPod: _repelled,
-    SpreadLabelMissing: _no_spread_label,
-    AffinityLabelMissing: _no_affinity_label,
+    NodeCordoned: _cordon_edits,
+    UntoleratedTaint: _taint_edits,
+    NodeAffinityMismatch: _node_affinity_edits,
+    InsufficientResource: _resource_edits,
+    TooManyPods: _pod_limit_edits,
+    HostPortTaken: _host_port_edits,
+    VolumeLimitReached: _volume_limit_edits,
+    ClaimInUse: _claim_in_use_edits,
+    DiskInUse: _disk_in_use_edits,
+    VolumeOutOfReach: _unreachable_volume_edits,
+    ProvisionedElsewhere: _selected_node_edits,
+    NoDevices: _device_edits,
+    SkewTooLarge: _skew_edits,
+    NoPodToBeNear: _pod_affinity_edits,
+    PodToBeApartFrom: _anti_affinity_edits,
+    RepelledByPod: _existing_anti_affinity_edits,
+    SpreadLabelMissing: _spread_label_edits,
+    AffinityLabelMissing: _affinity_label_edits,
 }

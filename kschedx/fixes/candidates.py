@@ -1,4 +1,4 @@
-"""Sets of edits that could get a pending pod a node. Guesses: only a replay proves them."""
+"""Candidate sets of edits that could get a pending pod a node. A replay must confirm them."""
 
 from __future__ import annotations
 
@@ -36,20 +36,20 @@ from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
 
 MOST_PRIORITY: Final = 1_000_000_000
-"""The highest value of a user's PriorityClass; above are the system's."""
+"""Maximum value of a user-defined PriorityClass. Higher values are reserved for the system."""
 _MOST_CAUSES: Final = 3
-"""Nodes with more causes are skipped."""
-_GROUPS: Final = 12
-"""Groups of nodes with the same causes, the fewest causes first."""
-_NODES_PER_GROUP: Final = 3
-_SETS_PER_NODE: Final = 8
-_SIZES: Final = 4
-_CLASSES: Final = 3
+"""Maximum number of causes on a node for which edits are combined. Nodes with more are skipped."""
+_MAX_GROUPS: Final = 12
+"""Maximum number of groups of nodes that are tried. The nodes of a group have the same causes."""
+_MAX_NODES_PER_GROUP: Final = 3
+_MAX_SETS_PER_NODE: Final = 8
+_MAX_SIZES: Final = 4
+_MAX_CLASSES: Final = 3
 _ROLE: Final = "node-role.kubernetes.io/"
 
 
 def fixable(attempt: Attempt) -> bool:
-    """Whether fixes are known for what keeps the pod from all nodes."""
+    """Return whether the pod fits no node, for a reason that some edit could remove."""
     if attempt.winners:
         return False
     if attempt.prefilter is not None:
@@ -63,20 +63,25 @@ def fixable(attempt: Attempt) -> bool:
 
 
 def candidates(attempt: Attempt, cluster: ClusterView) -> list[Edits]:
-    """Each set once, cheapest first."""
-    sets = {*_per_node(attempt, cluster), *_claims(attempt, cluster), *_devices(attempt, cluster)}
+    """Return the sets of edits to try for a pod, without duplicates and the cheapest first."""
+    sets = {
+        *_per_node(attempt, cluster),
+        *_claim_edits(attempt, cluster),
+        *_device_edits(attempt, cluster),
+    }
     if attempt.prefilter is None:
         sets |= {*_new_nodes(attempt.pod, cluster), *_new_domains(attempt, cluster)}
         if attempt.preemption is None or not attempt.preemption.nominated:
-            sets |= {*_priorities(attempt.pod, cluster)}
+            sets |= {*_priority_edits(attempt.pod, cluster)}
     return sorted(sets, key=_rank)
 
 
 def _rank(edits: Edits) -> tuple[object, ...]:
-    """Cheapest first: by the highest cost, the number of edits, the pods that are disturbed.
+    """Return the key that sorts sets of edits, the cheapest first.
 
-    Then a request that is lowered less, a node that differs less from existing ones, edits that keep
-    the pod's rules, and edits that keep the pod come first; the rest is sorted by message.
+    The key compares the highest cost, the number of edits and the number of deleted pods. Then it
+    prefers a request that is lowered less, a new node that differs less from an existing one, edits
+    that keep the pod's rules, and edits that leave the pod unchanged. The message breaks ties.
     """
     lowered = 0.0
     for edit in edits:
@@ -86,7 +91,7 @@ def _rank(edits: Edits) -> tuple[object, ...]:
     return (
         max(edit.cost for edit in edits),
         len(edits),
-        sum(map(_disturbed, edits)),
+        sum(map(_count_deleted, edits)),
         round(lowered, 6),
         sum(edit.differences for edit in edits if isinstance(edit, AddNode)),
         sum(edit.gives_up for edit in edits),
@@ -95,8 +100,8 @@ def _rank(edits: Edits) -> tuple[object, ...]:
     )
 
 
-def _disturbed(edit: Edit) -> int:
-    """How many pods are deleted."""
+def _count_deleted(edit: Edit) -> int:
+    """Return the number of pods that the edit deletes."""
     return len(edit.pods) if isinstance(edit, DeletePods) else 0
 
 
@@ -106,17 +111,17 @@ def _disturbed(edit: Edit) -> int:
 def _per_node(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
     if attempt.narrowed_to is not None:
         yield from ((edit,) for edit in without_node_affinity(attempt.pod.pod))
-    for group in _groups(attempt)[:_GROUPS]:
-        for trace in sorted(group, key=_missing)[:_NODES_PER_GROUP]:
+    for group in _groups(attempt)[:_MAX_GROUPS]:
+        for trace in sorted(group, key=_shortfall)[:_MAX_NODES_PER_GROUP]:
             on = Blocked(attempt.pod, cluster.nodes[trace.node], cluster)
             options = [list(edits_for(cause, on)) for cause in _causes(trace)]
             if all(options):
-                sets = (_merged(chosen) for chosen in product(*options))
-                yield from islice(sorted(sets, key=_rank), _SETS_PER_NODE)
+                sets = (_merge_edits(chosen) for chosen in product(*options))
+                yield from islice(sorted(sets, key=_rank), _MAX_SETS_PER_NODE)
 
 
-def _merged(chosen: Edits) -> Edits:
-    """Each edit once, and all deletions on one node as one edit."""
+def _merge_edits(chosen: Edits) -> Edits:
+    """Return the edits without duplicates, with all deletions on one node merged into one edit."""
     deleted: dict[str, set[str]] = {}
     for edit in chosen:
         if isinstance(edit, DeletePods):
@@ -141,7 +146,7 @@ def _causes(trace: NodeTrace) -> list[Cause]:
 
 
 def _groups(attempt: Attempt) -> list[list[NodeTrace]]:
-    """Nodes with the same causes together, the fewest causes first, then the most nodes."""
+    """Group the nodes by their causes. Groups with fewer causes come first, then larger groups."""
     groups: dict[tuple[tuple[str, str], ...], list[NodeTrace]] = {}
     for trace in attempt.traces.values():
         causes = tuple((cause.code, cause.subject()) for cause in _causes(trace))
@@ -151,8 +156,8 @@ def _groups(attempt: Attempt) -> list[list[NodeTrace]]:
     return [members for _, members in ordered]
 
 
-def _missing(trace: NodeTrace) -> tuple[int, str]:
-    """How much is missing on the node, of whatever resource; then by name."""
+def _shortfall(trace: NodeTrace) -> tuple[int, str]:
+    """Return a key that sorts nodes by the total amount that they lack, then by name."""
     return sum(cause.short_by() or 0 for cause in _causes(trace)), trace.node
 
 
@@ -160,7 +165,10 @@ def _missing(trace: NodeTrace) -> tuple[int, str]:
 
 
 def _new_nodes(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
-    """One node of each shape, the smallest first, with the labels that the pod and its volumes need."""
+    """Yield edits that add one node of each existing shape, the smallest first.
+
+    The node gets the labels that the pod and its volumes need.
+    """
     needed = _needed_labels(pod.pod, cluster)
     if needed is None:
         return
@@ -169,29 +177,29 @@ def _new_nodes(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
     for node in cluster.nodes.values():
         amounts = frozenset(node.allocatable.items())
         labels = frozenset(node.node.labels_as("").items())
-        own = tuple(sorted(devices.get(node.name, ())))
-        by_shape.setdefault((amounts, labels, lasting_taints(node.node), own), node)
-    new = [_one_more(node, pod, needed, cluster) for node in by_shape.values()]
+        node_devices = tuple(sorted(devices.get(node.name, ())))
+        by_shape.setdefault((amounts, labels, lasting_taints(node.node), node_devices), node)
+    new = [_add_node_like(node, pod, needed, cluster) for node in by_shape.values()]
     smallest = sorted(new, key=lambda edit: (edit.cpu_milli, edit.memory_bytes, edit.like))
     # Of many sizes only the largest can be the one that is needed.
-    yield from ((edit,) for edit in [*smallest[:_SIZES], *smallest[_SIZES:][-_SIZES:]])
+    yield from ((edit,) for edit in [*smallest[:_MAX_SIZES], *smallest[_MAX_SIZES:][-_MAX_SIZES:]])
 
 
 def _devices_by_node(cluster: ClusterView) -> Mapping[str, list[str]]:
-    """What sets the devices of nodes apart: driver and capacities, not names or serial numbers."""
-    found: dict[str, list[str]] = defaultdict(list)
+    """Return the driver and capacities of each device by node, without names or serial numbers."""
+    by_node: dict[str, list[str]] = defaultdict(list)
     for item in cluster.snapshot.all(ResourceSlice).values():
         for device in item.spec.devices if item.spec.node_name else ():
             sizes = sorted((name, str(each.value)) for name, each in device.capacity.items())
-            found[item.spec.node_name or ""].append(f"{item.spec.driver} {sizes}")
-    return found
+            by_node[item.spec.node_name or ""].append(f"{item.spec.driver} {sizes}")
+    return by_node
 
 
 def _needed_labels(pod: Pod, cluster: ClusterView) -> dict[str, str] | None:
-    """Labels of a node that the pod accepts; None if no ordinary new node can have them."""
+    """Return the labels that a new node needs for the pod; None if no ordinary node can have them."""
     affinity = pod.spec.affinity
-    own = affinity.node_affinity.required if affinity and affinity.node_affinity else None
-    selectors = [own, *_reach(pod, cluster)]
+    required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
+    selectors = [required, *_volume_affinities(pod, cluster)]
     needed = dict(pod.spec.node_selector)
     for selector in filter(None, selectors):
         for term in selector.node_selector_terms[:1]:
@@ -204,24 +212,24 @@ def _needed_labels(pod: Pod, cluster: ClusterView) -> dict[str, str] | None:
     return None if tied or not all(map(is_label, needed, needed.values())) else needed
 
 
-def _reach(pod: Pod, cluster: ClusterView) -> Iterator[NodeSelector | None]:
-    """The nodes that can access each of the pod's volumes."""
+def _volume_affinities(pod: Pod, cluster: ClusterView) -> Iterator[NodeSelector | None]:
+    """Yield the required node affinity of each volume that is bound to the pod's claims."""
     for _, volume in bound_volumes(pod, cluster.snapshot):
         if volume.spec.node_affinity is not None:
             yield volume.spec.node_affinity.required
 
 
-def _one_more(
+def _add_node_like(
     node: NodeView, pod: PodView, needed: Mapping[str, str], cluster: ClusterView
 ) -> AddNode:
-    """A node like this one, open to the pod and large enough for it."""
+    """Return the edit that adds a node like this one, adjusted so that the pod can run on it."""
     reserved = untolerated(lasting_taints(node.node), pod.pod.spec.tolerations)
     labels = tuple((k, v) for k, v in sorted(needed.items()) if node.labels.get(k) != v)
     return AddNode.of(node, labels, untainted=bool(reserved)).with_room_for(pod.asked, cluster)
 
 
 def _new_domains(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
-    """A node in a new topology domain, if the pod's spread needs more domains than there are."""
+    """Yield the edit that adds a node in a new topology domain, if minDomains is not reached."""
     for trace in attempt.traces.values():
         for cause in trace.causes:
             if isinstance(cause, SkewTooLarge) and cause.domains < cause.min_domains:
@@ -234,8 +242,8 @@ def _new_domains(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
 # Claims
 
 
-def _claims(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
-    """Classes that wait for the pod's node, for a claim that nothing can bind now."""
+def _claim_edits(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
+    """Yield edits that give a missing or unbindable claim a WaitForFirstConsumer StorageClass."""
     late = sorted(
         item.name
         for item in cluster.snapshot.all(StorageClass).values()
@@ -249,19 +257,19 @@ def _claims(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
             former = cause.storage_class
         elif not isinstance(cause, ClaimNotFound):
             continue
-        for name in late[:_CLASSES]:
+        for name in late[:_MAX_CLASSES]:
             yield (ProvideClaim(cause.claim, name, former),)
 
 
 # Devices
 
 
-def _devices(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
-    """Corrects a request that the scheduler cannot use at all."""
+def _device_edits(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
+    """Yield edits for a device request with an unknown DeviceClass or a selector that fails."""
     for cause in attempt.prefilter.causes if attempt.prefilter is not None else ():
         if isinstance(cause, DeviceClassNotFound):
             classes = sorted(cluster.snapshot.all(DeviceClass))
-            for name in get_close_matches(cause.device_class, classes, n=_CLASSES):
+            for name in get_close_matches(cause.device_class, classes, n=_MAX_CLASSES):
                 yield (UseDeviceClass(cause.claim, cause.request, cause.device_class, name),)
     failed = attempt.error_cause
     if isinstance(failed, SelectorFailed) and failed.missing:
@@ -281,8 +289,12 @@ def _user_classes(cluster: ClusterView) -> Iterator[PriorityClass]:
             yield item
 
 
-def _priorities(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
-    """Priorities above the pod's: existing classes, else new ones just above pods on nodes."""
+def _priority_edits(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
+    """Yield edits that raise the pod's priority or allow it to preempt.
+
+    Existing PriorityClasses are preferred. Otherwise, new ones just above the running pods are
+    tried.
+    """
     classes = sorted(
         (item.value, item.name)
         for item in _user_classes(cluster)
@@ -297,11 +309,13 @@ def _priorities(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
         others = {o.priority for node in cluster.nodes.values() for o in node.pods}
         higher = [(p + 1, "") for p in sorted(others) if pod.priority <= p < MOST_PRIORITY]
     # If the highest does not help, none does.
-    yield from ((RaisePriority(*each),) for each in [*higher[:_CLASSES], *higher[_CLASSES:][-1:]])
+    yield from (
+        (RaisePriority(*each),) for each in [*higher[:_MAX_CLASSES], *higher[_MAX_CLASSES:][-1:]]
+    )
 
 
 def affinity_partners(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[PodView, ...]:
-    """Pods of lower priority on the node that match all that the pod must be near."""
+    """Return the node's pods of lower priority that satisfy all of the pod's required affinity."""
     terms = pod.affinity.required
     return tuple(
         other
@@ -316,7 +330,7 @@ def affinity_partners(pod: PodView, node: NodeView, cluster: ClusterView) -> tup
 
 
 def nodes_without_partner(preemption: Preemption) -> Iterator[str]:
-    """Nodes that reject the pod only because the dry run evicts the pods that it must be near."""
+    """Yield the nodes where preemption fails only because it evicts the pod's affinity partners."""
     for name, trace in preemption.still_rejected.items():
         causes = [cause for verdict in trace.verdicts for cause in verdict.causes]
         if causes and all(isinstance(cause, NoPodToBeNear) for cause in causes):

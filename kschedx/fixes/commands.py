@@ -1,4 +1,4 @@
-"""Builds the commands that users paste. Names and values are quoted, so that no shell runs them."""
+"""Builders of the commands that users paste. Names and values are quoted for the shell."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ _OPTION: Final = re.compile(
     r"|type=(json|merge)|wait=false|(limits|pod-selector|replicas|requests|timeout|value)=.*)",
     re.DOTALL,
 )
-"""The options that our commands have."""
+"""Pattern of the long kubectl options that these commands may contain."""
 _KUBECTL: Final = re.compile(r"""'[^']*'|"[^"]*"|(?:^|(?<=[&|;] ))kubectl(?= )""")
-"""Matches quoted arguments too, so that the word is not found inside them."""
+"""Pattern of the word kubectl as a command. It also matches quoted arguments, to skip them."""
 
 
 def kubectl(*arguments: str) -> str:
-    """One kubectl command. Arguments may hold any text from a cluster.
+    """Return a quoted kubectl command. The arguments may hold any text from a cluster.
 
-    Empty if one of them would count as an option: a pod called --all cannot exist, but a file can
-    contain one, and "kubectl delete pod --all" deletes the others.
+    The result is empty if kubectl would read a name as an option. A pod called --all cannot exist,
+    but a file can contain one, and "kubectl delete pod --all" deletes the other pods.
     """
     before = ""
     for argument in arguments:
@@ -37,36 +37,36 @@ def kubectl(*arguments: str) -> str:
 
 
 def with_options(command: str, options: Sequence[str]) -> str:
-    """The same line with these options for every kubectl in it."""
+    """Return the command line with these options added to each kubectl call in it."""
     start = shlex.join(("kubectl", *options))
     return _KUBECTL.sub(lambda match: start if match[0] == "kubectl" else match[0], command)
 
 
 def kschedx(command: str, *arguments: str) -> str:
-    """One command of ours, without options, quoted alike."""
+    """Return a quoted kschedx command. No argument is read as an option."""
     end = ("--",) if any(argument.startswith("-") for argument in arguments) else ()
     return shlex.join(("kschedx", command, *end, *arguments))
 
 
 def check_output_of(arguments: Sequence[str], options: Sequence[str] = ()) -> str:
-    """Renders manifests and checks them."""
+    """Return a command line that pipes the output of a command into `kschedx check`."""
     return f"{shlex.join(arguments)} | {shlex.join(('kschedx', 'check', '-', *options))}"
 
 
 def in_order(commands: Iterable[str], separator: str = " && ") -> str:
-    """One line; each command runs only if the one before it succeeds. Empty if one is missing."""
+    """Join commands into one line, by default with &&. Return an empty string if any is empty."""
     parts = tuple(commands)
     return separator.join(parts) if all(parts) else ""
 
 
 def patch_command(kind: str, namespace: str, name: str, patch: Sequence[Operation]) -> str:
-    """Changes an object in place."""
+    """Return the kubectl command that applies a JSON patch to an object."""
     item = f"{kind.lower()}/{name}"
     return kubectl("patch", item, "-n", namespace, "--type=json", "-p", compact(patch))
 
 
 def replace_command(item: Sequence[str], patch: Sequence[Operation]) -> str:
-    """Recreates an object with changes that cannot be made in place.
+    """Return the command line that recreates an object with changes to immutable fields.
 
     `item` are kubectl's arguments, such as ("pod", "web-0", "-n", "default").
     """
@@ -83,7 +83,7 @@ def replace_command(item: Sequence[str], patch: Sequence[Operation]) -> str:
 
 
 def delete_command(pods: Iterable[str]) -> str:
-    """Deletes these pods, "namespace/name"."""
+    """Return the command line that deletes these pods, given as "namespace/name"."""
     return in_order(
         kubectl("delete", "pod", "-n", namespace, name)
         for namespace, _, name in (key.partition("/") for key in pods)
@@ -91,5 +91,5 @@ def delete_command(pods: Iterable[str]) -> str:
 
 
 def compact(value: object) -> str:
-    """JSON without spaces."""
+    """Return a value as JSON without spaces."""
     return json.dumps(value, separators=(",", ":"))

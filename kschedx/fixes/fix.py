@@ -1,4 +1,4 @@
-"""Fix: a set of edits that was replayed and works, and how to make them."""
+"""A fix, which is a set of edits that worked in a replay, and the steps to make it."""
 
 from __future__ import annotations
 
@@ -16,41 +16,50 @@ from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step
 
 
 class Fix(Record):
-    """Edits that work together, and what the replay showed."""
+    """A set of edits that work together, and the result of their replay."""
 
     edits: Hidden[tuple[Edit, ...]]
     result: str = ""
-    """What happens then, such as "fits n1"."""
+    """The effect of the edits, such as "fits n1"."""
     nodes: NodeNames = ()
     """The node that the pod gets; several if the scheduler may choose any of them."""
     evicts: tuple[str, ...] = ()
-    """Pods that are evicted first ("namespace/name")."""
+    """Pods that are evicted as a result of the fix, as "namespace/name"."""
     waiting_count: int | None = None
-    """Waiting pods of the same controller, this one included; null if they were not replayed."""
+    """Number of pending pods of the same controller, including this one.
+
+    Null if they were not replayed.
+    """
     placed_count: int | None = None
-    """How many of those get a node."""
+    """Number of the controller's pending pods that get a node with this fix."""
     complete: bool = True
-    """False if it helps only in part, or was checked only in part: the result says how far."""
+    """Whether the fix helps completely and was checked completely.
+
+    If not, `result` says how far.
+    """
     harm: str = ""
-    """Why not to do it; empty if it does no harm."""
+    """The reason not to make the fix; empty if it does no harm."""
     steps: tuple[Step, ...] = ()
-    """How to make the edits, in order; none if it does harm."""
+    """The steps that make the edits, in order; empty if the fix does harm."""
     extra: Hidden[bool] = False
-    """Only a search for all fixes has found it."""
+    """Whether the fix was found only by the extended search of --all-fixes."""
 
     @published
     def cost(self) -> Cost:
-        """What the edits disturb at most."""
+        """The highest cost among the fix's edits."""
         return max((edit.cost for edit in self.edits), default=Cost.REPAIRED)
 
     @published
     def message(self) -> str:
-        """What to do."""
+        """The edits in words, such as "uncordon n1"."""
         return " and ".join(edit.message for edit in self.edits)
 
     @published
     def ask(self) -> str:
-        """Who has to agree, such as "whoever runs the nodes"; empty if the pod's owner decides."""
+        """The people who must agree, such as "whoever runs the nodes".
+
+        Empty if the pod's owner can decide alone.
+        """
         asks = {edit.ask for edit in self.edits}
         if self.evicts:
             asks.add(f"the owner of {listed(self.evicts)}")
@@ -64,13 +73,13 @@ class Fix(Record):
 
     @property
     def summary(self) -> str:
-        """Whom to ask first, what to do, and what happens then."""
+        """The fix in one line, with the people to ask, the edits and the result."""
         ask = f"ask {self.ask}, then " if self.ask else ""
         return f"{ask}{self.message} -> {self.result}"
 
     @property
     def commands(self) -> tuple[str, ...]:
-        """All commands, each once, in order."""
+        """The commands of all steps, in order and without duplicates."""
         commands = (line for step in self.steps for line in (step.prerequisite, step.command))
         return tuple(dict.fromkeys(filter(None, commands)))
 
@@ -80,15 +89,15 @@ class Fixes(Record):
 
     items: tuple[Fix, ...] = ()
     avoid: tuple[Fix, ...] = ()
-    """What would work as well, but does harm."""
+    """Fixes that would also work, but do harm."""
     replays: int = 0
-    """How many sets of edits were replayed."""
+    """Number of sets of edits that were replayed."""
     limit_hit: bool = False
-    """The search stopped early: there may be other fixes."""
+    """Whether the search stopped at its limit, so that other fixes may exist."""
 
     @published
     def message(self) -> str:
-        """Whether there are any."""
+        """The heading of the list of fixes. If the list is empty, it says why."""
         if self.items:
             return "What would help"
         if self.avoid:
@@ -99,7 +108,7 @@ class Fixes(Record):
 
 
 def numbered(fixes: Sequence[Fix], number: int) -> Fix:
-    """The fix with this number, from 1 on. Raises KschedxError if there is none."""
+    """Return the fix with this number, counted from 1. Raise KschedxError if there is none."""
     if number > len(fixes):
         found = counted(len(fixes), "fix").replace("fixs", "fixes")
         raise KschedxError("no-such-fix", f"there is no fix {number}, only {found}")
@@ -107,7 +116,7 @@ def numbered(fixes: Sequence[Fix], number: int) -> Fix:
 
 
 def steps(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, ...]:
-    """How to make the edits, in order: each patch applies to what the ones before it leave."""
+    """Return the steps that make the edits. Each patch applies to the result of those before it."""
     made, waiting = [], pod
     for edit in edits:
         made.append(edit.step(pod, cluster))

@@ -42,21 +42,27 @@ if TYPE_CHECKING:
     from kschedx.engine.batch import Batch
 
 _CONTROL_PLANE: Final = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
-_PLATFORM: Final = (
+_PLATFORM_LABELS: Final = (
     "kubernetes.io/arch",
     "kubernetes.io/os",
     "beta.kubernetes.io/arch",
     "beta.kubernetes.io/os",
 )
 """Labels that decide whether an image runs on a node."""
-_REPORTED: Final = ("kubernetes.io", "k8s.io", "karpenter.sh", "amazonaws.com", "google.com")
-"""Domains of labels that kubelets and cloud providers set: they say what a node is."""
+_REPORTED_LABEL_DOMAINS: Final = (
+    "kubernetes.io",
+    "k8s.io",
+    "karpenter.sh",
+    "amazonaws.com",
+    "google.com",
+)
+"""Domains of the labels with which kubelets and cloud providers describe a node."""
 
 
 def harm(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> str:
     """Return the harm that the edits themselves do to the pod or to others; empty if none."""
     return _join(
-        reason for edit in edits for reason in _RULES.get(type(edit), _none)(edit, pod, cluster)
+        reason for edit in edits for reason in _RULES.get(type(edit), _no_harm)(edit, pod, cluster)
     )
 
 
@@ -164,11 +170,11 @@ def _join(reasons: Iterable[str]) -> str:
 # Rules for single edits
 
 
-def _none(edit: Edit, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _no_harm(edit: Edit, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     return iter(())
 
 
-def _taint(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     if edit.key in LEAVING:
         yield LEAVING[edit.key]
     elif edit.key.endswith(STARTING):
@@ -181,44 +187,47 @@ def _taint(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView) ->
 
 
 def _reserves(edit: RemoveTaint, cluster: ClusterView) -> bool:
-    """Whether the taint keeps a kind of node for certain pods, such as spot nodes or GPU nodes."""
+    """Return whether the taint reserves the node for certain pods, as on spot or GPU nodes."""
     domain, _, name = edit.key.rpartition("/")
     labelled = cluster.nodes[edit.node].labels.get(edit.key) is not None
-    return labelled or name == "dedicated" or domain.endswith(_REPORTED)
+    return labelled or name == "dedicated" or domain.endswith(_REPORTED_LABEL_DOMAINS)
 
 
 def _meant_for_control_plane(pod: Pod, cluster: ClusterView) -> bool:
-    """Whether the pod asks for such a node, or there are no others."""
+    """Return whether the pod selects control plane nodes, or the cluster has no other nodes."""
     return any(key in pod.spec.node_selector for key in _CONTROL_PLANE) or all(
         any(taint.key in _CONTROL_PLANE for taint in node.node.spec.taints)
         for node in cluster.nodes.values()
     )
 
 
-def _tainted_device(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    """Unless the pod tolerates the taint, which has no effect on devices but shows the intent."""
+def _device_taint_harm(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+    """Yield the harm of tolerating a device's taint, unless the pod's spec tolerates it already.
+
+    A toleration in the pod has no effect on devices, but it shows the owner's intent.
+    """
     taint = Taint(edit.key, edit.value, edit.effect)
     if untolerated([taint], pod.spec.tolerations):
         yield "the taint says that something is wrong with the device"
 
 
-def _needed_claim(edit: DeleteDeviceClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _device_claim_harm(edit: DeleteDeviceClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     for view in cluster.waiting.values():
         names = (device_claim_name(view.pod, each) for each in view.pod.spec.resource_claims)
         if edit.claim in (f"{view.namespace}/{name}" for name in names):
             yield f"{view.key} waits to use it"
 
 
-def _fewer(edit: RequestFewerDevices, *_: object) -> Iterator[str]:
+def _fewer_devices_harm(edit: RequestFewerDevices, *_: object) -> Iterator[str]:
     if edit.after * 2 < edit.before:
         yield "it would get less than half of the devices that it asks for"
 
 
-def _overhead(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _overhead_harm(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     yield "its sandboxes need that much, and would take it from other pods"
 
 
-def _near(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _pod_affinity_harm(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     waiting = () if edit.anti else cluster.waiting_partners(cluster.view(pod))
     if waiting:
         yield f"{listed(waiting)} should run beside it, and only {_wait(waiting)} for a node"
@@ -228,36 +237,36 @@ def _wait(pods: Sequence[str]) -> str:
     return "waits" if len(pods) == 1 else "wait"
 
 
-def _platform(edit: DropNodeSelector | WidenNodeAffinity, *_: object) -> Iterator[str]:
-    if edit.key in _PLATFORM:
+def _platform_label_harm(edit: DropNodeSelector | WidenNodeAffinity, *_: object) -> Iterator[str]:
+    if edit.key in _PLATFORM_LABELS:
         yield "its image may not run there"
 
 
-def _any_platform(edit: DropNodeAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    if any(label in key for key in edit.keys for label in _PLATFORM):
+def _node_affinity_harm(edit: DropNodeAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+    if any(label in key for key in edit.keys for label in _PLATFORM_LABELS):
         yield "its image may not run there"
 
 
-def _label(edit: LabelNode, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _label_harm(edit: LabelNode, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     now = cluster.nodes[edit.node].labels.get(edit.key)
     if now is not None:
         yield f"the label would be false: {edit.node} has {edit.key}={now}"
-    elif edit.key.partition("/")[0].endswith(_REPORTED):
+    elif edit.key.partition("/")[0].endswith(_REPORTED_LABEL_DOMAINS):
         yield "the label would be false: kubelets and cloud providers set it"
 
 
-def _deleted(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _deletion_harm(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     yield f"nothing recreates {listed(edit.pods)}"
 
 
-def _ended(edit: EndDeletion, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _forced_deletion_harm(edit: EndDeletion, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     if any(edit.finalizers):
         yield "the cleanup that its finalizer waits for is skipped"
     if not all(edit.finalizers):
         yield "its containers may still run on the node"
 
 
-def _moved(edit: MovePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _move_harm(edit: MovePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     budgets = cluster.snapshot.all(PodDisruptionBudget)
     views = [view for key in edit.pods if (view := cluster.find(key)) is not None]
     covered = BudgetIndex(budgets, [view.pod for view in views]).pods
@@ -266,41 +275,43 @@ def _moved(edit: MovePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
             yield f"PodDisruptionBudget {key} does not allow it now"
 
 
-def _emptied(edit: MovePodsWithoutClaims, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _empty_volume_harm(
+    edit: MovePodsWithoutClaims, pod: Pod, cluster: ClusterView
+) -> Iterator[str]:
     yield f"{listed(edit.pods)} would start with an empty volume"
     if edit.lost:
         yield f"the data of {listed(edit.claims)} would be lost"
 
 
-def _recreated(edit: RecreateClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _new_claim_harm(edit: RecreateClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     if edit.lost:
         yield f"the data of {edit.claim} would be lost"
     else:
         yield f"the new volume of {edit.claim} would be empty"
 
 
-def _lowered(edit: LowerRequest | LowerPodRequest, *_: object) -> Iterator[str]:
+def _lower_request_harm(edit: LowerRequest | LowerPodRequest, *_: object) -> Iterator[str]:
     if edit.after * 2 < edit.before:
         yield "it would get less than half of what it asks for"
 
 
 _RULES: Final[Mapping[type[Edit], Callable[[Any, Pod, ClusterView], Iterator[str]]]] = {
-    AddToleration: _taint,
-    RemoveTaint: _taint,
-    DropNodeSelector: _platform,
-    WidenNodeAffinity: _platform,
-    DropNodeAffinity: _any_platform,
-    LabelNode: _label,
-    DeletePods: _deleted,
-    EndDeletion: _ended,
-    MovePods: _moved,
-    MovePodsWithoutClaims: _emptied,
-    RecreateClaim: _recreated,
-    LowerRequest: _lowered,
-    LowerPodRequest: _lowered,
-    DropPodAffinity: _near,
-    LowerOverhead: _overhead,
-    TolerateDeviceTaint: _tainted_device,
-    DeleteDeviceClaim: _needed_claim,
-    RequestFewerDevices: _fewer,
+    AddToleration: _taint_harm,
+    RemoveTaint: _taint_harm,
+    DropNodeSelector: _platform_label_harm,
+    WidenNodeAffinity: _platform_label_harm,
+    DropNodeAffinity: _node_affinity_harm,
+    LabelNode: _label_harm,
+    DeletePods: _deletion_harm,
+    EndDeletion: _forced_deletion_harm,
+    MovePods: _move_harm,
+    MovePodsWithoutClaims: _empty_volume_harm,
+    RecreateClaim: _new_claim_harm,
+    LowerRequest: _lower_request_harm,
+    LowerPodRequest: _lower_request_harm,
+    DropPodAffinity: _pod_affinity_harm,
+    LowerOverhead: _overhead_harm,
+    TolerateDeviceTaint: _device_taint_harm,
+    DeleteDeviceClaim: _device_claim_harm,
+    RequestFewerDevices: _fewer_devices_harm,
 }

@@ -1,7 +1,6 @@
-"""What would let a waiting group of pods start: edits of its queue, of the group, or of others.
+"""Fixes for a pod group that does not start, by edits of its queue, itself or other groups.
 
-Each set of edits is replayed in a session over all queues. A fix does harm if another group that
-would start now does not start any more, or if pods are evicted that stay otherwise.
+Each edit is replayed in a scheduling session over all queues.
 """
 
 from __future__ import annotations
@@ -48,25 +47,28 @@ from kschedx.fixes.edits.queues import (
 )
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import group_harm, harm
-from kschedx.fixes.search import Limits, Problem, Trial, search
+from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 
 _MAX_SESSIONS: Final = 24
 _MIN_SESSIONS: Final = 4
 _MAX_POD_NODE_PAIRS: Final = 100_000_000
-"""Waiting pods times nodes in all replays together: a large cluster gets fewer of them."""
+"""Maximum of pending pods times nodes, summed over all sessions.
+
+A large cluster therefore gets fewer sessions.
+"""
 MOST_WEIGHT: Final = 1024
-_SHORT: Final = (BeyondDeserved, ClusterFull, ClusterOvercommitted, QueueFull)
-"""Causes that may end if the cluster grows."""
+_CAPACITY_CAUSES: Final = (BeyondDeserved, ClusterFull, ClusterOvercommitted, QueueFull)
+"""Causes that a larger cluster may remove."""
 _MOST_NODES: Final = 8
 _MOST_OTHERS: Final = 3
-"""So many other groups are tried, each on its own."""
+"""Maximum number of other groups whose suspension is tried, one at a time."""
 
 
 class _Outcome(Record):
-    """What becomes of the group."""
+    """The result of a replay in which the group starts."""
 
     pods: int
-    """How many of its pods start, or will once others are evicted."""
+    """Number of the group's pods that start, or that will start after evictions."""
     batch: Batch
 
 
@@ -77,13 +79,16 @@ def fixes_for_group(
     scheduler: Scheduler,
     server: Release,
 ) -> Fixes:
-    """All fixes for a group that waits, "namespace/name". `batch`: the session without any edit."""
+    """Return all fixes for the waiting pod group with this "namespace/name".
+
+    `batch` is the result of the session without any edit.
+    """
     problem = _GroupProblem(batch.groups[key], batch, cluster, scheduler, server)
-    fixes = search(problem, Limits(max_work=problem.max_sessions))
+    fixes = search(problem, SearchLimits(max_work=problem.max_sessions))
     return replace(fixes, replays=problem.work)
 
 
-class _GroupProblem(Problem[Trial]):
+class _GroupProblem(FixProblem[Trial]):
     """A pod group that does not start. The unit of work is one scheduling session."""
 
     def __init__(
@@ -125,7 +130,7 @@ class _GroupProblem(Problem[Trial]):
     # Candidates
 
     def _candidates(self) -> Iterator[Edit]:
-        """What the causes call for, each edit once."""
+        """Yield the edits to try for the group, without duplicates."""
         group, queues = self.group, self.cluster.snapshot.all(Queue)
         queue = queues.get(group.queue)
         if queue is None:
@@ -137,8 +142,13 @@ class _GroupProblem(Problem[Trial]):
         for cause in causes:
             for edit in self._for_cause(cause, queue):
                 edits.setdefault(edit.message, edit)
-        others = (self._places(), self._nodes(), self._fewer(causes), self._others())
-        for edit in chain(*others, self._priority()):
+        others = (
+            self._placement_edits(),
+            self._new_node_edits(),
+            self._min_member_edits(causes),
+            self._suspension_edits(),
+        )
+        for edit in chain(*others, self._priority_edits()):
             edits.setdefault(edit.message, edit)
         yield from edits.values()
 
@@ -147,25 +157,25 @@ class _GroupProblem(Problem[Trial]):
             case QueueNotOpen():
                 yield OpenQueue(queue.name)
             case QueueFull(shortages=shortages):
-                yield from _capability(queue, shortages)
+                yield from _capability_edits(queue, shortages)
             case BeyondDeserved(shortages=shortages, at_most=True):
-                yield from _capability(queue, self._for_all(shortages))
+                yield from _capability_edits(queue, self._scale_to_all_members(shortages))
             case BeyondDeserved() | QueueOverused() if queue.spec.deserved:
                 if isinstance(cause, BeyondDeserved):
-                    limits = _raised(self._for_all(cause.shortages))
+                    limits = _raised_limits(self._scale_to_all_members(cause.shortages))
                     yield RaiseDeserved(queue.name, limits)
             case BeyondDeserved() | QueueOverused():
-                weight = self._weight(queue)
+                weight = self._find_weight(queue)
                 if weight is not None:
                     yield weight
 
-    def _for_all(self, shortages: tuple[Shortage, ...]) -> tuple[Shortage, ...]:
-        """What all waiting members need together, not only the first that gets nothing."""
+    def _scale_to_all_members(self, shortages: tuple[Shortage, ...]) -> tuple[Shortage, ...]:
+        """Scale the shortages of one member to the needs of all members that have no node."""
         waiting = [m for m in self.group.members if not m.has_place]
         return tuple(replace(each, asked=each.asked * max(1, len(waiting))) for each in shortages)
 
-    def _weight(self, queue: Queue) -> Edit | None:
-        """The smallest weight that works: doubled until it does, then halved in between."""
+    def _find_weight(self, queue: Queue) -> Edit | None:
+        """Find the smallest queue weight at which the group starts, by doubling and bisection."""
         before = queue.spec.weight
         low, high = before, max(2, before * 2)
         while not self._starts(RaiseWeight(queue.name, before, high)):
@@ -180,8 +190,8 @@ class _GroupProblem(Problem[Trial]):
                 low = middle
         return RaiseWeight(queue.name, before, high)
 
-    def _places(self) -> Iterator[Edit]:
-        """What lets the first member without a place onto a node: labels, taints, its own rules."""
+    def _placement_edits(self) -> Iterator[Edit]:
+        """Yield edits of nodes or of the pod spec that get the first unplaced member a node."""
         member = next((m for m in self.group.members if m.traces and not m.has_place), None)
         pod = self.cluster.waiting.get(member.pod) if member is not None else None
         if member is None or pod is None:
@@ -195,8 +205,8 @@ class _GroupProblem(Problem[Trial]):
                 found = edits_for(trace.causes[0], blocked)
                 yield from (e for e in found if isinstance(e, kinds))
 
-    def _nodes(self) -> Iterator[Edit]:
-        """One more node like the one where a member lacks least."""
+    def _new_node_edits(self) -> Iterator[Edit]:
+        """Yield the edit that adds a node like the one on which a member lacks the least."""
         nearest: dict[str, int] = {}
         for member in self.group.members:
             for name, trace in member.traces.items():
@@ -204,14 +214,14 @@ class _GroupProblem(Problem[Trial]):
                 if missing and all(short is not None for short in missing):
                     nearest.setdefault(name, sum(short or 0 for short in missing))
         if not nearest:
-            nearest = dict.fromkeys(self._with_what_lacks(), 0)
+            nearest = dict.fromkeys(self._node_with_scarce_resources(), 0)
         for name in sorted(nearest, key=nearest.__getitem__)[:1]:
             yield AddNode.of(self.cluster.nodes[name])
 
-    def _with_what_lacks(self) -> Iterator[str]:
-        """The node that has most of what the cluster lacks, or the queue's part of it."""
+    def _node_with_scarce_resources(self) -> Iterator[str]:
+        """Yield the node that has the most of the resources that the cluster or queue lacks."""
         causes = (*self.group.not_admitted, *(c for m in self.group.members for c in m.causes))
-        full = (c.shortages for c in causes if isinstance(c, _SHORT))
+        full = (c.shortages for c in causes if isinstance(c, _CAPACITY_CAUSES))
         names = {each.resource for shortages in full for each in shortages}
         nodes = self.cluster.nodes.values()
         if names and nodes:
@@ -219,8 +229,8 @@ class _GroupProblem(Problem[Trial]):
                 nodes, key=lambda node: [node.allocatable.get(n, 0) for n in sorted(names)]
             ).name
 
-    def _fewer(self, causes: Iterable[Cause]) -> Iterator[Edit]:
-        """Start with the members that have a place, or that exist."""
+    def _min_member_edits(self, causes: Iterable[Cause]) -> Iterator[Edit]:
+        """Yield edits that lower minMember to the number of members that fit or exist."""
         group = self.group
         if group.min_member <= 1:
             return
@@ -230,17 +240,17 @@ class _GroupProblem(Problem[Trial]):
                 yield LowerMinMember(group.key, group.min_member, count)
         for cause in group.not_admitted:
             if isinstance(cause, QueueFull | ClusterOvercommitted):
-                yield from self._fitting(cause.shortages)
+                yield from self._min_member_that_fits(cause.shortages)
 
-    def _fitting(self, shortages: tuple[Shortage, ...]) -> Iterator[Edit]:
-        """As many members as there is room for, if all ask for the same."""
+    def _min_member_that_fits(self, shortages: tuple[Shortage, ...]) -> Iterator[Edit]:
+        """Yield the edit that lowers minMember to what fits, assuming equal requests."""
         least = self.group.min_member
         fits = min((s.limit - s.taken) * least // s.asked for s in shortages if s.asked > 0)
         if 0 < fits < least:
             yield LowerMinMember(self.group.key, least, fits)
 
-    def _others(self) -> Iterator[Edit]:
-        """Jobs of the same queue that have not started and hold a part of it."""
+    def _suspension_edits(self) -> Iterator[Edit]:
+        """Yield edits that suspend other admitted jobs of the queue that have not started."""
         found = 0
         for key, other in self.batch.groups.items():
             item = self.cluster.snapshot.get(PodGroup, key)
@@ -252,8 +262,11 @@ class _GroupProblem(Problem[Trial]):
                 found += 1
                 yield SuspendJob(key, f"{job.namespace}/{job.name}")
 
-    def _priority(self) -> Iterator[Edit]:
-        """The lowest class above every other group of the queue that wants to start."""
+    def _priority_edits(self) -> Iterator[Edit]:
+        """Yield edits that give the group one of the next two higher PriorityClasses.
+
+        Nothing is yielded if its priority is already the highest in its queue.
+        """
         rivals = [
             other.priority
             for key, other in self.batch.groups.items()
@@ -272,7 +285,7 @@ class _GroupProblem(Problem[Trial]):
     # Replays
 
     def _member(self) -> Pod:
-        """One of the pods that wait, for edits of pods."""
+        """Return a pending pod of the group, or an empty pod if the group has none yet."""
         waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
         return next((view.pod for view in waiting if view is not None), Pod())
 
@@ -315,11 +328,11 @@ class _GroupProblem(Problem[Trial]):
         return cluster.with_objects([admitted, *pods])
 
 
-def _capability(queue: Queue, shortages: tuple[Shortage, ...]) -> Iterator[Edit]:
-    """Only if the queue itself sets the limits, not the size of the cluster."""
+def _capability_edits(queue: Queue, shortages: tuple[Shortage, ...]) -> Iterator[Edit]:
+    """Yield the edit that raises the queue's capability, if that is what limits all resources."""
     if all(each.resource in queue.spec.capability for each in shortages):
-        yield RaiseCapability(queue.name, _raised(shortages))
+        yield RaiseCapability(queue.name, _raised_limits(shortages))
 
 
-def _raised(shortages: tuple[Shortage, ...]) -> tuple[tuple[str, int, int], ...]:
+def _raised_limits(shortages: tuple[Shortage, ...]) -> tuple[tuple[str, int, int], ...]:
     return tuple((each.resource, each.limit, each.taken + each.asked) for each in shortages)

@@ -16,14 +16,14 @@ from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.scheduler import Scheduler
 from kschedx.fixes.candidates import candidates
-from kschedx.fixes.edits.claims import MovePodsWithoutClaims, own_claims
+from kschedx.fixes.edits.claims import MovePodsWithoutClaims, pinning_claims
 from kschedx.fixes.edits.deletions import DeletePods, EndDeletion, MovePods
 from kschedx.fixes.edits.edit import Edit, Edits, PodEdit
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import harm, preemption_harm, reservation_harm
-from kschedx.fixes.search import Limits, Problem, Trial, search
+from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 
 _MAX_TRIALS: Final = 60
 """Maximum number of sets of edits that one search replays."""
@@ -56,7 +56,7 @@ def fixes_for_pod(
     large = len(cluster.nodes) > _LARGE_CLUSTER_NODES
     siblings = () if large else _siblings(attempt.pod.pod, cluster)
     problem = partial(_PodProblem, attempt, cluster, scheduler, rolls_out, siblings)
-    limits = Limits(
+    limits = SearchLimits(
         max_fixes=_MAX_FIXES_IN_LARGE_CLUSTER if large else _MAX_FIXES,
         max_per_kind=1,
         max_trials=_MAX_TRIALS,
@@ -72,7 +72,7 @@ def fixes_for_pod(
 
 
 def _siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
-    """Other waiting pods of the same controller, by name."""
+    """Return the other pending pods of the pod's controller by name; none if there are too many."""
     owner = pod.metadata.controller
     if owner is None:
         return ()
@@ -87,7 +87,7 @@ def _siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
     return tuple(waiting) if len(waiting) <= _MAX_SIBLINGS else ()
 
 
-class _PodProblem(Problem[Trial]):
+class _PodProblem(FixProblem[Trial]):
     """A pending pod that fits no node. The unit of work is one scheduling attempt."""
 
     def __init__(
@@ -145,19 +145,27 @@ class _PodProblem(Problem[Trial]):
         if not preempts or preemption is None or not preemption.enabled or not preemption.nominated:
             return None
         best = preemption.candidates[preemption.nominated[0]]
-        if self._same_template(best.victims) or all(each.terminating for each in best.victims):
+        if self._evicts_sibling(best.victims) or all(each.terminating for each in best.victims):
             return None
         after = cluster.without_pods(victim.key for victim in best.victims)
         after = self.scheduler.bound(cluster.view(pod), after, best.node)
         victims = [victim.pod for victim in best.victims]
-        return Fix(edits, harm=preemption_harm(victims, lambda: bool(self._places(victims, after))))
+        return Fix(
+            edits,
+            harm=preemption_harm(
+                victims, lambda: bool(self._schedule_replacements(victims, after))
+            ),
+        )
 
     def _attempt(self, pod: PodView, cluster: ClusterView, *, dry_runs: bool = False) -> Attempt:
         self.work += 1
         return self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
 
-    def _same_template(self, victims: Sequence[PodView]) -> bool:
-        """Pods of the pod's own template get the same priority, and are not evicted then."""
+    def _evicts_sibling(self, victims: Sequence[PodView]) -> bool:
+        """Return whether a victim has the same controller as the pending pod.
+
+        Such a victim would get the higher priority too, and could not be evicted.
+        """
         owner = self.pod.metadata.controller
         return owner is not None and any(
             (victim.namespace, victim.pod.metadata.controller) == (self.pod.namespace, owner)
@@ -165,9 +173,10 @@ class _PodProblem(Problem[Trial]):
         )
 
     def _resolve_deletion(self, edit: Edit, placed: ClusterView) -> Edit | None:
-        """Deleted pods come back if they have a controller: they need another node then.
+        """Turn a deletion into the edit that it amounts to, such as a move of the pods.
 
-        `placed` has the waiting pod on its node.
+        Deleted pods with a controller are recreated and need another node. The result is None if
+        they get none. `placed` is the cluster with the pending pod on its node.
         """
         if not isinstance(edit, DeletePods):
             return edit
@@ -175,24 +184,28 @@ class _PodProblem(Problem[Trial]):
         if pods and all(pod.terminating for pod in pods):
             return EndDeletion(edit.node, edit.pods, tuple(p.pod.metadata.finalizers for p in pods))
         owned = [pod.pod.metadata.controller is not None for pod in pods]
-        if not any(own and not pod.terminating for own, pod in zip(owned, pods, strict=True)):
+        if not any(
+            has_owner and not pod.terminating for has_owner, pod in zip(owned, pods, strict=True)
+        ):
             return edit
         if not all(owned):
             return None
-        ending = [pod.pod for pod in pods]
+        deleted = [pod.pod for pod in pods]
         move = MovePods(edit.node, edit.pods)
-        places = self._places(ending, placed)
-        claims = tuple(claim for pod in pods for claim in own_claims(pod.pod, self.cluster))
+        places = self._schedule_replacements(deleted, placed)
+        claims = tuple(claim for pod in pods for claim in pinning_claims(pod.pod, self.cluster))
         if places is None and claims:
             move = MovePodsWithoutClaims.of(edit.node, edit.pods, claims, self.cluster)
-            placed = move.renewed(placed)
-            places = self._places(ending, placed)
-        if places is None or self._contested(ending, edit.node, placed):
+            placed = move.recreate_claims(placed)
+            places = self._schedule_replacements(deleted, placed)
+        if places is None or self._loses_to_replacements(deleted, edit.node, placed):
             return None
         return replace(move, places=places)
 
-    def _places(self, pods: Sequence[Pod], cluster: ClusterView) -> tuple[str, ...] | None:
-        """The nodes that the pods' successors get, one after the other; None if one gets none."""
+    def _schedule_replacements(
+        self, pods: Sequence[Pod], cluster: ClusterView
+    ) -> tuple[str, ...] | None:
+        """Schedule replacements of the pods in order and return their nodes; None if one fails."""
         places: list[str] = []
         for pod in pods:
             view, cluster = cluster.with_successor(pod)
@@ -203,10 +216,10 @@ class _PodProblem(Problem[Trial]):
             cluster = self.scheduler.bound(view, cluster, winners[0])
         return tuple(places)
 
-    def _contested(self, pods: Sequence[Pod], node: str, placed: ClusterView) -> bool:
-        """Whether the waiting pod gets no node if the pods' successors are scheduled before it.
+    def _loses_to_replacements(self, pods: Sequence[Pod], node: str, placed: ClusterView) -> bool:
+        """Return whether the pending pod gets no node if the replacements are scheduled first.
 
-        Of equally good nodes they may get their old one.
+        Among equally good nodes, a replacement is assumed to get its old one.
         """
         cluster = placed.without_pods([self.pod.key])
         for pod in pods:
@@ -242,7 +255,7 @@ class _PodProblem(Problem[Trial]):
         return replace(fix, result=result, steps=made)
 
     def _count_placed(self, edits: Edits) -> int:
-        """How many of the waiting pods get a node, one after the other, this one first."""
+        """Count the controller's pending pods that get a node after the edits, this pod first."""
         cluster = self.cluster
         for edit in edits:
             _, cluster = edit.apply(self.pod, cluster)

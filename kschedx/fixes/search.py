@@ -1,7 +1,7 @@
 """The search for fixes of pods, pod groups, rollouts, drains and NodePools.
 
-Each of them is a `Problem`, which proposes edits and replays them. `search` runs the trials in
-order within the `Limits`, drops redundant fixes, sets harmful ones apart and ranks the rest.
+Each of them is a `FixProblem`, which proposes edits and replays them. `search` runs the trials in
+order within the `SearchLimits`, drops redundant fixes, sets harmful ones apart and ranks the rest.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ class Trial(Record):
 T = TypeVar("T", bound=Trial)
 
 
-class Problem(Generic[T]):
-    """Base class of everything that can be fixed. An instance serves one search."""
+class FixProblem(Generic[T]):
+    """Base class of a situation to fix, such as a pending pod. An instance serves one search."""
 
     work: int = 0
-    """Cost of the replays so far, in the unit of `Limits.max_work`."""
+    """Cost of the replays so far, in the unit of `SearchLimits.max_work`."""
 
     def trials(self) -> Iterable[T]:
         """Yield the edits to try, in order. Each trial has ended before the next is requested."""
@@ -54,7 +54,7 @@ class Problem(Generic[T]):
         return ()
 
 
-class Limits(Record):
+class SearchLimits(Record):
     """Limits on the effort of a search and on the fixes that it keeps."""
 
     max_fixes: float = math.inf
@@ -62,7 +62,7 @@ class Limits(Record):
     max_trials: float = math.inf
     """Number of replayed trials at which the search stops."""
     max_work: float = math.inf
-    """Value of `Problem.work` at which the search stops."""
+    """Value of `FixProblem.work` at which the search stops."""
     max_per_kind: int | None = None
     """Maximum number of fixes with the same edit codes.
 
@@ -73,7 +73,7 @@ class Limits(Record):
     """Whether to drop fixes that contain all edits of another fix."""
 
 
-def search(problem: Problem[T], limits: Limits, known: Sequence[Fix] = ()) -> Fixes:
+def search(problem: FixProblem[T], limits: SearchLimits, known: Sequence[Fix] = ()) -> Fixes:
     """Replay the problem's trials in order, and return the fixes that work.
 
     `known` are the fixes of an earlier search. They count toward the limits, and are not returned.
@@ -107,15 +107,15 @@ def search(problem: Problem[T], limits: Limits, known: Sequence[Fix] = ()) -> Fi
     return Fixes(tuple(ranked), tuple(harmful), replays, limit_hit)
 
 
-def _is_pointless(edits: Edits, fixes: Sequence[Fix], limits: Limits) -> bool:
+def _is_pointless(edits: Edits, fixes: Sequence[Fix], limits: SearchLimits) -> bool:
     """Return whether the edits need no replay, because they cannot improve on the fixes."""
     return limits.max_per_kind is not None and (
         _count_same_kind(edits, fixes) >= limits.max_per_kind
-        or any(_no_better(edits, fix) for fix in fixes)
+        or any(_is_no_better(edits, fix) for fix in fixes)
     )
 
 
-def _is_redundant(fix: Fix, kept: Sequence[Fix], limits: Limits) -> bool:
+def _is_redundant(fix: Fix, kept: Sequence[Fix], limits: SearchLimits) -> bool:
     """Return whether a replayed fix adds nothing to the fixes that are kept already."""
     if limits.max_per_kind is None:
         return any(other.edits == fix.edits for other in kept)
@@ -135,8 +135,8 @@ def _count_same_kind(edits: Edits, fixes: Sequence[Fix]) -> int:
     return [fix.codes for fix in fixes].count(tuple(edit.code for edit in edits))
 
 
-def _no_better(edits: Edits, fix: Fix) -> bool:
-    """Whether the edits include the fix, or do the same to a greater extent."""
+def _is_no_better(edits: Edits, fix: Fix) -> bool:
+    """Return whether the edits contain the fix, or make a similar change that is no smaller."""
     if all(any(edit == one or _lowers_more(edit, one) for edit in edits) for one in fix.edits):
         return True
     if len(edits) == len(fix.edits) and any(_same_request(e, o) for e in edits for o in fix.edits):
@@ -163,9 +163,10 @@ def _lowers_more(edit: Edit, other: Edit) -> bool:
 
 
 def _covers(other: Fix, fix: Fix) -> bool:
-    """Whether the other fix gives the same nodes, and loosens the same rules less.
+    """Return whether the earlier fix `other` makes `fix` unnecessary.
 
-    Of two priorities that evict the same pods the lower one is enough.
+    It does if it reaches all the nodes of `fix`, and loosens the same rules or evicts the same
+    pods.
     """
     rules = [frozenset(edit.rule or edit for edit in each.edits) for each in (other, fix)]
     same_victims = bool(fix.evicts) and other.evicts == fix.evicts and other.codes == fix.codes

@@ -1,1 +1,1 @@
-"""Edits: single changes to a pod or a cluster, as values."""
+"""Edits, which are single changes to a pod or a cluster, as immutable values."""

@@ -18,7 +18,7 @@ _NODE_POOL: Final = "nodepool.karpenter.sh"
 
 
 class NodePoolEdit(Edit):
-    """Base of all edits of one NodePool."""
+    """Base class of the edits of one NodePool."""
 
     cost: ClassVar[Cost] = Cost.NODE_ADDED
     node_pool: str
@@ -29,42 +29,42 @@ class NodePoolEdit(Edit):
 
     @property
     def change(self) -> str:
-        """What changes, without the NodePool's name."""
+        """The change in words, without the NodePool's name."""
         raise NotImplementedError
 
     @property
     def message(self) -> str:
         return f"{self.change} in NodePool {self.node_pool}"
 
-    def changed(self, node_pool: NodePool) -> NodePool:
-        """The NodePool after the edit."""
+    def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
+        """Return the NodePool after the edit."""
         raise NotImplementedError
 
     def command(self, node_pool: NodePool) -> str:
-        """The kubectl command that makes the edit."""
+        """Return the kubectl command that makes the edit."""
         raise NotImplementedError
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        own = cluster.snapshot.all(NodePool)[self.node_pool]
-        return cluster.with_objects([self.changed(own)])
+        node_pool = cluster.snapshot.all(NodePool)[self.node_pool]
+        return cluster.with_objects([self.apply_to_node_pool(node_pool)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        own = cluster.snapshot.all(NodePool)[self.node_pool]
-        return Step(self.code, self.message, command=self.command(own))
+        node_pool = cluster.snapshot.all(NodePool)[self.node_pool]
+        return Step(self.code, self.message, command=self.command(node_pool))
 
 
 class RaiseNodePoolLimit(NodePoolEdit):
-    """The NodePool may have more machines."""
+    """An edit that raises a NodePool's limits."""
 
     code: ClassVar[str] = "raise-node-pool-limit"
     limits: tuple[tuple[str, str], ...]
-    """(resource, quantity)."""
+    """The new limits, as (resource, quantity)."""
 
     @property
     def change(self) -> str:
         return f"raise {listed([f'limits.{name} to {value}' for name, value in self.limits])}"
 
-    def changed(self, node_pool: NodePool) -> NodePool:
+    def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
         limits = {**node_pool.spec.limits, **dict(self.limits)}
         return replaced(node_pool, spec=replaced(node_pool.spec, limits=limits))
 
@@ -73,18 +73,18 @@ class RaiseNodePoolLimit(NodePoolEdit):
 
 
 class AllowCapacityType(NodePoolEdit):
-    """The NodePool may buy machines in another way."""
+    """An edit that lets a NodePool use another capacity type, such as on-demand."""
 
     code: ClassVar[str] = "allow-capacity-type"
     capacity_type: str
     place: int
-    """Of the requirement in the NodePool."""
+    """Index of the capacity type requirement among the NodePool's requirements."""
 
     @property
     def change(self) -> str:
         return f"allow {self.capacity_type} machines"
 
-    def changed(self, node_pool: NodePool) -> NodePool:
+    def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
         template = node_pool.spec.template
         requirements = list(template.spec.requirements)
         before = requirements[self.place]
@@ -104,7 +104,7 @@ class AllowCapacityType(NodePoolEdit):
 
 
 class RaiseGroupMaximum(Edit):
-    """The node group may have one more node."""
+    """An edit that raises a node group's maximum size."""
 
     code: ClassVar[str] = "raise-node-group-maximum"
     cost: ClassVar[Cost] = Cost.NODE_ADDED
@@ -117,7 +117,7 @@ class RaiseGroupMaximum(Edit):
 
     @property
     def change(self) -> str:
-        """What changes, without the group's name."""
+        """The change in words, without the node group's name."""
         return f"raise the maximum to {self.after} nodes"
 
     @property

@@ -1,4 +1,4 @@
-"""Edits of claims: of those that a pod waits for, and of those that tie other pods to a place."""
+"""Edits of PersistentVolumeClaims that a pod waits for, or that tie other pods to certain nodes."""
 
 from __future__ import annotations
 
@@ -30,16 +30,19 @@ from kschedx.fixes.commands import compact, kubectl
 from kschedx.fixes.edits.deletions import MovePods
 from kschedx.fixes.edits.edit import CLAIM_TEMPLATES, Cost, Edit, Step
 
-_SMALL: Final[dict[str, Quantity]] = {"storage": "1Gi"}
-"""What a missing claim is assumed to ask for."""
-_REPLACED: Final = ("pv.kubernetes.io/", "volume.kubernetes.io/", BETA_CLASS)
-"""Annotations that binding and provisioning leave, and the one that overrides the class."""
+_DEFAULT_REQUEST: Final[dict[str, Quantity]] = {"storage": "1Gi"}
+"""The storage request that is assumed for a claim that does not exist yet."""
+_DROPPED_ANNOTATIONS: Final = ("pv.kubernetes.io/", "volume.kubernetes.io/", BETA_CLASS)
+"""Prefixes of the annotations that a recreated claim loses.
+
+Binding and provisioning set them, or they override the StorageClass.
+"""
 
 
-def own_claims(pod: Pod, cluster: ClusterView) -> tuple[str, ...]:
-    """Claims of a StatefulSet's pod that its controller recreates, and whose volumes pin the pod.
+def pinning_claims(pod: Pod, cluster: ClusterView) -> tuple[str, ...]:
+    """Return the claims of a StatefulSet pod whose volumes tie the pod to certain nodes.
 
-    The controller names them after the volume and the pod.
+    Only claims that the controller recreates count. It names them after the volume and the pod.
     """
     owner = pod.metadata.controller
     if owner is None or owner.kind != "StatefulSet":
@@ -58,12 +61,14 @@ def own_claims(pod: Pod, cluster: ClusterView) -> tuple[str, ...]:
     )
 
 
-def _unbound(claim: PersistentVolumeClaim, storage_class: str | None) -> PersistentVolumeClaim:
-    """The claim recreated, without a volume yet."""
+def _recreate_unbound(
+    claim: PersistentVolumeClaim, storage_class: str | None
+) -> PersistentVolumeClaim:
+    """Return the claim as if it had just been recreated, without a volume."""
     kept = {
         key: value
         for key, value in claim.metadata.annotations.items()
-        if not key.startswith(_REPLACED)
+        if not key.startswith(_DROPPED_ANNOTATIONS)
     }
     return replaced(
         claim,
@@ -74,19 +79,19 @@ def _unbound(claim: PersistentVolumeClaim, storage_class: str | None) -> Persist
 
 
 class MovePodsWithoutClaims(MovePods):
-    """Pods of StatefulSets move to other nodes, where they start with new, empty volumes."""
+    """An edit that moves StatefulSet pods to other nodes, where they get new, empty volumes."""
 
     code: ClassVar[str] = "move-pods-without-claims"
     claims: tuple[str, ...] = ()
-    """Claims that are deleted as well, "namespace/name"."""
+    """The claims that are deleted with the pods, as "namespace/name"."""
     lost: tuple[str, ...] = ()
-    """Volumes that are deleted with them (reclaim policy Delete); others keep their data."""
+    """The volumes that are deleted with their claims, because their reclaim policy is Delete."""
 
     @classmethod
     def of(
         cls, node: str, pods: tuple[str, ...], claims: tuple[str, ...], cluster: ClusterView
     ) -> MovePodsWithoutClaims:
-        """The edit before the pods' new nodes are known."""
+        """Create the edit, without the pods' new nodes, which the replay determines."""
         volumes = [volume_of(claim, cluster.snapshot) for claim in claims]
         lost = tuple(
             volume.name
@@ -100,34 +105,37 @@ class MovePodsWithoutClaims(MovePods):
         claims = f"claim{'s' if len(self.claims) > 1 else ''} {' and '.join(self.claims)}"
         return f"{self.moves} by deleting it with {claims}"
 
-    def renewed(self, cluster: ClusterView) -> ClusterView:
-        """The cluster with new claims of the same names, not bound yet."""
+    def recreate_claims(self, cluster: ClusterView) -> ClusterView:
+        """Return the cluster with the claims recreated and not bound yet."""
         claims = [cluster.snapshot.all(PersistentVolumeClaim)[claim] for claim in self.claims]
         cluster = cluster.without_objects(PersistentVolume, self.lost)
-        return cluster.with_objects(_unbound(c, class_of(c)) for c in claims)
+        return cluster.with_objects(_recreate_unbound(c, class_of(c)) for c in claims)
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return MovePods.apply_to_cluster(self, self.renewed(cluster))
+        return MovePods.apply_to_cluster(self, self.recreate_claims(cluster))
 
 
 class RecreateClaim(Edit):
-    """A claim whose volume is out of reach is recreated, with a class that waits for the pod's node."""
+    """An edit that recreates a claim with a WaitForFirstConsumer class.
+
+    It applies when the pod cannot reach the claim's current volume.
+    """
 
     code: ClassVar[str] = "recreate-claim"
     cost: ClassVar[Cost] = Cost.OTHER_POD
     claim: str
-    """ "namespace/name"."""
+    """The claim, as "namespace/name"."""
     volume: str
     lost: bool
-    """The volume is deleted with the claim (reclaim policy Delete); otherwise it keeps its data."""
+    """Whether the volume is deleted with the claim, because its reclaim policy is Delete."""
     former: str
     """The claim's StorageClass, which binds immediately."""
     storage_class: str
-    """One that waits; if it is the former one, that is recreated as well."""
+    """The new StorageClass. If it equals `former`, that class is recreated to bind late."""
 
     @classmethod
     def of(cls, claim: PersistentVolumeClaim, cluster: ClusterView) -> RecreateClaim | None:
-        """None if the claim's class waits already, or provisions nothing."""
+        """Create the edit. Return None if the claim's class binds late or provisions nothing."""
         classes = cluster.snapshot.all(StorageClass)
         former = classes.get(class_of(claim))
         volume = cluster.snapshot.get(PersistentVolume, claim.spec.volume_name)
@@ -157,18 +165,20 @@ class RecreateClaim(Edit):
             snapshot.all(StorageClass)[self.storage_class],
             volume_binding_mode=WAIT_FOR_FIRST_CONSUMER,
         )
-        claim = _unbound(snapshot.all(PersistentVolumeClaim)[self.claim], self.storage_class)
+        claim = _recreate_unbound(
+            snapshot.all(PersistentVolumeClaim)[self.claim], self.storage_class
+        )
         lost = (self.volume,) if self.lost else ()
         return cluster.without_objects(PersistentVolume, lost).with_objects([late, claim])
 
 
 class ForgetNode(Edit):
-    """A claim's volume is no longer provisioned for a node that does not exist."""
+    """An edit that removes a claim's selected-node annotation, which names a deleted node."""
 
     code: ClassVar[str] = "forget-node"
     cost: ClassVar[Cost] = Cost.REPAIRED
     claim: str
-    """ "namespace/name"."""
+    """The claim, as "namespace/name"."""
     node: str
 
     @property
@@ -189,16 +199,18 @@ class ForgetNode(Edit):
 
 
 class ProvideClaim(Edit):
-    """A claim that is not bound gets a StorageClass that can bind it, or is created."""
+    """An edit that creates a missing claim, or gives an unbound claim a usable StorageClass."""
 
     code: ClassVar[str] = "provide-claim"
     cost: ClassVar[Cost] = Cost.REPAIRED
     claim: str
-    """ "namespace/name"."""
+    """The claim, as "namespace/name"."""
     storage_class: str
     former: str | None
-    """The claim's class until now, which cannot be changed in place; empty for none, None if there
-    is no claim."""
+    """The claim's current StorageClass, which is immutable.
+
+    Empty if the claim has no class, and None if the claim does not exist.
+    """
 
     @property
     def message(self) -> str:
@@ -216,14 +228,14 @@ class ProvideClaim(Edit):
         namespace, _, name = self.claim.partition("/")
         return PersistentVolumeClaim(
             metadata=ObjectMeta(name=name, namespace=namespace),
-            spec=PersistentVolumeClaimSpec(("ReadWriteOnce",), ClaimResources(_SMALL)),
+            spec=PersistentVolumeClaimSpec(("ReadWriteOnce",), ClaimResources(_DEFAULT_REQUEST)),
             status=PersistentVolumeClaimStatus("Pending"),
         )
 
-    def _written(
+    def _template_patch(
         self, pod: Pod, cluster: ClusterView
     ) -> tuple[ObjectIdentity, tuple[Operation, ...]] | None:
-        """The StatefulSet that creates the claim, and what has to change there."""
+        """Return the StatefulSet that creates the claim, if any, and the patch for its template."""
         item = template_owner(pod, cluster.snapshot)
         if not isinstance(item, StatefulSet):
             return None
@@ -241,7 +253,7 @@ class ProvideClaim(Edit):
         target = ObjectIdentity("PersistentVolumeClaim", namespace, name)
         path = "/spec/storageClassName"
         patch = ({"op": "add", "path": path, "value": self.storage_class},)
-        written = self._written(pod, cluster)
+        written = self._template_patch(pod, cluster)
         if written is not None:
             return Step(self.code, self.message, *written)
         body = compact({"spec": {"storageClassName": self.storage_class}})

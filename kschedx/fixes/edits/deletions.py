@@ -1,4 +1,4 @@
-"""Edits that delete pods: to free their room, or to have them recreated."""
+"""Edits that delete pods, to free capacity or to have the pods recreated."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from kschedx.fixes.edits.edit import Cost, Edit, Step
 
 
 class DeletePods(Edit):
-    """Other pods are deleted."""
+    """An edit that deletes other pods from a node."""
 
     code: ClassVar[str] = "delete-pods"
     cost: ClassVar[Cost] = Cost.OTHER_POD
     node: str
     pods: tuple[str, ...]
-    """ "namespace/name"."""
+    """The pods to delete, as "namespace/name"."""
 
     @property
     def ask(self) -> str:
@@ -28,7 +28,7 @@ class DeletePods(Edit):
         return f"delete {' and '.join(self.pods)} on {self.node}"
 
     def command(self) -> str:
-        """The kubectl command that makes the edit."""
+        """Return the kubectl command that makes the edit."""
         return delete_command(self.pods)
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
@@ -39,11 +39,11 @@ class DeletePods(Edit):
 
 
 class EndDeletion(DeletePods):
-    """Terminating pods go at once: deleting them again would change nothing."""
+    """An edit that removes terminating pods at once, by force or by clearing their finalizers."""
 
     code: ClassVar[str] = "end-deletion"
     finalizers: tuple[tuple[str, ...], ...] = ()
-    """Those that keep each of the pods, in the order of the pods."""
+    """The finalizers of each pod, in the order of `pods`."""
 
     @property
     def message(self) -> str:
@@ -70,11 +70,11 @@ class EndDeletion(DeletePods):
 
 
 class MovePods(DeletePods):
-    """Other pods are deleted, and the replay finds their replacements other nodes."""
+    """An edit that deletes other pods whose replacements get other nodes in the replay."""
 
     code: ClassVar[str] = "move-pods"
     places: tuple[str, ...] = ()
-    """Their new nodes, in the order of the pods."""
+    """The node of each replacement pod, in the order of `pods`."""
 
     @property
     def message(self) -> str:
@@ -82,7 +82,7 @@ class MovePods(DeletePods):
 
     @property
     def moves(self) -> str:
-        """Such as "move default/web-1 to n2"."""
+        """The moves in words, such as "move default/web-1 to n2"."""
         moves = [f"{key} to {place}" for key, place in zip(self.pods, self.places, strict=True)]
         return f"move {' and '.join(moves)}"
 
@@ -95,12 +95,12 @@ class MovePods(DeletePods):
 
 
 class RecreatePods(Edit):
-    """Pods that are stuck are deleted, and their controller recreates them as they should be now."""
+    """An edit that deletes stuck pods, so that their controller recreates them up to date."""
 
     code: ClassVar[str] = "recreate-pods"
     cost: ClassVar[Cost] = Cost.REPAIRED
     pods: tuple[str, ...]
-    """ "namespace/name"."""
+    """The pods to delete, as "namespace/name"."""
 
     @property
     def message(self) -> str:

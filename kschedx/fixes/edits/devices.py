@@ -1,6 +1,6 @@
 """Edits of requests for devices.
 
-Claims and their templates are immutable: they are recreated from changed manifests.
+ResourceClaims and their templates are immutable, so they are recreated from changed manifests.
 """
 
 from __future__ import annotations
@@ -35,16 +35,16 @@ R = TypeVar("R", ExactDeviceRequest, DeviceSubRequest)
 
 
 class DeviceEdit(Edit):
-    """Base of edits of one request, in a claim or in the template that it is made from."""
+    """Base class of the edits of one device request, in a ResourceClaim or in its template."""
 
     cost: ClassVar[Cost] = Cost.POD_CHANGED
     claim: str
-    """ "namespace/name"."""
+    """The ResourceClaim, as "namespace/name"."""
     request: str
-    """ "request", or "request/alternative"."""
+    """The request's name, as "request" or "request/alternative"."""
 
-    def changed(self, request: R) -> R:
-        """The request after the edit."""
+    def apply_to_request(self, request: R) -> R:
+        """Return the request after the edit."""
         raise NotImplementedError
 
     def _spec(self, spec: ResourceClaimSpec) -> ResourceClaimSpec:
@@ -57,16 +57,16 @@ class DeviceEdit(Edit):
 
     def _request(self, request: DeviceRequest, alternative: str) -> DeviceRequest:
         if request.exactly is not None:
-            return replaced(request, exactly=self.changed(request.exactly))
+            return replaced(request, exactly=self.apply_to_request(request.exactly))
         choices = tuple(
-            self.changed(each) if each.name == alternative else each
+            self.apply_to_request(each) if each.name == alternative else each
             for each in request.first_available
         )
         return replaced(request, first_available=choices)
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         template = _template(self.claim, pod, cluster)
-        keys = [self.claim] if template is None else _made_from(template, cluster)
+        keys = [self.claim] if template is None else _unallocated_claims(template, cluster)
         claims = [cluster.snapshot.all(ResourceClaim)[key] for key in keys]
         changed = [replaced(claim, spec=self._spec(claim.spec)) for claim in claims]
         return pod, cluster.with_snapshot(cluster.snapshot.with_objects(changed))
@@ -95,7 +95,7 @@ def _arguments(kind: str, item: Object) -> tuple[str, ...]:
 
 
 def _template(claim: str, pod: Pod, cluster: ClusterView) -> ResourceClaimTemplate | None:
-    """The template from which the pod's claim was made; None if somebody wrote the claim."""
+    """Return the template from which the pod's claim was created; None if it has no template."""
     for entry in pod.spec.resource_claims:
         if f"{pod.namespace}/{device_claim_name(pod, entry)}" == claim:
             key = f"{pod.namespace}/{entry.resource_claim_template_name}"
@@ -103,8 +103,8 @@ def _template(claim: str, pod: Pod, cluster: ClusterView) -> ResourceClaimTempla
     return None
 
 
-def _made_from(template: ResourceClaimTemplate, cluster: ClusterView) -> Iterator[str]:
-    """The claims that waiting pods have from a template."""
+def _unallocated_claims(template: ResourceClaimTemplate, cluster: ClusterView) -> Iterator[str]:
+    """Yield the unallocated claims of pending pods that were created from a template."""
     claims = cluster.snapshot.all(ResourceClaim)
     for view in cluster.waiting.values():
         for entry in view.pod.spec.resource_claims:
@@ -119,7 +119,7 @@ def _made_from(template: ResourceClaimTemplate, cluster: ClusterView) -> Iterato
 
 
 class UseDeviceClass(DeviceEdit):
-    """A request names another DeviceClass, as its own does not exist."""
+    """An edit that replaces a request's DeviceClass, which does not exist, with another one."""
 
     code: ClassVar[str] = "use-device-class"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -130,12 +130,12 @@ class UseDeviceClass(DeviceEdit):
     def message(self) -> str:
         return f"use DeviceClass {self.device_class} instead of {self.former}"
 
-    def changed(self, request: R) -> R:
+    def apply_to_request(self, request: R) -> R:
         return replaced(request, device_class_name=self.device_class)
 
 
 class RequestFewerDevices(DeviceEdit):
-    """A request asks for as many devices as a node has free."""
+    """An edit that lowers a request's count to the number of free devices on a node."""
 
     code: ClassVar[str] = "request-fewer-devices"
     before: int
@@ -145,12 +145,15 @@ class RequestFewerDevices(DeviceEdit):
     def message(self) -> str:
         return f"request {self.after} instead of {self.before} devices in request {self.request}"
 
-    def changed(self, request: R) -> R:
+    def apply_to_request(self, request: R) -> R:
         return replaced(request, count=self.after)
 
 
 class TolerateDeviceTaint(DeviceEdit):
-    """A request tolerates a taint of devices. Tolerations of the pod are about nodes."""
+    """An edit that adds a toleration to a device request.
+
+    A pod's tolerations do not apply there.
+    """
 
     code: ClassVar[str] = "tolerate-device-taint"
     key: str
@@ -162,7 +165,7 @@ class TolerateDeviceTaint(DeviceEdit):
         value = f"={self.value}" if self.value else ""
         return f"add a toleration for {self.key}{value}:{self.effect} to request {self.request}"
 
-    def changed(self, request: R) -> R:
+    def apply_to_request(self, request: R) -> R:
         toleration = DeviceToleration(
             self.key, "Equal" if self.value else "Exists", self.value, self.effect
         )
@@ -170,12 +173,12 @@ class TolerateDeviceTaint(DeviceEdit):
 
 
 class DeleteDeviceClaim(Edit):
-    """A claim that has devices, but no pod, is deleted."""
+    """An edit that deletes a ResourceClaim that holds devices, but that no pod uses."""
 
     code: ClassVar[str] = "delete-device-claim"
     cost: ClassVar[Cost] = Cost.OTHER_POD
     claim: str
-    """ "namespace/name"."""
+    """The ResourceClaim, as "namespace/name"."""
 
     @property
     def ask(self) -> str:
@@ -195,32 +198,32 @@ class DeleteDeviceClaim(Edit):
 
 
 class CheckAttribute(DeviceEdit):
-    """A selector no longer fails for devices that lack what it reads."""
+    """An edit that guards a request's selector with has(), for devices that lack an attribute."""
 
     code: ClassVar[str] = "check-attribute"
     cost: ClassVar[Cost] = Cost.REPAIRED
     selector: int
-    """Its place in the request's list, from 0."""
+    """Index of the selector among the request's selectors."""
     path: str
-    """What it reads, such as "device.attributes['gpu.example.com'].model"."""
+    """The attribute's path, such as "device.attributes['gpu.example.com'].model"."""
 
     @property
     def message(self) -> str:
         return f"put has({self.path}) && before the selector of request {self.request}"
 
-    def changed(self, request: R) -> R:
+    def apply_to_request(self, request: R) -> R:
         selectors = list(request.selectors)
-        selectors[self.selector] = _checking(self.path, selectors[self.selector])
+        selectors[self.selector] = _guard_selector(self.path, selectors[self.selector])
         return replaced(request, selectors=tuple(selectors))
 
 
-def _checking(path: str, selector: DeviceSelector) -> DeviceSelector:
+def _guard_selector(path: str, selector: DeviceSelector) -> DeviceSelector:
     expression = selector.cel.expression if selector.cel is not None else ""
     return DeviceSelector(CELDeviceSelector(f"has({path}) && ({expression})"))
 
 
 class DeviceClassEdit(Edit):
-    """Base of edits of a DeviceClass, which can be changed in place."""
+    """Base class of the edits of a DeviceClass, which can be patched in place."""
 
     cost: ClassVar[Cost] = Cost.REPAIRED
     device_class: str
@@ -229,24 +232,24 @@ class DeviceClassEdit(Edit):
     def ask(self) -> str:
         return NODE_OWNER
 
-    def changed(self, spec: DeviceClassSpec) -> DeviceClassSpec:
-        """The class after the edit."""
+    def apply_to_class(self, spec: DeviceClassSpec) -> DeviceClassSpec:
+        """Return the DeviceClass's spec after the edit."""
         raise NotImplementedError
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         item = cluster.snapshot.all(DeviceClass)[self.device_class]
-        item = replaced(item, spec=self.changed(item.spec))
+        item = replaced(item, spec=self.apply_to_class(item.spec))
         return cluster.with_snapshot(cluster.snapshot.with_objects([item]))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         item = cluster.snapshot.all(DeviceClass)[self.device_class]
-        patch = json_patch(item.spec, self.changed(item.spec), "/spec")
+        patch = json_patch(item.spec, self.apply_to_class(item.spec), "/spec")
         arguments = ("patch", "deviceclass", self.device_class, "--type=json", "-p", compact(patch))
         return Step(self.code, self.message, ObjectIdentity.of(item), patch, kubectl(*arguments))
 
 
 class CheckAttributeInClass(DeviceClassEdit):
-    """As CheckAttribute, for a selector of a class."""
+    """An edit that guards a DeviceClass's selector with has(), for devices without an attribute."""
 
     code: ClassVar[str] = "check-attribute-in-class"
     selector: int
@@ -256,14 +259,14 @@ class CheckAttributeInClass(DeviceClassEdit):
     def message(self) -> str:
         return f"put has({self.path}) && before the selector of DeviceClass {self.device_class}"
 
-    def changed(self, spec: DeviceClassSpec) -> DeviceClassSpec:
+    def apply_to_class(self, spec: DeviceClassSpec) -> DeviceClassSpec:
         selectors = list(spec.selectors)
-        selectors[self.selector] = _checking(self.path, selectors[self.selector])
+        selectors[self.selector] = _guard_selector(self.path, selectors[self.selector])
         return replaced(spec, selectors=tuple(selectors))
 
 
 class ServeResource(DeviceClassEdit):
-    """Devices of a class stand for an extended resource, as a device plugin's would."""
+    """An edit that lets a DeviceClass provide an extended resource, as a device plugin would."""
 
     code: ClassVar[str] = "serve-resource"
     resource: str
@@ -272,5 +275,5 @@ class ServeResource(DeviceClassEdit):
     def message(self) -> str:
         return f"set extendedResourceName {self.resource} in DeviceClass {self.device_class}"
 
-    def changed(self, spec: DeviceClassSpec) -> DeviceClassSpec:
+    def apply_to_class(self, spec: DeviceClassSpec) -> DeviceClassSpec:
         return replaced(spec, extended_resource_name=self.resource)

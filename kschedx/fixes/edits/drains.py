@@ -1,4 +1,4 @@
-"""Edits that let a node be drained: options of kubectl drain, disruption budgets, and workloads."""
+"""Edits of kubectl options, disruption budgets and workloads that let a node be drained."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from kschedx.fixes.edits.edit import Cost, Edit, Step
 
 
 class AddDrainOptions(Edit):
-    """kubectl drain gets options without which it refuses some pods, or gives up too early."""
+    """An edit that adds options without which kubectl drain refuses pods or times out."""
 
     code: ClassVar[str] = "add-drain-options"
     cost: ClassVar[Cost] = Cost.REPAIRED
     nodes: tuple[str, ...]
     added: tuple[str, ...]
     every: tuple[str, ...]
-    """All options of the command."""
+    """All options of the resulting kubectl drain command."""
     with_data: tuple[str, ...] = ()
     """Pods whose emptyDir volumes are lost."""
 
@@ -46,12 +46,12 @@ class AddDrainOptions(Edit):
 
 
 class RestartElsewhere(Edit):
-    """A Deployment starts new pods on other nodes before its old ones go: no eviction is needed."""
+    """An edit that restarts a Deployment while nodes are cordoned, so that no eviction is needed."""
 
     code: ClassVar[str] = "restart-elsewhere"
     cost: ClassVar[Cost] = Cost.REPAIRED
     deployment: str
-    """ "namespace/name"."""
+    """The Deployment, as "namespace/name"."""
     nodes: tuple[str, ...]
 
     @property
@@ -77,13 +77,13 @@ class RestartElsewhere(Edit):
 
 
 class ScaleUp(Edit):
-    """A workload gets one more pod than its budget needs, until the node is drained."""
+    """An edit that adds one replica during a drain, so that the budget allows an eviction."""
 
     code: ClassVar[str] = "scale-up"
     cost: ClassVar[Cost] = Cost.POD_CHANGED
     kind: str
     workload: str
-    """ "namespace/name"."""
+    """The workload, as "namespace/name"."""
     before: int
     replicas: int
     nodes: tuple[str, ...]
@@ -114,34 +114,34 @@ class ScaleUp(Edit):
 
 
 class BudgetEdit(Edit):
-    """Base of all edits of one PodDisruptionBudget."""
+    """Base class of the edits of one PodDisruptionBudget."""
 
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     budget: str
-    """ "namespace/name"."""
+    """The PodDisruptionBudget, as "namespace/name"."""
 
     @property
     def ask(self) -> str:
         return f"the owner of PodDisruptionBudget {self.budget}"
 
-    def changed(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
-        """The budget after the edit."""
+    def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
+        """Return the budget after the edit."""
         raise NotImplementedError
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         budget = cluster.snapshot.all(PodDisruptionBudget)[self.budget]
-        return cluster.with_objects([self.changed(budget)])
+        return cluster.with_objects([self.apply_to_budget(budget)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         budget = cluster.snapshot.all(PodDisruptionBudget)[self.budget]
         target = ObjectIdentity.of(budget)
-        patch = json_patch(budget, self.changed(budget))
+        patch = json_patch(budget, self.apply_to_budget(budget))
         command = patch_command(target.kind, target.namespace, target.name, patch)
         return Step(self.code, self.message, target, patch, command)
 
 
 class EvictUnhealthyPods(BudgetEdit):
-    """The budget no longer guards pods that are not Ready."""
+    """An edit that lets a budget allow the eviction of pods that are not Ready."""
 
     code: ClassVar[str] = "evict-unhealthy-pods"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -153,13 +153,13 @@ class EvictUnhealthyPods(BudgetEdit):
             "which then lets pods go that are not Ready"
         )
 
-    def changed(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
+    def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         spec = replaced(budget.spec, unhealthy_pod_eviction_policy="AlwaysAllow")
         return replaced(budget, spec=spec)
 
 
 class AllowOneEviction(BudgetEdit):
-    """The budget lets one pod go at a time."""
+    """An edit that sets a budget to maxUnavailable 1."""
 
     code: ClassVar[str] = "allow-one-eviction"
 
@@ -167,16 +167,16 @@ class AllowOneEviction(BudgetEdit):
     def message(self) -> str:
         return f"set maxUnavailable: 1 in PodDisruptionBudget {self.budget}"
 
-    def changed(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
+    def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         return replaced(budget, spec=replaced(budget.spec, min_available=None, max_unavailable=1))
 
 
 class DeleteBudget(BudgetEdit):
-    """Of several budgets that cover the same pods one is deleted."""
+    """An edit that deletes one of several budgets that cover the same pods."""
 
     code: ClassVar[str] = "delete-budget"
     beside: tuple[str, ...]
-    """The budgets that stay."""
+    """The other budgets that cover the pods and are kept."""
 
     @property
     def message(self) -> str:
@@ -192,7 +192,7 @@ class DeleteBudget(BudgetEdit):
 
 
 class OrderNodes(Edit):
-    """The nodes are drained in another order."""
+    """An edit that changes the order in which the nodes are drained."""
 
     code: ClassVar[str] = "order-nodes"
     cost: ClassVar[Cost] = Cost.REPAIRED

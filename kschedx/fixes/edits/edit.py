@@ -1,4 +1,4 @@
-"""Edit: one single change to a pod or to its cluster. A value: it can be replayed and explained."""
+"""The base class of edits. An edit is one change to a pod or its cluster, as a value."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ W = TypeVar("W", bound=Templated)
 
 
 class Cost(enum.IntEnum):
-    """What an edit disturbs, in the order in which an experienced colleague tries edits."""
+    """The disruption that an edit causes, from least to most. Cheaper edits are tried first."""
 
     REPAIRED = 0
     """Something broken is repaired, or something idle is used."""
     NODE_ADDED = 1
     POD_CHANGED = 2
-    """The pod asks for less, or says the same in a better way."""
+    """The pod requests less, or its spec changes without giving up a placement rule."""
     RULE_LOOSENED = 3
     """The pod gives up a rule about where it runs."""
     NODE_CHANGED = 4
@@ -38,17 +38,17 @@ class Cost(enum.IntEnum):
 
 NODE_OWNER: Final = "whoever runs the nodes"
 KUBELET: Final = "KubeletConfiguration"
-"""The kind of a file on the node; the API server does not have it."""
+"""The kind of the kubelet's configuration file, which is not an object in the API server."""
 _CONTAINER: Final = re.compile(r"/spec/template/spec/(containers|initContainers)/(\d+)")
 CLAIM_TEMPLATES: Final = "/spec/volumeClaimTemplates"
-"""Where a StatefulSet has its claims. It is immutable."""
-_SPECS: Final[Mapping[str, str]] = {
+"""JSON pointer to a StatefulSet's volumeClaimTemplates, which are immutable."""
+_POD_SPEC_PATHS: Final[Mapping[str, str]] = {
     "Pod": "/spec",
     "CronJob": "/spec/jobTemplate/spec/template/spec",
     **dict.fromkeys(WITH_TEMPLATE, "/spec/template/spec"),
 }
-"""Where a manifest has the pod's spec. Custom resources may have it anywhere."""
-_THEN: Final[Mapping[str, str]] = {
+"""JSON pointer to the pod spec in a manifest of each kind. For custom resources it is unknown."""
+_FOLLOW_UP: Final[Mapping[str, str]] = {
     **dict.fromkeys(
         ("Pod", "PersistentVolumeClaim", "ResourceClaim", "Job", "Job.batch.volcano.sh"),
         ", then recreate it",
@@ -57,31 +57,32 @@ _THEN: Final[Mapping[str, str]] = {
     "CronJob": ", then recreate its Job",
     "Deployment": "",
 }
-"""What a changed manifest needs besides: by default the pods have to be recreated."""
+"""The advice that follows a manifest change, by kind. The default is to recreate the pods."""
 
 
 class Step(Record):
-    """How to make one edit."""
+    """The instructions for making one edit."""
 
     code: str
     """The edit's code."""
     message: str
-    """What to do."""
+    """The edit in words, such as "uncordon n1"."""
     target: ObjectIdentity | None = None
-    """Null if the edit does not change an existing object."""
+    """The object that the edit changes; null if it changes no existing object."""
     patch: tuple[Operation, ...] = ()
     """JSON patch (RFC 6902) of the target.
 
-    Empty if only a command makes the edit, if the target is a custom resource, and if it is a
-    workload whose template lacks what its pod has."""
+    It is empty if only a command makes the edit, if the target is a custom resource, or if the
+    target is a workload whose template lacks the field that its pod has.
+    """
     command: str = ""
-    """Empty if no command makes the edit: change the manifest."""
+    """The command that makes the edit; empty if the edit has to be made by hand."""
     prerequisite: str = ""
-    """A command to run first."""
+    """A command to run before `command`; empty if none is needed."""
 
     @published
     def by_hand(self) -> str:
-        """What to do if no command makes the edit; else empty."""
+        """Instructions for changing the target by hand; empty if a command makes the edit."""
         if self.command or self.target is None or self.target.kind == "Node":
             return ""  # a node's command is missing only if kubectl would misread it
         name = f"{self.target.kind} {self.target.name}"
@@ -95,34 +96,39 @@ class Step(Record):
                 f"change volumeClaimTemplates in the manifest of {name}, delete {name} with "
                 "--cascade=orphan, apply the manifest, then delete the claim that is not bound"
             )
-        then = _THEN.get(self.target.kind, ", then recreate its pods")
+        then = _FOLLOW_UP.get(self.target.kind, ", then recreate its pods")
         return f"change the manifest of {name}{then}"
 
 
 class Edit(Record):
-    """A subclass is one kind of edit; its fields say what exactly changes.
+    """Base class of all edits.
 
-    It sets `code` (kebab-case, public for ever) and `cost`.
+    Each subclass is one kind of edit, and its fields give the details.
+
+    A subclass sets `cost` and `code`. The code is in kebab-case, and is public and never changes.
     """
 
     code: ClassVar[str]
     cost: ClassVar[Cost]
     gives_up: ClassVar[bool] = False
-    """The pod loses one of its rules altogether."""
+    """Whether the edit removes one of the pod's rules completely."""
 
     @property
     def ask(self) -> str:
-        """Who has to agree, such as "whoever runs the nodes"; empty if the pod's owner decides."""
+        """The people who must agree, such as "whoever runs the nodes".
+
+        Empty if the pod's owner can decide alone.
+        """
         return ""
 
     @property
     def rule(self) -> tuple[str, ...]:
-        """The rule of the pod that it loosens; empty if no other kind of edit loosens it."""
+        """A key for the pod's rule that the edit loosens, if other kinds of edit loosen it too."""
         return ()
 
     @property
     def message(self) -> str:
-        """What to do, in a few words, without a full stop."""
+        """The edit as a short instruction, without a full stop."""
         raise NotImplementedError
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
@@ -137,17 +143,17 @@ class Edit(Record):
         return cluster
 
     def in_workload(self, workload: W) -> W:
-        """The pod's own workload after the edit."""
+        """Return the pod's own workload after the edit."""
         return workload
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        """How to make it, for this pod."""
+        """Return the instructions for making the edit for this pod."""
         return Step(self.code, self.message)
 
     def workload_step(self, workload: Templated) -> Step:
-        """How to make it in the pod's own workload."""
+        """Return the instructions for making the edit in the pod's own workload."""
         target = ObjectIdentity.of(workload)
-        patch = _guarded(json_patch(workload, self.in_workload(workload)), workload)
+        patch = _guard_containers(json_patch(workload, self.in_workload(workload)), workload)
         # Without a patch something else, such as an admission webhook, changes the pods.
         place = target.kind, target.namespace, target.name
         command = patch_command(*place, patch) if patch else ""
@@ -157,13 +163,13 @@ class Edit(Record):
 Edits = tuple[Edit, ...]
 
 
-def _guarded(patch: Sequence[Operation], workload: Templated) -> tuple[Operation, ...]:
-    """The patch, which fails if a container is no longer where the patch expects it."""
+def _guard_containers(patch: Sequence[Operation], workload: Templated) -> tuple[Operation, ...]:
+    """Add tests to a patch, so that it fails if a container is no longer at the expected index."""
     spec = workload.spec.template.spec
     lists = {"containers": spec.containers, "initContainers": spec.init_containers}
     places = (operation.get(key, "") for operation in patch for key in ("from", "path"))
     tests = {
-        (found[1], int(found[2])): None for place in places if (found := _CONTAINER.match(place))
+        (match[1], int(match[2])): None for place in places if (match := _CONTAINER.match(place))
     }
     return (
         *(
@@ -180,7 +186,7 @@ def _guarded(patch: Sequence[Operation], workload: Templated) -> tuple[Operation
 
 
 class PodEdit(Edit):
-    """Base of all edits of the pod's spec.
+    """Base class of the edits of a pod's spec.
 
     Most of a pod's spec is immutable, so the change is made where the pod comes from: in the
     template of its workload, or in its manifest.
@@ -189,11 +195,11 @@ class PodEdit(Edit):
     cost: ClassVar[Cost] = Cost.POD_CHANGED
 
     def changed(self, pod: Pod) -> Pod:
-        """The pod with its new spec."""
+        """Return the pod with its new spec."""
         raise NotImplementedError
 
     def command(self, template: Pod, workload: Sequence[str]) -> str:
-        """A command that is shorter than the patch; empty if there is none.
+        """Return a command that is shorter than the patch; empty if there is none.
 
         `workload` are kubectl's arguments, such as ("deployment/web", "-n", "default").
         """
@@ -222,7 +228,7 @@ class PodEdit(Edit):
         target = ObjectIdentity("Pod", pod.namespace, pod.name, pod.metadata.uid)
         if owner is not None:
             target = ObjectIdentity(owner.kind, pod.namespace, owner.name, owner.uid)
-        path = _SPECS.get(target.kind)
+        path = _POD_SPEC_PATHS.get(target.kind)
         if path is None:
             return Step(self.code, self.message, target)
         written = pod.with_spec(priority=None)  # computed from the class, in no manifest

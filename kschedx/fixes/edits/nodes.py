@@ -17,12 +17,12 @@ from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.fixes.commands import in_order, kubectl
 from kschedx.fixes.edits.edit import KUBELET, NODE_OWNER, Cost, Edit, Step
 
-_NAMED: Final = 3
-"""Up to so many nodes are named; more are counted, and selected by their labels."""
+_MAX_NAMED_NODES: Final = 3
+"""Maximum number of nodes that are listed by name. More are counted, and selected by label."""
 
 
 class NodeEdit(Edit):
-    """Base of all edits of one node."""
+    """Base class of the edits of one node."""
 
     cost: ClassVar[Cost] = Cost.NODE_CHANGED
     node: str
@@ -31,16 +31,16 @@ class NodeEdit(Edit):
     def ask(self) -> str:
         return NODE_OWNER
 
-    def changed(self, node: Node) -> Node:
-        """The node after the edit."""
+    def apply_to_node(self, node: Node) -> Node:
+        """Return the node after the edit."""
         raise NotImplementedError
 
     def command(self) -> str:
-        """The kubectl command that makes the edit."""
+        """Return the kubectl command that makes the edit."""
         raise NotImplementedError
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return cluster.with_objects([self.changed(cluster.nodes[self.node].node)])
+        return cluster.with_objects([self.apply_to_node(cluster.nodes[self.node].node)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         target = ObjectIdentity("Node", "", self.node)
@@ -48,7 +48,7 @@ class NodeEdit(Edit):
 
 
 class Uncordon(NodeEdit):
-    """The node takes new pods again."""
+    """An edit that uncordons a node."""
 
     code: ClassVar[str] = "uncordon"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -57,7 +57,7 @@ class Uncordon(NodeEdit):
     def message(self) -> str:
         return f"uncordon {self.node}"
 
-    def changed(self, node: Node) -> Node:
+    def apply_to_node(self, node: Node) -> Node:
         return node.cordoned(unschedulable=False)
 
     def command(self) -> str:
@@ -65,7 +65,7 @@ class Uncordon(NodeEdit):
 
 
 class RemoveTaint(NodeEdit):
-    """The node loses one taint."""
+    """An edit that removes one taint from a node."""
 
     code: ClassVar[str] = "remove-taint"
     key: str
@@ -80,7 +80,7 @@ class RemoveTaint(NodeEdit):
     def message(self) -> str:
         return f"remove taint {self.taint} from {self.node}"
 
-    def changed(self, node: Node) -> Node:
+    def apply_to_node(self, node: Node) -> Node:
         return node.without_taint(self.taint)
 
     def command(self) -> str:
@@ -88,7 +88,7 @@ class RemoveTaint(NodeEdit):
 
 
 class LabelNode(NodeEdit):
-    """The node gets a label, or another value of it."""
+    """An edit that adds a label to a node, or changes its value."""
 
     code: ClassVar[str] = "label-node"
     key: str
@@ -102,7 +102,7 @@ class LabelNode(NodeEdit):
     def message(self) -> str:
         return f"label {self.node} {self.key}={self.value}"
 
-    def changed(self, node: Node) -> Node:
+    def apply_to_node(self, node: Node) -> Node:
         return node.with_label(self.key, self.value)
 
     def command(self) -> str:
@@ -110,7 +110,7 @@ class LabelNode(NodeEdit):
 
 
 class RaiseMaxPods(NodeEdit):
-    """The node takes more pods."""
+    """An edit that raises the kubelet's maxPods on a node."""
 
     code: ClassVar[str] = "raise-max-pods"
     before: int
@@ -120,7 +120,7 @@ class RaiseMaxPods(NodeEdit):
     def message(self) -> str:
         return f"raise the kubelet's maxPods on {self.node} from {self.before} to {self.after}"
 
-    def changed(self, node: Node) -> Node:
+    def apply_to_node(self, node: Node) -> Node:
         return node.with_room(PODS, exact(PODS, self.after))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -129,13 +129,13 @@ class RaiseMaxPods(NodeEdit):
 
 
 class LabelNodes(Edit):
-    """All nodes that lack a label get it."""
+    """An edit that adds a label to the nodes that lack it."""
 
     code: ClassVar[str] = "label-nodes"
     cost: ClassVar[Cost] = Cost.NODE_CHANGED
     key: str
     values: tuple[tuple[str, str], ...]
-    """(node, value), in the cluster's order."""
+    """The label's value for each node, as (node, value), in the cluster's order."""
     source: str
     """The label, or "name", that each node's value is copied from."""
 
@@ -147,7 +147,7 @@ class LabelNodes(Edit):
     def message(self) -> str:
         nodes = [node for node, _ in self.values]
         named = ", ".join(nodes[:-1]) + f" and {nodes[-1]}" if len(nodes) > 1 else nodes[0]
-        if len(nodes) > _NAMED:
+        if len(nodes) > _MAX_NAMED_NODES:
             named = f"{len(nodes)} nodes"
         values = " or ".join(self._by_value())
         return f"label {named} {self.key}={values} (copied from {self.source})"
@@ -167,13 +167,13 @@ class LabelNodes(Edit):
         commands = []
         for value, nodes in self._by_value().items():
             of = f"{self.source}={value},"
-            which = nodes if len(nodes) <= _NAMED else ("-l", f"{of}!{self.key}")
+            which = nodes if len(nodes) <= _MAX_NAMED_NODES else ("-l", f"{of}!{self.key}")
             commands.append(kubectl("label", "nodes", *which, f"{self.key}={value}"))
         return Step(self.code, self.message, command=in_order(commands))
 
 
 class AddNode(Edit):
-    """One more node like an existing one, without any pods yet."""
+    """An edit that adds a node like an existing one, with only the pods that every node runs."""
 
     code: ClassVar[str] = "add-node"
     cost: ClassVar[Cost] = Cost.NODE_ADDED
@@ -181,11 +181,11 @@ class AddNode(Edit):
     cpu_milli: int
     memory_bytes: int
     labels: tuple[tuple[str, str], ...] = ()
-    """Labels that differ."""
+    """Labels in which the new node differs from the existing one."""
     untainted: bool = False
-    """It has none of the taints."""
+    """Whether the new node has none of the existing node's taints."""
     room: tuple[tuple[str, int], ...] = ()
-    """What it needs at least, by resource, if not the size of the existing node."""
+    """The amount that the new node needs of each resource for which the existing one is too small."""
 
     @property
     def ask(self) -> str:
@@ -195,12 +195,12 @@ class AddNode(Edit):
     def of(
         cls, like: NodeView, labels: tuple[tuple[str, str], ...] = (), *, untainted: bool = False
     ) -> AddNode:
-        """A node like this one, and how it differs."""
+        """Create the edit that adds a node like this one, with the given differences."""
         size = like.allocatable.get(CPU, 0), like.allocatable.get(MEMORY, 0)
         return cls(like.name, *size, labels, untainted)
 
     def with_room_for(self, asked: Mapping[str, int], cluster: ClusterView) -> AddNode:
-        """The node large enough for a pod, beside the pods that every node runs."""
+        """Return the edit with a node large enough for these requests and its DaemonSet pods."""
         bare = self.apply_to_cluster(cluster)
         taken, size = bare.nodes[self.name].requested, cluster.nodes[self.like].allocatable
         needed = [(name, amount + taken.get(name, 0)) for name, amount in sorted(asked.items())]
@@ -212,7 +212,7 @@ class AddNode(Edit):
 
     @property
     def differences(self) -> int:
-        """How far it is from the existing node."""
+        """Number of ways in which the new node differs from the existing one."""
         return len(self.room) + len(self.labels) + self.untainted
 
     @property

@@ -1,4 +1,4 @@
-"""Edits of the rules that a pod has for its nodes and neighbours, and of the host's network."""
+"""Edits of a pod's tolerations, affinities, topology spread and use of the host's network."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _ANYWAY: Final = "ScheduleAnyway"
 
 
 class AddToleration(PodEdit):
-    """The pod tolerates one taint."""
+    """An edit that adds a toleration for one taint to the pod."""
 
     code: ClassVar[str] = "add-toleration"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -52,7 +52,7 @@ class AddToleration(PodEdit):
 
 
 class DropNodeSelector(PodEdit):
-    """The nodeSelector loses one label."""
+    """An edit that removes one label from the pod's nodeSelector."""
 
     code: ClassVar[str] = "drop-node-selector"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -69,7 +69,7 @@ class DropNodeSelector(PodEdit):
 
 
 class DropNodeAffinity(PodEdit):
-    """The required node affinity goes; the preferred one stays."""
+    """An edit that removes the pod's required node affinity and keeps the preferred one."""
 
     code: ClassVar[str] = "drop-node-affinity"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -88,12 +88,14 @@ class DropNodeAffinity(PodEdit):
         return f"remove the required node affinity {self.required}".rstrip()
 
     def changed(self, pod: Pod) -> Pod:
-        own = pod.spec.affinity
-        return pod if own is None else pod.with_spec(affinity=own.without_required_nodes())
+        affinity = pod.spec.affinity
+        return (
+            pod if affinity is None else pod.with_spec(affinity=affinity.without_required_nodes())
+        )
 
 
 class WidenNodeAffinity(PodEdit):
-    """The required node affinity accepts one more value of a label."""
+    """An edit that lets the pod's required node affinity accept one more value of a label."""
 
     code: ClassVar[str] = "widen-node-affinity"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -109,15 +111,19 @@ class WidenNodeAffinity(PodEdit):
         return f"also accept {self.key}={self.value} in the required node affinity"
 
     def changed(self, pod: Pod) -> Pod:
-        own = pod.spec.affinity
-        return pod if own is None else pod.with_spec(affinity=own.accepting(self.key, self.value))
+        affinity = pod.spec.affinity
+        return (
+            pod
+            if affinity is None
+            else pod.with_spec(affinity=affinity.accepting(self.key, self.value))
+        )
 
 
 # Neighbours
 
 
 class DropPodAffinity(PodEdit):
-    """The pod no longer has to be near certain pods, or away from them."""
+    """An edit that removes the pod's required pod affinity or anti-affinity for a topology key."""
 
     code: ClassVar[str] = "drop-pod-affinity"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -139,14 +145,16 @@ class DropPodAffinity(PodEdit):
         return f"remove {rule}, so that it may run {then}"
 
     def changed(self, pod: Pod) -> Pod:
-        own = pod.spec.affinity
-        if own is None:
+        affinity = pod.spec.affinity
+        if affinity is None:
             return pod
-        return pod.with_spec(affinity=own.without_required_pods(self.topology_key, anti=self.anti))
+        return pod.with_spec(
+            affinity=affinity.without_required_pods(self.topology_key, anti=self.anti)
+        )
 
 
 class WidenPodAffinity(PodEdit):
-    """Pods to be near may be farther away: in the same zone instead of on the same node."""
+    """An edit that widens a required pod affinity to a larger domain, such as from node to zone."""
 
     code: ClassVar[str] = "widen-pod-affinity"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -167,18 +175,18 @@ class WidenPodAffinity(PodEdit):
         )
 
     def changed(self, pod: Pod) -> Pod:
-        own = pod.spec.affinity
-        if own is None:
+        affinity = pod.spec.affinity
+        if affinity is None:
             return pod
-        return pod.with_spec(affinity=own.near_within(self.topology_key, self.wider))
+        return pod.with_spec(affinity=affinity.near_within(self.topology_key, self.wider))
 
 
 class KeepOnOneNode(PodEdit):
-    """All pods of the workload run on the same node."""
+    """An edit that adds a pod affinity, so that all pods of the workload run on the same node."""
 
     code: ClassVar[str] = "keep-on-one-node"
     labels: tuple[tuple[str, str], ...]
-    """The labels by which the workload finds its pods."""
+    """The labels of the workload's selector."""
 
     @property
     def message(self) -> str:
@@ -187,42 +195,42 @@ class KeepOnOneNode(PodEdit):
 
     def changed(self, pod: Pod) -> Pod:
         term = PodAffinityTerm(HOSTNAME, LabelSelector(dict(self.labels)))
-        own = pod.spec.affinity or Affinity()
-        near = own.pod_affinity or PodAffinity()
+        affinity = pod.spec.affinity or Affinity()
+        near = affinity.pod_affinity or PodAffinity()
         near = replaced(near, required=(*near.required, term))
-        return pod.with_spec(affinity=replaced(own, pod_affinity=near))
+        return pod.with_spec(affinity=replaced(affinity, pod_affinity=near))
 
 
 # Topology spread
 
 
 def is_hard(constraint: TopologySpreadConstraint) -> bool:
-    """Whether the constraint rules out nodes."""
+    """Return whether a topology spread constraint rejects nodes (DoNotSchedule)."""
     return constraint.when_unsatisfiable == "DoNotSchedule"
 
 
 class SpreadEdit(PodEdit):
-    """Base of all edits of the constraints that rule out nodes by one topology key."""
+    """Base class of the edits of the DoNotSchedule spread constraints with one topology key."""
 
     topology_key: str
 
-    def constraint(self, own: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        """One of these constraints after the edit."""
+    def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
+        """Return one of the affected spread constraints after the edit."""
         raise NotImplementedError
 
-    def _concerns(self, own: TopologySpreadConstraint) -> bool:
-        return own.topology_key == self.topology_key and is_hard(own)
+    def _concerns(self, constraint: TopologySpreadConstraint) -> bool:
+        return constraint.topology_key == self.topology_key and is_hard(constraint)
 
     def changed(self, pod: Pod) -> Pod:
         constraints = tuple(
-            self.constraint(own) if self._concerns(own) else own
-            for own in pod.spec.topology_spread_constraints
+            self.apply_to_constraint(constraint) if self._concerns(constraint) else constraint
+            for constraint in pod.spec.topology_spread_constraints
         )
         return pod.with_spec(topology_spread_constraints=constraints)
 
 
 class RaiseMaxSkew(SpreadEdit):
-    """Pods may be spread less evenly."""
+    """An edit that raises the maxSkew of a spread constraint."""
 
     code: ClassVar[str] = "raise-max-skew"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -233,12 +241,12 @@ class RaiseMaxSkew(SpreadEdit):
     def message(self) -> str:
         return f"raise maxSkew over {self.topology_key} from {self.before} to {self.after}"
 
-    def constraint(self, own: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replaced(own, max_skew=max(own.max_skew, self.after))
+    def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
+        return replaced(constraint, max_skew=max(constraint.max_skew, self.after))
 
 
 class HonorTaints(SpreadEdit):
-    """Nodes whose taints the pod does not tolerate no longer count as domains."""
+    """An edit that makes a spread constraint ignore nodes whose taints the pod does not tolerate."""
 
     code: ClassVar[str] = "honor-taints-in-spread"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -247,12 +255,12 @@ class HonorTaints(SpreadEdit):
     def message(self) -> str:
         return f"set nodeTaintsPolicy: Honor in the spread over {self.topology_key}"
 
-    def constraint(self, own: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replaced(own, node_taints_policy="Honor")
+    def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
+        return replaced(constraint, node_taints_policy="Honor")
 
 
 class SpreadIfPossible(SpreadEdit):
-    """The pod is still spread if possible, and goes anywhere if not."""
+    """An edit that changes a spread constraint from DoNotSchedule to ScheduleAnyway."""
 
     code: ClassVar[str] = "spread-if-possible"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -262,38 +270,38 @@ class SpreadIfPossible(SpreadEdit):
     def message(self) -> str:
         return f"set whenUnsatisfiable: {_ANYWAY} in the spread over {self.topology_key}"
 
-    def constraint(self, own: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replaced(own, when_unsatisfiable=_ANYWAY, min_domains=None)
+    def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
+        return replaced(constraint, when_unsatisfiable=_ANYWAY, min_domains=None)
 
     def changed(self, pod: Pod) -> Pod:
         constraints = pod.spec.topology_spread_constraints
         # The API server rejects two constraints with the same key and action.
         if any((c.topology_key, is_hard(c)) == (self.topology_key, False) for c in constraints):
-            kept = tuple(own for own in constraints if not self._concerns(own))
+            kept = tuple(constraint for constraint in constraints if not self._concerns(constraint))
             return pod.with_spec(topology_spread_constraints=kept)
         return SpreadEdit.changed(self, pod)
 
 
 class CountOwnRevision(SpreadEdit):
-    """Pods of other revisions no longer count when the pod is spread, or kept apart."""
+    """An edit that makes topology spread or anti-affinity count only pods of the same revision."""
 
     code: ClassVar[str] = "count-own-revision"
     cost: ClassVar[Cost] = Cost.REPAIRED
     label: str = TEMPLATE_HASH_LABEL
     """The label that tells revisions apart."""
     apart: bool = False
-    """In the required anti-affinity instead of the spread."""
+    """Whether the edit changes the required anti-affinity instead of the spread constraints."""
 
     @property
     def message(self) -> str:
         where = "required anti-affinity by" if self.apart else "spread over"
         return f"set matchLabelKeys: [{self.label}] in the {where} {self.topology_key}"
 
-    def constraint(self, own: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replaced(own, match_label_keys=self._keys(own))
+    def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
+        return replaced(constraint, match_label_keys=self._keys(constraint))
 
-    def _keys(self, own: TopologySpreadConstraint | PodAffinityTerm) -> tuple[str, ...]:
-        return tuple(dict.fromkeys([*own.match_label_keys, self.label]))
+    def _keys(self, constraint: TopologySpreadConstraint | PodAffinityTerm) -> tuple[str, ...]:
+        return tuple(dict.fromkeys([*constraint.match_label_keys, self.label]))
 
     def changed(self, pod: Pod) -> Pod:
         if not self.apart:
@@ -316,7 +324,7 @@ class CountOwnRevision(SpreadEdit):
 
 
 class DropHostPort(PodEdit):
-    """The pod gives up a port on the host."""
+    """An edit that removes one host port from the pod."""
 
     code: ClassVar[str] = "drop-host-port"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -328,11 +336,13 @@ class DropHostPort(PodEdit):
         return f"remove host port {self.port}/{self.protocol}"
 
     def changed(self, pod: Pod) -> Pod:
-        return pod.with_containers(lambda own: own.without_host_port(self.port, self.protocol))
+        return pod.with_containers(
+            lambda container: container.without_host_port(self.port, self.protocol)
+        )
 
 
 class LeaveHostNetwork(PodEdit):
-    """The pod gets its own network; on the host's network, each of its ports is a host port."""
+    """An edit that turns off hostNetwork and removes all of the pod's host ports."""
 
     code: ClassVar[str] = "leave-host-network"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED

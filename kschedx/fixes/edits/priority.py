@@ -1,7 +1,7 @@
 """Edits of a pod's priority.
 
-The priority of an existing pod cannot be changed: the pod is recreated, from its workload's
-template or by hand.
+The priority of an existing pod is immutable, so the pod is recreated, from its workload's template
+or by hand.
 """
 
 from __future__ import annotations
@@ -19,22 +19,22 @@ from kschedx.fixes.edits.edit import Cost, PodEdit, Step
 
 
 class RaisePriority(PodEdit):
-    """The pod gets a higher priority, and can then evict others."""
+    """An edit that gives the pod a higher priority, so that it can preempt other pods."""
 
     code: ClassVar[str] = "raise-priority"
     cost: ClassVar[Cost] = Cost.OTHER_POD
     priority: int
     priority_class: str
-    """Empty if no existing class has that value: one is created."""
+    """An existing PriorityClass with this priority; empty if a new one has to be created."""
 
     @property
     def class_name(self) -> str:
-        """The class to use."""
+        """The name of the existing or new PriorityClass."""
         return self.priority_class or f"priority-{self.priority}"
 
     @property
     def class_words(self) -> str:
-        """Such as "PriorityClass high (1000)"."""
+        """The PriorityClass in words, such as "PriorityClass high (1000)"."""
         if self.priority_class:
             return f"PriorityClass {self.priority_class} ({self.priority})"
         return f"a new PriorityClass of value {self.priority}"
@@ -46,8 +46,8 @@ class RaisePriority(PodEdit):
     def changed(self, pod: Pod) -> Pod:
         return pod.with_spec(priority=None, priority_class_name=self.class_name)
 
-    def admitted(self, pod: Pod) -> Pod:
-        """The pod as the API server stores it."""
+    def _admit(self, pod: Pod) -> Pod:
+        """Return the edited pod with the priority that admission sets from its class."""
         return self.changed(pod).with_spec(priority=self.priority)
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
@@ -55,7 +55,7 @@ class RaisePriority(PodEdit):
             metadata = ObjectMeta(name=self.class_name, uid=self.class_name)
             created = PriorityClass(metadata=metadata, value=self.priority)
             cluster = cluster.with_objects([created])
-        return self.admitted(pod), cluster
+        return self._admit(pod), cluster
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         step = PodEdit.step(self, pod, cluster)
@@ -72,7 +72,7 @@ class RaisePriority(PodEdit):
 
 
 class AllowPreemption(RaisePriority):
-    """The pod gets a class that lets it evict others: its own has preemptionPolicy Never."""
+    """An edit that replaces a PriorityClass with preemptionPolicy Never by one that preempts."""
 
     code: ClassVar[str] = "allow-preemption"
 

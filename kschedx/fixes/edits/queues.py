@@ -1,4 +1,4 @@
-"""Edits of Volcano's queues and PodGroups. They are custom resources, which only take merge patches."""
+"""Edits of Volcano's queues and PodGroups. Their commands use merge patches."""
 
 from __future__ import annotations
 
@@ -22,13 +22,16 @@ _GROUP: Final = "podgroup.scheduling.volcano.sh"
 
 
 def merge_patch(item: str, name: str, namespace: str, spec: Mapping[str, Any]) -> str:
-    """Changes the spec of a custom resource; `item` is its kind with the API group."""
+    """Return the command that patches a custom resource's spec.
+
+    `item` is its kind and API group.
+    """
     place = ("-n", namespace) if namespace else ()
     return kubectl("patch", item, name, *place, "--type=merge", "-p", compact({"spec": spec}))
 
 
 class QueueEdit(Edit):
-    """Base of all edits of one queue."""
+    """Base class of the edits of one Volcano queue."""
 
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     queue: str
@@ -37,16 +40,16 @@ class QueueEdit(Edit):
     def ask(self) -> str:
         return QUEUE_OWNER
 
-    def changed(self, queue: Queue) -> Queue:
-        """The queue after the edit."""
+    def apply_to_queue(self, queue: Queue) -> Queue:
+        """Return the queue after the edit."""
         raise NotImplementedError
 
     def spec(self) -> Mapping[str, Any]:
-        """What changes in its spec."""
+        """Return the fields of the queue's spec that change, with their new values."""
         raise NotImplementedError
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return cluster.with_objects([self.changed(cluster.snapshot.all(Queue)[self.queue])])
+        return cluster.with_objects([self.apply_to_queue(cluster.snapshot.all(Queue)[self.queue])])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = merge_patch("queue.scheduling.volcano.sh", self.queue, "", self.spec())
@@ -54,11 +57,11 @@ class QueueEdit(Edit):
 
 
 class RaiseCapability(QueueEdit):
-    """The queue may take more of one or several resources."""
+    """An edit that raises a queue's capability for one or more resources."""
 
     code: ClassVar[str] = "raise-capability"
     limits: tuple[tuple[str, int, int], ...]
-    """(resource, before, after)."""
+    """The changed amounts, as (resource, before, after)."""
 
     @property
     def message(self) -> str:
@@ -71,17 +74,17 @@ class RaiseCapability(QueueEdit):
     def spec(self) -> Mapping[str, Any]:
         return {"capability": {name: exact(name, after) for name, _, after in self.limits}}
 
-    def changed(self, queue: Queue) -> Queue:
+    def apply_to_queue(self, queue: Queue) -> Queue:
         capability = {**queue.spec.capability, **self.spec()["capability"]}
         return replaced(queue, spec=replaced(queue.spec, capability=capability))
 
 
 class RaiseDeserved(QueueEdit):
-    """The queue deserves more, where the queues themselves say how much."""
+    """An edit that raises the resources in a queue's spec.deserved."""
 
     code: ClassVar[str] = "raise-deserved"
     limits: tuple[tuple[str, int, int], ...]
-    """(resource, before, after)."""
+    """The changed amounts, as (resource, before, after)."""
 
     @property
     def message(self) -> str:
@@ -94,13 +97,13 @@ class RaiseDeserved(QueueEdit):
     def spec(self) -> Mapping[str, Any]:
         return {"deserved": {name: exact(name, after) for name, _, after in self.limits}}
 
-    def changed(self, queue: Queue) -> Queue:
+    def apply_to_queue(self, queue: Queue) -> Queue:
         deserved = {**queue.spec.deserved, **self.spec()["deserved"]}
         return replaced(queue, spec=replaced(queue.spec, deserved=deserved))
 
 
 class RaiseWeight(QueueEdit):
-    """The queue gets a larger share of the cluster, and the others a smaller one."""
+    """An edit that raises a queue's weight, so that its share grows and the others' shrink."""
 
     code: ClassVar[str] = "raise-weight"
     before: int
@@ -113,12 +116,12 @@ class RaiseWeight(QueueEdit):
     def spec(self) -> Mapping[str, Any]:
         return {"weight": self.after}
 
-    def changed(self, queue: Queue) -> Queue:
+    def apply_to_queue(self, queue: Queue) -> Queue:
         return replaced(queue, spec=replaced(queue.spec, weight=self.after))
 
 
 class OpenQueue(QueueEdit):
-    """The queue takes new work again."""
+    """An edit that opens a closed queue."""
 
     code: ClassVar[str] = "open-queue"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -127,7 +130,7 @@ class OpenQueue(QueueEdit):
     def message(self) -> str:
         return f"open queue {self.queue}"
 
-    def changed(self, queue: Queue) -> Queue:
+    def apply_to_queue(self, queue: Queue) -> Queue:
         return replaced(queue, status=replaced(queue.status, state="Open"))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -136,11 +139,11 @@ class OpenQueue(QueueEdit):
 
 
 class GroupEdit(Edit):
-    """Base of all edits of one PodGroup."""
+    """Base class of the edits of one PodGroup."""
 
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     group: str
-    """ "namespace/name"."""
+    """The PodGroup, as "namespace/name"."""
 
     def _group(self, cluster: ClusterView) -> PodGroup:
         return cluster.snapshot.all(PodGroup)[self.group]
@@ -148,9 +151,9 @@ class GroupEdit(Edit):
     def _patch(
         self, cluster: ClusterView, spec: Mapping[str, Any], in_job: Mapping[str, Any] | None
     ) -> Step:
-        """Changes the group, or its job, which would change the group back.
+        """Return the step that patches the PodGroup, or its job, which would revert the patch.
 
-        `in_job`: the same in a Volcano Job; None if it is immutable there.
+        `in_job` is the equivalent patch of a Volcano Job, or None if the field is immutable there.
         """
         group = self._group(cluster)
         item, name, owner = _GROUP, group.name, group.metadata.controller
@@ -164,7 +167,7 @@ class GroupEdit(Edit):
 
 
 class LowerMinMember(GroupEdit):
-    """The group starts with fewer of its pods; the others follow when there is room."""
+    """An edit that lowers a PodGroup's minMember. The other pods start when capacity is free."""
 
     code: ClassVar[str] = "lower-min-member"
     before: int
@@ -176,7 +179,7 @@ class LowerMinMember(GroupEdit):
         return f"let PodGroup {self.group} start with {pods} instead of {self.before}"
 
     def _resources(self, group: PodGroup) -> dict[str, str] | None:
-        """What so many of its pods need, if all ask for the same."""
+        """Return the group's minResources scaled to the new minMember, assuming equal requests."""
         if group.spec.min_resources is None:
             return None
         return {
@@ -198,7 +201,7 @@ class LowerMinMember(GroupEdit):
 
 
 class ChangeQueue(GroupEdit):
-    """The group waits in another queue."""
+    """An edit that moves a PodGroup to another queue."""
 
     code: ClassVar[str] = "change-queue"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -217,7 +220,7 @@ class ChangeQueue(GroupEdit):
 
 
 class RaiseGroupPriority(GroupEdit):
-    """The group comes before others of its queue."""
+    """An edit that gives a PodGroup a higher PriorityClass, so that it comes earlier in its queue."""
 
     code: ClassVar[str] = "raise-group-priority"
     priority: int
@@ -238,12 +241,12 @@ class RaiseGroupPriority(GroupEdit):
 
 
 class SuspendJob(GroupEdit):
-    """Another group of the queue, which has not started either, waits until later."""
+    """An edit that suspends another job of the same queue that has not started yet."""
 
     code: ClassVar[str] = "suspend-job"
     cost: ClassVar[Cost] = Cost.OTHER_POD
     job: str
-    """The Volcano Job of the group, "namespace/name"."""
+    """The Volcano Job that owns the group, as "namespace/name"."""
 
     @property
     def ask(self) -> str:
@@ -271,6 +274,6 @@ class SuspendJob(GroupEdit):
 
 
 def _vcctl(*arguments: str) -> str:
-    """A command of Volcano's own tool. Empty if a name would count as an option."""
+    """Return a quoted vcctl command; empty if vcctl would read a name as an option."""
     ours = all(a in ("-a", "-n", "-N") for a in arguments if a.startswith("-"))
     return shlex.join(("vcctl", *arguments)) if ours else ""

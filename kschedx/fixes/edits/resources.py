@@ -1,4 +1,4 @@
-"""Edits of the amount of resources that a pod asks for."""
+"""Edits of a pod's resource requests."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ _OVERCOMMITTED: Final = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
 
 
 class LowerRequest(PodEdit):
-    """One container asks for less of one resource."""
+    """An edit that lowers one container's request for one resource."""
 
     code: ClassVar[str] = "lower-request"
     container: str
     resource: str
     before: int
-    """In the scheduler's unit: cpu in milli, the rest whole."""
+    """The current request, in millicores for cpu and in whole units otherwise."""
     after: int
 
     @property
@@ -35,27 +35,29 @@ class LowerRequest(PodEdit):
         )
 
     def changed(self, pod: Pod) -> Pod:
-        return pod.with_containers(self._lowered)
+        return pod.with_containers(self._lower_request)
 
-    def _lowered(self, container: Container) -> Container:
+    def _lower_request(self, container: Container) -> Container:
         stated = container.resources.requests.get(self.resource)
         elsewhere = stated is not None and amount(self.resource, stated) != self.before
         if container.name != self.container or elsewhere:
             return container  # a template whose pods get other requests, such as from a VPA
-        own, lowered = container.resources, {self.resource: exact(self.resource, self.after)}
-        limits = {**own.limits, **lowered} if self._limited(container) else own.limits
-        resources = replaced(own, requests={**own.requests, **lowered}, limits=limits)
+        current, lowered = container.resources, {self.resource: exact(self.resource, self.after)}
+        limits = (
+            {**current.limits, **lowered} if self._limit_must_match(container) else current.limits
+        )
+        resources = replaced(current, requests={**current.requests, **lowered}, limits=limits)
         return replaced(container, resources=resources)
 
-    def _limited(self, container: Container) -> bool:
-        """Whether its limit must equal its request."""
+    def _limit_must_match(self, container: Container) -> bool:
+        """Return whether the container has a limit that must equal its request."""
         return self.resource in container.resources.limits and self.resource not in _OVERCOMMITTED
 
     def command(self, template: Pod, workload: Sequence[str]) -> str:
         for container in template.spec.containers:
             if container.name == self.container:
                 amounts = f"{self.resource}={exact(self.resource, self.after)}"
-                limits = [f"--limits={amounts}"] if self._limited(container) else []
+                limits = [f"--limits={amounts}"] if self._limit_must_match(container) else []
                 return kubectl(
                     "set",
                     "resources",
@@ -71,9 +73,9 @@ class LowerRequest(PodEdit):
 def largest_request(
     pod: Pod, container: Container, resource: str, fits: Callable[[Pod], bool]
 ) -> LowerRequest | None:
-    """Lowers a container's request just enough; None if even 0 is too much.
+    """Return the edit that lowers a container's request just enough; None if no request fits.
 
-    `fits` says whether a pod asks for little enough.
+    `fits` says whether a pod's requests are small enough.
     """
     quantity = container.resources.requests.get(resource)
     if quantity is None:
@@ -96,19 +98,19 @@ def largest_request(
 
 
 class LowerPodRequest(PodEdit):
-    """The pod asks for less of one resource in spec.resources."""
+    """An edit that lowers the pod-level request for one resource in spec.resources."""
 
     code: ClassVar[str] = "lower-pod-request"
     resource: str
     before: int
-    """In the scheduler's unit: cpu in milli, the rest whole."""
+    """The current request, in millicores for cpu and in whole units otherwise."""
     after: int
 
     @classmethod
     def of(cls, pod: Pod, resource: str, free: int, cluster: ClusterView) -> LowerPodRequest | None:
-        """The largest request that fits; None if the field does not count or cannot be lower.
+        """Create the edit with the largest request that fits; None if lowering it cannot help.
 
-        The API server rejects one below the sum of the containers.
+        The API server rejects a request below the sum of the containers' requests.
         """
         requests = pod.spec.resources.requests if pod.spec.resources is not None else {}
         if resource not in requests:
@@ -128,15 +130,15 @@ class LowerPodRequest(PodEdit):
         return f"lower the {self.resource} request in spec.resources from {before} to {after}"
 
     def changed(self, pod: Pod) -> Pod:
-        own = pod.spec.resources
-        if own is None or self.resource not in own.requests:
+        current = pod.spec.resources
+        if current is None or self.resource not in current.requests:
             return pod
-        requests = {**own.requests, self.resource: exact(self.resource, self.after)}
-        return pod.with_spec(resources=replaced(own, requests=requests))
+        requests = {**current.requests, self.resource: exact(self.resource, self.after)}
+        return pod.with_spec(resources=replaced(current, requests=requests))
 
 
 class LowerOverhead(Edit):
-    """The pod's RuntimeClass adds less of one resource to every pod that uses it."""
+    """An edit that lowers the overhead that a RuntimeClass adds to every pod that uses it."""
 
     code: ClassVar[str] = "lower-overhead"
     cost: ClassVar[Cost] = Cost.POD_CHANGED
@@ -144,12 +146,12 @@ class LowerOverhead(Edit):
     runtime_class: str
     resource: str
     before: int
-    """In the scheduler's unit: cpu in milli, the rest whole."""
+    """The current overhead, in millicores for cpu and in whole units otherwise."""
     after: int
 
     @classmethod
     def of(cls, pod: Pod, resource: str, short_by: int) -> LowerOverhead | None:
-        """The largest overhead that fits; None if even no overhead would be too much."""
+        """Create the edit with the largest overhead that fits; None if no positive one does."""
         if resource not in pod.spec.overhead or not pod.spec.runtime_class_name:
             return None
         before = amount(resource, pod.spec.overhead[resource])
@@ -177,17 +179,17 @@ class LowerOverhead(Edit):
 
 
 class InitStepsFirst(PodEdit):
-    """Init containers that end run before the sidecars, and no longer share resources with them."""
+    """An edit that runs regular init containers before sidecars, so their requests do not add up."""
 
     code: ClassVar[str] = "init-steps-first"
     cost: ClassVar[Cost] = Cost.REPAIRED
     steps: tuple[str, ...]
-    """Init containers that end."""
+    """Names of the regular init containers, which run to completion."""
     sidecars: tuple[str, ...]
 
     @classmethod
     def of(cls, pod: Pod) -> InitStepsFirst | None:
-        """None unless the pod has both."""
+        """Create the edit. Return None unless the pod has regular init containers and sidecars."""
         init_containers = pod.spec.init_containers
         steps = tuple(c.name for c in init_containers if not c.restartable)
         sidecars = tuple(c.name for c in init_containers if c.restartable)

@@ -1,4 +1,4 @@
-"""Edits of how workloads are rolled and scaled, and of the pods that wait beside a rollout."""
+"""Edits of update strategies, replicas and quotas, and of pods that compete with a rollout."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ from kschedx.fixes.edits.edit import Cost, Edit, Step, W
 
 
 class SetStrategy(Edit):
-    """A Deployment deletes old pods before their successors are ready."""
+    """An edit that lets a Deployment delete old pods before their replacements are Ready."""
 
     code: ClassVar[str] = "set-strategy"
     cost: ClassVar[Cost] = Cost.REPAIRED
     deployment: str
-    """ "namespace/name"."""
+    """The Deployment, as "namespace/name"."""
     max_surge: int
     max_unavailable: int
 
@@ -51,12 +51,12 @@ class SetStrategy(Edit):
 
 
 class SetPartition(Edit):
-    """A StatefulSet updates only its last pod, to see what becomes of it."""
+    """An edit that sets a StatefulSet's partition, so that only its last pod is updated as a test."""
 
     code: ClassVar[str] = "set-partition"
     cost: ClassVar[Cost] = Cost.REPAIRED
     stateful_set: str
-    """ "namespace/name"."""
+    """The StatefulSet, as "namespace/name"."""
     partition: int
 
     @property
@@ -78,7 +78,7 @@ class SetPartition(Edit):
 
 
 class LowerPartition(SetPartition):
-    """A StatefulSet updates a pod that its partition keeps at the old revision."""
+    """An edit that lowers a StatefulSet's partition, so that a pod of the old revision is updated."""
 
     code: ClassVar[str] = "lower-partition"
 
@@ -88,16 +88,16 @@ class LowerPartition(SetPartition):
 
 
 class ScaleDown(Edit):
-    """Another workload gets fewer replicas."""
+    """An edit that lowers the replicas of another workload."""
 
     code: ClassVar[str] = "scale-down"
     cost: ClassVar[Cost] = Cost.OTHER_POD
     kind: str
     workload: str
-    """ "namespace/name"."""
+    """The workload, as "namespace/name"."""
     replicas: int
     pods: tuple[str, ...]
-    """The pods that its controller deletes, "namespace/name"."""
+    """The pods that the workload's controller deletes, as "namespace/name"."""
 
     @property
     def ask(self) -> str:
@@ -128,14 +128,14 @@ class ScaleDown(Edit):
 
 
 class HoldPods(Edit):
-    """Waiting pods of others are not scheduled for a while."""
+    """An edit that suspends other pending pods until the rollout is done."""
 
     code: ClassVar[str] = "hold-pods"
     cost: ClassVar[Cost] = Cost.REPAIRED
     pods: tuple[str, ...]
-    """ "namespace/name"."""
+    """The pods to suspend, as "namespace/name"."""
     gates: bool = True
-    """The scheduler knows scheduling gates."""
+    """Whether the scheduler supports scheduling gates."""
 
     @property
     def ask(self) -> str:
@@ -143,25 +143,25 @@ class HoldPods(Edit):
 
     @property
     def message(self) -> str:
-        """A gate can only be set when a pod is created."""
+        """The instruction to suspend the pods. A scheduling gate can only be set on a new pod."""
         them = "it" if len(self.pods) == 1 else "them"
         gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
         return f"suspend {listed(self.pods)} until the rollout is done{gate}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        """No scheduler serves them meanwhile."""
+        """Return the cluster with the pods' schedulerName cleared, so that they stay pending."""
         return cluster.with_objects(
             cluster.waiting[key].pod.with_spec(scheduler_name="") for key in self.pods
         )
 
 
 class HoldNewPods(Edit):
-    """No workload creates another pod for a while."""
+    """An edit that stops other workloads from creating pods until the rollout is done."""
 
     code: ClassVar[str] = "hold-new-pods"
     cost: ClassVar[Cost] = Cost.REPAIRED
     like: str
-    """The workload that would, such as "Deployment prod/web"."""
+    """The workload that would create a competing pod, such as "Deployment prod/web"."""
 
     @property
     def message(self) -> str:
@@ -169,31 +169,31 @@ class HoldNewPods(Edit):
 
 
 class RaiseQuota(Edit):
-    """A quota allows more of one resource."""
+    """An edit that raises a ResourceQuota's limit for one resource."""
 
     code: ClassVar[str] = "raise-quota"
     cost: ClassVar[Cost] = Cost.REPAIRED
     quota: str
-    """ "namespace/name"."""
+    """The ResourceQuota, as "namespace/name"."""
     resource: str
-    """Such as "count/replicasets.apps"."""
+    """The resource's name in the quota, such as "count/replicasets.apps"."""
     hard: str
 
     @property
     def message(self) -> str:
         return f"raise {self.resource} to {self.hard} in ResourceQuota {self.quota}"
 
-    def changed(self, cluster: ClusterView) -> tuple[ResourceQuota, ResourceQuota]:
-        """The quota before and after."""
+    def _before_and_after(self, cluster: ClusterView) -> tuple[ResourceQuota, ResourceQuota]:
+        """Return the quota before and after the edit."""
         quota = cluster.snapshot.all(ResourceQuota)[self.quota]
         hard = {**quota.spec.hard, self.resource: self.hard}
         return quota, replaced(quota, spec=replaced(quota.spec, hard=hard))
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return cluster.with_objects([self.changed(cluster)[1]])
+        return cluster.with_objects([self._before_and_after(cluster)[1]])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        before, after = self.changed(cluster)
+        before, after = self._before_and_after(cluster)
         target, patch = ObjectIdentity.of(before), json_patch(before, after)
         command = patch_command(target.kind, target.namespace, target.name, patch)
         return Step(self.code, self.message, target, patch, command)

@@ -1,4 +1,4 @@
-"""Describes a simulated drain or node upgrade: how it ends, who holds it up, and what it does to workloads."""
+"""The report of a simulated drain or node upgrade, with its outcome, blocked pods and workloads."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.words import counted, listed
 from kschedx.cluster.budgets import never_allows, rule
+from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import WORKLOAD_KINDS, Owner, is_one_per_node
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.simulate.events import Event
@@ -32,7 +33,7 @@ NEEDED_OPTION: Final = {
     Why.LOCAL_DATA: "--delete-emptydir-data",
     Why.DAEMON_SET: "--ignore-daemonsets",
 }
-"""The option of kubectl drain without which it refuses a pod."""
+"""The option that kubectl drain needs for each kind of pod that it otherwise refuses to delete."""
 _REFUSED: Final = {
     Why.NO_CONTROLLER: "no controller would recreate it",
     Why.LOCAL_DATA: "emptyDir volumes, whose data would be lost",
@@ -48,42 +49,42 @@ _CODES: Final = {
     "refused": "rejected",
     "volume-in-use": "volume-in-use",
 }
-"""Events of pods in the timeline."""
+"""The timeline's name for each code of a pod event. Other events are left out."""
 
 
-def describe(played: SimulatedMaintenance) -> DrainRun:
-    """The report of one simulated order of events."""
-    return _Description(played).run()
+def describe(simulated: SimulatedMaintenance) -> DrainRun:
+    """Return the report of one simulated run of a drain or node upgrade."""
+    return _Description(simulated).run()
 
 
-def _unplayed(owner: Owner) -> str:
-    """Why nothing here creates the controller's next pods."""
+def _why_not_simulated(owner: Owner) -> str:
+    """Return the reason why the simulation creates no replacement pods for this controller."""
     missing = "in the snapshot" if owner.kind in WORKLOAD_KINDS else "simulated"
     return f"{owner} is not {missing}"
 
 
 class _Description:
-    def __init__(self, played: SimulatedMaintenance) -> None:
-        self.played = played
-        self.world = played.world
-        self.nodes = set(played.maintenance.nodes)
-        self.unplayed: dict[Owner, str] = {}
-        """Workloads whose controllers are not simulated."""
+    def __init__(self, simulated: SimulatedMaintenance) -> None:
+        self.simulated = simulated
+        self.world = simulated.world
+        self.nodes = set(simulated.maintenance.nodes)
+        self.not_simulated: dict[Owner, str] = {}
+        """Workloads whose controllers are not simulated, each with the reason."""
         self.stopped = {e.pod.uid: e.at for e in self.world.events if e.code == "stopped"}
 
     def run(self) -> DrainRun:
-        played = self.played
+        simulated = self.simulated
         nodes = tuple(
             DrainedNodeRun(
                 each.node, each.drained, each.began, each.ended - each.began, each.evicted
             )
-            for each in played.drained
+            for each in simulated.drained
         )
-        blocked = [each for node in played.drained for each in node.blocked]
+        blocked = [each for node in simulated.drained for each in node.blocked]
         return DrainRun(
             outcome=self._outcome(),
-            seconds=max((step.at for step in played.steps), default=0),
-            stopped_at=played.stopped_at,
+            seconds=max((step.at for step in simulated.steps), default=0),
+            stopped_at=simulated.stopped_at,
             nodes=nodes,
             blocked=tuple(
                 BlockedPod(
@@ -91,7 +92,9 @@ class _Description:
                 )
                 for each in blocked
             ),
-            held_by=tuple(dict.fromkeys(line for each in blocked for line in self._holders(each))),
+            held_by=tuple(
+                dict.fromkeys(line for each in blocked for line in self._budget_obstacles(each))
+            ),
             workloads=tuple(self._workloads()),
             budgets=tuple(self._budgets()),
             came_back=tuple(self._came_back()),
@@ -104,23 +107,23 @@ class _Description:
                 )
             ),
             timeline=tuple(self._timeline()),
-            not_checked=self._waits_in_vain()
-            or self._unread()
+            not_checked=self._unsimulated_waits()
+            or self._missing_kinds()
             or tuple(f"{key}: {why}" for key, why in sorted(self.world.not_checked.items())),
         )
 
     def _outcome(self) -> DrainOutcome:
-        if not self.played.settled:
+        if not self.simulated.settled:
             return DrainOutcome.NOT_CHECKED
-        if self.played.stopped_at:
-            return DrainOutcome.NOT_CHECKED if self._waits_in_vain() else DrainOutcome.STUCK
-        if self.world.not_checked or self._unread():
+        if self.simulated.stopped_at:
+            return DrainOutcome.NOT_CHECKED if self._unsimulated_waits() else DrainOutcome.STUCK
+        if self.world.not_checked or self._missing_kinds():
             return DrainOutcome.NOT_CHECKED
-        forced = any(not each.drained for each in self.played.drained)
+        forced = any(not each.drained for each in self.simulated.drained)
         return DrainOutcome.BY_FORCE if forced else DrainOutcome.COMPLETES
 
-    def _unread(self) -> tuple[str, ...]:
-        """Kinds without which an empty node proves nothing."""
+    def _missing_kinds(self) -> tuple[str, ...]:
+        """Return a note if the snapshot lacks pods or budgets, so that success proves nothing."""
         snapshot = self.world.snapshot
         if not snapshot.read(Pod):
             return ("the snapshot contains no Pod objects",)
@@ -132,20 +135,20 @@ class _Description:
             )
         return ()
 
-    def _waits_in_vain(self) -> tuple[str, ...]:
-        """What is not known if a budget waits for new pods that are not simulated."""
+    def _unsimulated_waits(self) -> tuple[str, ...]:
+        """Return notes if the drain stops only because budgets wait for unsimulated pods."""
         missing: dict[str, str] = {}
         index = self.world.initial.budgets
         for event in self.world.events:
             owner = event.workload
             if event.code == "deleted" and owner is not None and not self.world.plays(owner):
-                missing.update(dict.fromkeys(index.of(event.pod.pod), _unplayed(owner)))
+                missing.update(dict.fromkeys(index.of(event.pod.pod), _why_not_simulated(owner)))
         for key, why in self.world.not_checked.items():
             if key in self.world.pods:
                 pod = self.world.pods[key].pod
                 missing.update(dict.fromkeys(index.of(pod), f"{key} is not checked: {why}"))
-        stopped = [b for node in self.played.drained for b in node.blocked]
-        stopped = [blocked for blocked in stopped if blocked.pod.node == self.played.stopped_at]
+        stopped = [b for node in self.simulated.drained for b in node.blocked]
+        stopped = [blocked for blocked in stopped if blocked.pod.node == self.simulated.stopped_at]
         if any(blocked.why is not Why.BUDGET for blocked in stopped):
             return ()
         budgets = dict.fromkeys(blocked.budgets[0] for blocked in stopped)
@@ -188,8 +191,8 @@ class _Description:
             return "deleted, but not stopped long after its grace period"
         return "deleted, but not stopped before the timeout"
 
-    def _holders(self, blocked: Blocked) -> Iterator[str]:
-        """What would have to change before the budget lets the pod go."""
+    def _budget_obstacles(self, blocked: Blocked) -> Iterator[str]:
+        """Yield the reasons why the blocked pod's budget allows no eviction."""
         if blocked.why is Why.NOT_COUNTED:
             yield f"{blocked.budgets[0]} also covers pods of a DaemonSet or Job, which have no scale"
         if blocked.why is not Why.BUDGET:
@@ -201,13 +204,13 @@ class _Description:
             pods = counted(expected, "pod")
             yield f"{key} never allows an eviction: {rule(budget.spec)}, and there should be {pods}"
             return
-        for live in self._covered(key):
+        for live in self._covered_pods(key):
             if not live.node:
                 yield f"{live.key} is Pending: {why_pending(self.world, live)}"
             elif not live.ready and not live.terminating:
                 yield f"{live.key} runs on {live.node}, but is not Ready"
 
-    def _covered(self, budget: str) -> list[LivePod]:
+    def _covered_pods(self, budget: str) -> list[LivePod]:
         index = self.world.initial.budgets
         live = self.world.pods.values()
         return [each for each in live if not each.terminal and budget in index.of(each.pod)]
@@ -215,12 +218,15 @@ class _Description:
     # What becomes of the workloads
 
     def _workload(self, live: LivePod) -> Owner | None:
-        """Return a pod's workload, or the pod itself if it has none; None if tied to its node."""
+        """Return the pod's workload, or the pod itself if it has none.
+
+        The result is None for DaemonSet pods and static pods.
+        """
         if is_one_per_node(live.pod):
             return None
         owner = self.world.workload_of(live)
         if owner is not None and not self.world.plays(owner):
-            self.unplayed[owner] = _unplayed(owner)
+            self.not_simulated[owner] = _why_not_simulated(owner)
         return owner or Owner.of(live.pod)
 
     def _workloads(self) -> Iterator[WorkloadReadiness]:
@@ -243,13 +249,13 @@ class _Description:
                 lowest[workload] = min(lowest.get(workload, 0), now[workload])
             if event.code in ("deleted", "eviction-refused", "gone"):
                 touched[workload] = None
-        found = [
+        counts = [
             self._readiness(workload, before[workload], lowest.get(workload, 0), now[workload])
             for workload in touched
             if workload
         ]
         yield from sorted(
-            found, key=lambda each: (each.after - each.before, each.lowest > 0, each.workload)
+            counts, key=lambda each: (each.after - each.before, each.lowest > 0, each.workload)
         )
 
     def _readiness(
@@ -270,28 +276,28 @@ class _Description:
             lowest,
             after,
             tuple(live.key for live in pending),
-            self.unplayed.get(workload, reason),
-            workload not in self.unplayed,
+            self.not_simulated.get(workload, reason),
+            workload not in self.not_simulated,
             workload.kind,
         )
 
     def _came_back(self) -> Iterator[str]:
-        """New pods on nodes that are still cordoned."""
+        """Yield the new pods that were scheduled onto drained nodes that are still cordoned."""
         nodes = self.world.cluster.nodes
         for live in self.world.pods.values():
-            new = self.played.is_new(live) and not is_one_per_node(live.pod)
+            new = self.simulated.is_new(live) and not is_one_per_node(live.pod)
             if new and live.node in self.nodes and nodes[live.node].node.spec.unschedulable:
                 yield live.key
 
     # Budgets
 
     def _budgets(self) -> Iterator[BudgetUse]:
-        """Those that cover pods which were to leave, and refused one or allow none."""
+        """Yield the budgets that delayed or prevented evictions, the most pods affected first."""
         first = self.world.initial
         refused: Counter[str] = Counter()
         for live in {event.pod.uid or event.pod.key: event for event in self._refusals()}.values():
             refused.update(live.facts["budgets"])
-        for node in self.played.drained:
+        for node in self.simulated.drained:
             for blocked in node.blocked:
                 if blocked.why is Why.SEVERAL_BUDGETS:
                     refused.update(blocked.budgets)
@@ -310,10 +316,11 @@ class _Description:
     # Timeline
 
     def _timeline(self) -> Iterator[DrainEvent]:
-        """What was done to nodes, and what happened to pods; equal events of a moment are one."""
-        steps, events = list(self.played.steps), self.world.events
+        """Yield node steps and pod events in order, merging similar events of the same moment."""
+        steps, events = list(self.simulated.steps), self.world.events
         seen: set[tuple[str, str]] = set()
-        for moment, group in groupby(range(len(events)), key=lambda i: self._kind(events[i])):
+        keys = list(self._merge_keys())
+        for moment, group in groupby(range(len(events)), key=keys.__getitem__):
             numbers = list(group)
             while steps and steps[0].events <= numbers[0]:
                 yield self._step(steps.pop(0))
@@ -327,12 +334,19 @@ class _Description:
                 yield self._event(moment[1], chosen)
         yield from map(self._step, steps)
 
-    def _kind(self, event: Event) -> tuple[object, str, str] | None:
-        """Events of the same kind are shown together."""
+    def _merge_keys(self) -> Iterator[tuple[object, str, str] | None]:
+        """Yield each event's merge key; None for a deletion that a preemption has announced."""
+        victims: set[tuple[Seconds, str]] = set()
+        for event in self.world.events:
+            if event.code == "preempts":
+                victims = {(event.at, key) for key in event.facts["victims"]}
+            announced = event.code == "deleted" and (event.at, event.pod.key) in victims
+            yield None if announced else self._merge_key(event)
+
+    def _merge_key(self, event: Event) -> tuple[object, str, str] | None:
+        """Return the key by which the timeline merges events; None if the event is not shown."""
         if event.code not in _CODES or is_one_per_node(event.pod.pod):
             return None
-        if str(event.facts.get("why", "")).startswith("preempted"):
-            return None  # the event before has said so
         about = str(event.facts.get("why") or event.facts.get("budgets") or "")
         if event.code == "unschedulable":
             about = str(event.facts["causes"])

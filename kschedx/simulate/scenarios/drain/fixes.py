@@ -1,4 +1,4 @@
-"""What lets a drain or a node upgrade finish: edits for what holds it up, each replayed."""
+"""Fixes for a drain or node upgrade that stops. Each set of edits is simulated."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.edits.placement import HonorTaints, is_hard
 from kschedx.fixes.fix import Fix
 from kschedx.fixes.harm import drain_harm, harm
-from kschedx.fixes.search import Limits, Problem, Trial, search
+from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.scenarios.drain.description import NEEDED_OPTION, describe
 from kschedx.simulate.scenarios.drain.kubectl import Blocked, DrainOptions, Why
 from kschedx.simulate.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
@@ -88,7 +88,9 @@ def drain_fixes(
     first = _first_blocked(simulated)
     if first is None:
         return (), ()
-    limits = Limits(max_trials=_MAX_TRIALS, max_work=_MAX_NODE_EVALUATIONS + 1, only_minimal=True)
+    limits = SearchLimits(
+        max_trials=_MAX_TRIALS, max_work=_MAX_NODE_EVALUATIONS + 1, only_minimal=True
+    )
     fixes = search(_DrainProblem(simulated, first, flags), limits)
     return fixes.items[:_MAX_FIXES], fixes.avoid[:_MAX_FIXES]
 
@@ -101,11 +103,11 @@ def _first_blocked(simulated: SimulatedMaintenance) -> Blocked | None:
     return next(each for each in blocked if each.pod.node == simulated.stopped_at)
 
 
-class _DrainProblem(Problem[_DrainTrial]):
+class _DrainProblem(FixProblem[_DrainTrial]):
     """A drain or node upgrade that stops. The unit of work is one node evaluation.
 
-    Each remedy is the preferred one once. An obstacle to which it does not apply gets the first
-    other remedy that does.
+    There is one chain of trials for each remedy, which that chain prefers. If the preferred remedy
+    does not apply to an obstacle, the chain uses the first other remedy that does.
     """
 
     def __init__(
@@ -120,15 +122,15 @@ class _DrainProblem(Problem[_DrainTrial]):
         self.decisions = stuck.maintenance.control_plane.decisions
         self.evaluations_before = self.decisions.looked_at
         self.remedies: tuple[_Remedy, ...] = (
-            self._patience,
+            self._remove_timeout,
             self._restart,
-            self._unhealthy,
+            self._evict_unhealthy,
             self._honor_taints,
             self._scale_up,
-            self._order,
-            self._node,
-            self._one_budget,
-            self._loosen,
+            self._reorder_nodes,
+            self._add_node,
+            self._delete_extra_budget,
+            self._allow_one_eviction,
         )
         blocked = (each for node in stuck.drained for each in node.blocked)
         self.protected = {str(stuck.world.workload_of(b.pod)) for b in blocked if b.budgets}
@@ -158,8 +160,8 @@ class _DrainProblem(Problem[_DrainTrial]):
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> _DrainTrial | None:
         """Return the trial with an edit for the first blocked pod; None if no remedy applies."""
-        others = (other for other in self.remedies if other != self._order)
-        for remedy in dict.fromkeys((self._options, trial.preferred, *others)):
+        others = (other for other in self.remedies if other != self._reorder_nodes)
+        for remedy in dict.fromkeys((self._add_needed_options, trial.preferred, *others)):
             if extended := next(remedy(trial, simulated, first), None):
                 used = trial.used_preferred or remedy == trial.preferred
                 return replace(extended, used_preferred=used)
@@ -191,10 +193,10 @@ class _DrainProblem(Problem[_DrainTrial]):
 
     # Remedies: each yields the trial with one more edit, if it applies
 
-    def _options(
+    def _add_needed_options(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
-        """Options that kubectl asks for, all at once."""
+        """Add all options without which kubectl drain refuses to evict the blocked pods."""
         here = [each for node in simulated.drained for each in node.blocked]
         needed = {each.why: NEEDED_OPTION[each.why] for each in here if each.why in NEEDED_OPTION}
         if not needed or first.why not in needed:
@@ -230,10 +232,10 @@ class _DrainProblem(Problem[_DrainTrial]):
             )
         return trial.without_edits(AddDrainOptions).with_edit(edit, plan, self._step(edit, plan))
 
-    def _patience(
+    def _remove_timeout(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
-        """No timeout, if one was set."""
+        """Remove the timeout of kubectl drain, if one is set."""
         options = trial.plan.options
         if trial.plan.replacement is not None:
             return  # the time limit is the managed service's own
@@ -244,7 +246,7 @@ class _DrainProblem(Problem[_DrainTrial]):
     def _restart(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
-        """New pods elsewhere before the old ones go."""
+        """Restart the blocked pod's Deployment, so that its pods move without eviction."""
         item = self._workload(trial, first)
         broken = {simulated.world.top_owner(owner) for owner, _ in simulated.broken}
         if (
@@ -256,30 +258,30 @@ class _DrainProblem(Problem[_DrainTrial]):
             and not any(Owner.of(other) == Owner.of(item) for other in trial.plan.first)
         ):
             edit = RestartElsewhere(f"{item.namespace}/{item.name}", trial.plan.nodes)
-            yield self._changed(trial, edit, touched(item))
+            yield self._with_workload_edit(trial, edit, touched(item))
 
-    def _unhealthy(
+    def _evict_unhealthy(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
         if first.why is Why.BUDGET and not first.pod.ready:
-            yield from self._budget(trial, EvictUnhealthyPods(first.budgets[0]))
+            yield from self._with_budget_edit(trial, EvictUnhealthyPods(first.budgets[0]))
 
     def _honor_taints(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
-        """A cordoned node no longer counts as an empty place."""
+        """Set nodeTaintsPolicy to Honor, so that topology spread ignores the cordoned node."""
         item = self._workload(trial, first)
         if not isinstance(item, Deployment | StatefulSet) or first.why is not Why.BUDGET:
             return
-        for own in item.spec.template.spec.topology_spread_constraints:
-            if is_hard(own) and own.node_taints_policy != "Honor":
-                edit = HonorTaints(own.topology_key)
-                yield self._changed(trial, edit, edit.in_workload(item))
+        for constraint in item.spec.template.spec.topology_spread_constraints:
+            if is_hard(constraint) and constraint.node_taints_policy != "Honor":
+                edit = HonorTaints(constraint.topology_key)
+                yield self._with_workload_edit(trial, edit, edit.in_workload(item))
 
     def _scale_up(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
-        """One more pod than a budget needs that never allows an eviction."""
+        """Add one replica, if the budget then allows an eviction that it never allows now."""
         item = self._workload(trial, first)
         if first.why is not Why.BUDGET or not isinstance(item, Deployment | StatefulSet):
             return
@@ -289,12 +291,12 @@ class _DrainProblem(Problem[_DrainTrial]):
             kind, key = type(item).__name__, f"{item.namespace}/{item.name}"
             cordoned = () if trial.plan.replacement else trial.plan.nodes
             edit = ScaleUp(kind, key, replicas_of(item), more, cordoned)
-            yield self._changed(trial, edit, with_replicas(item, more))
+            yield self._with_workload_edit(trial, edit, with_replicas(item, more))
 
-    def _order(
+    def _reorder_nodes(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
-        """The node that does not get empty comes last, and those that did come first."""
+        """Move the node that cannot be drained to the end of the upgrade's order."""
         plan = trial.plan
         tried = [edit.nodes for edit in trial.edits if isinstance(edit, OrderNodes)]
         if (
@@ -313,10 +315,10 @@ class _DrainProblem(Problem[_DrainTrial]):
         edit, changed = OrderNodes(order), replace(plan, nodes=order)
         yield trial.without_edits(OrderNodes).with_edit(edit, changed, self._step(edit, changed))
 
-    def _node(
+    def _add_node(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
-        """One more node like the one that does not get empty."""
+        """Add a node like the one that cannot be drained, if replacement pods are pending."""
         plan = trial.plan
         cluster = plan.control_plane.initial_state(plan.snapshot).cluster
         waiting = any(
@@ -328,28 +330,28 @@ class _DrainProblem(Problem[_DrainTrial]):
                 changed = replace(plan, snapshot=edit.apply_to_cluster(cluster).snapshot)
                 yield trial.with_edit(edit, changed, self._step(edit, plan))
 
-    def _one_budget(
+    def _delete_extra_budget(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
-        """Of several budgets the strictest stays."""
+        """Delete the most permissive of several budgets that cover the blocked pod."""
         if first.why is not Why.SEVERAL_BUDGETS:
             return
         budgets = simulated.world.snapshot.all(PodDisruptionBudget)
-        by_room = sorted(
+        by_allowed = sorted(
             first.budgets, key=lambda key: (budgets[key].status.disruptions_allowed, key)
         )
-        edit = DeleteBudget(by_room[-1], tuple(by_room[:-1]))
-        yield from self._budget(trial, edit)
+        edit = DeleteBudget(by_allowed[-1], tuple(by_allowed[:-1]))
+        yield from self._with_budget_edit(trial, edit)
 
-    def _loosen(
+    def _allow_one_eviction(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
     ) -> Iterator[_DrainTrial]:
         if first.why is Why.BUDGET:
-            yield from self._budget(trial, AllowOneEviction(first.budgets[0]))
+            yield from self._with_budget_edit(trial, AllowOneEviction(first.budgets[0]))
 
     # How edits are made
 
-    def _budget(self, trial: _DrainTrial, edit: BudgetEdit) -> Iterator[_DrainTrial]:
+    def _with_budget_edit(self, trial: _DrainTrial, edit: BudgetEdit) -> Iterator[_DrainTrial]:
         if edit in trial.edits:
             return
         plan = trial.plan
@@ -361,8 +363,8 @@ class _DrainProblem(Problem[_DrainTrial]):
         following = replace(plan, snapshot=changed.snapshot)
         yield trial.with_edit(edit, following, self._step(edit, plan))
 
-    def _changed(self, trial: _DrainTrial, edit: Edit, item: Object) -> _DrainTrial:
-        """The workload changes before the first drain."""
+    def _with_workload_edit(self, trial: _DrainTrial, edit: Edit, item: Object) -> _DrainTrial:
+        """Return the trial with an edit that changes a workload before the first drain."""
         others = (other for other in trial.plan.first if Owner.of(other) != Owner.of(item))
         plan = replace(trial.plan, first=(*others, item))
         step = self._step(edit, trial.plan)
@@ -377,5 +379,5 @@ class _DrainProblem(Problem[_DrainTrial]):
 
     @staticmethod
     def _workload(trial: _DrainTrial, first: Blocked) -> Object | None:
-        """The workload that keeps up the number of a blocked pod's siblings."""
+        """Return the workload from whose template the blocked pod was created, if any."""
         return template_owner(first.pod.pod, trial.plan.snapshot)

@@ -1,4 +1,4 @@
-"""What a simulated drain or node upgrade shows, as plain values."""
+"""Published results of a simulated drain or node upgrade."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from kschedx.cluster.readiness import WorkloadReadiness
 
 
 class DrainOutcome(StrEnum):
-    """How it ends, the worst outcome first."""
+    """The outcome of a drain or node upgrade, from worst to best."""
 
     STUCK = "stuck"
-    """A node does not get empty."""
+    """A node cannot be drained."""
     AT_RISK = "at-risk"
-    """A node does not get empty in some orders of events, and does in others."""
+    """A node can be drained in some orders of events, but not in others."""
     NOT_CHECKED = "not-checked"
-    """Something that decides it is missing from the snapshot, or not modelled."""
+    """The outcome depends on something that is missing from the snapshot or not modelled."""
     BY_FORCE = "by-force"
-    """It completes, but only because nodes are removed while pods run on them."""
+    """The upgrade completes only because nodes are removed while pods still run on them."""
     COMPLETES = "completes"
 
     @property
@@ -33,59 +33,65 @@ class BlockedPod(Record):
     """A pod that does not leave its node."""
 
     pod: str
-    """ "namespace/name"."""
+    """The pod, as "namespace/name"."""
     node: str
     why: str
-    """no-controller, local-data, daemonset (kubectl refuses); budget, not-counted, several-budgets
-    (the API server refuses); terminating (it is deleted, but not gone)."""
+    """A code for the reason why the pod stays.
+
+    kubectl refuses for no-controller, local-data and daemonset. The API server refuses for budget,
+    not-counted and several-budgets. terminating means that the pod is deleted, but not gone.
+    """
     budgets: tuple[str, ...]
-    """The PodDisruptionBudgets that cover it, "namespace/name"."""
+    """The PodDisruptionBudgets that cover the pod, as "namespace/name"."""
     message: str
-    """Why it stays, such as "PodDisruptionBudget prod/web allows no eviction"."""
+    """The reason in words, such as "PodDisruptionBudget prod/web allows no eviction"."""
 
 
 class DrainedNodeRun(Record):
-    """How the drain of one node went."""
+    """The result of draining one node."""
 
     node: str
     drained: bool
     began_seconds: Seconds
     seconds: Seconds
-    """How long it took; if it did not end, until nothing happened any more."""
+    """Duration of the drain. If it did not finish, the time until nothing changed any more."""
     left: int
-    """Pods that left the node."""
+    """Number of pods that left the node."""
 
 
 class BudgetUse(Record):
-    """A PodDisruptionBudget that covers pods on the nodes."""
+    """A PodDisruptionBudget that covers pods on the drained nodes."""
 
     budget: str
-    """ "namespace/name"."""
+    """The PodDisruptionBudget, as "namespace/name"."""
     rule: str
-    """Such as "maxUnavailable 1"."""
+    """The budget's rule in words, such as "maxUnavailable 1"."""
     pods: int
-    """How many pods there should be."""
+    """Number of pods that the budget expects."""
     healthy: int
-    """Ready pods before the first eviction."""
+    """Number of Ready pods before the first eviction."""
     needed: int
-    """Pods that must stay Ready."""
+    """Number of pods that must stay Ready."""
     refused: int
-    """How many pods had to wait or to stay because of it."""
+    """Number of pods whose eviction the budget delayed or prevented."""
 
     @published
     def allowed(self) -> int:
-        """How many Ready pods could be evicted at first."""
+        """Number of Ready pods that could be evicted at the start."""
         return max(self.healthy - self.needed, 0)
 
 
 class DrainEvent(Record):
-    """Something that happened, to one pod or to several in the same moment."""
+    """An event of a node, or of one or more pods at the same moment."""
 
     at_seconds: Seconds
     event: str
-    """added, cordoned, uncordoned, removed; drained, refused (by kubectl), waits (for ever),
-    not-drained (in time); for pods evicted, refused, preempts,
-    pending, ready, not-ready, rejected, volume-in-use (pods)."""
+    """A code for the kind of event.
+
+    For nodes, it is added, cordoned, uncordoned, removed, drained, refused (kubectl does not
+    begin), waits (kubectl waits forever) or not-drained (kubectl times out). For pods, it is
+    evicted, refused, preempts, pending, ready, not-ready, rejected or volume-in-use.
+    """
     pods: tuple[str, ...]
     nodes: tuple[str, ...]
     message: str
@@ -93,28 +99,31 @@ class DrainEvent(Record):
     places: Hidden[tuple[str, ...]] = ()
     """The node of each pod; empty for a pod without one."""
     until: Hidden[tuple[Seconds | None, ...]] = ()
-    """When each pod has stopped, if it is deleted; None: never."""
+    """The time at which each deleted pod stopped; None for a pod that never stops."""
 
 
 class DrainRun(Record):
-    """How it goes in one order of events."""
+    """The result of a drain or node upgrade in one order of events."""
 
     outcome: DrainOutcome
     seconds: Seconds
-    """Until the last node was drained or, in an upgrade, replaced; or until nothing happened any more."""
+    """Time until the last node was drained or, in an upgrade, replaced.
+
+    If the run did not finish, the time until nothing changed any more.
+    """
     stopped_at: str
-    """The first node that did not get empty; empty if it completes."""
+    """The first node that could not be drained; empty if the run completes."""
     nodes: tuple[DrainedNodeRun, ...]
     blocked: tuple[BlockedPod, ...] = ()
     held_by: tuple[str, ...] = ()
-    """What holds the blocked pods, one sentence each."""
+    """The reasons why budgets allow no eviction of the blocked pods, one sentence each."""
     workloads: tuple[WorkloadReadiness, ...] = ()
-    """Those with pods that left, were evicted elsewhere or could not leave."""
+    """Workloads with pods that left a node, were preempted elsewhere, or could not leave."""
     budgets: tuple[BudgetUse, ...] = ()
     came_back: tuple[str, ...] = ()
-    """New pods on the drained nodes: they tolerate every taint."""
+    """New pods that were scheduled onto the drained nodes because they tolerate the cordon."""
     preempted: tuple[str, ...] = ()
-    """Pods on other nodes that were evicted to make room."""
+    """Pods on other nodes that were preempted by replacement pods."""
     timeline: tuple[DrainEvent, ...] = ()
     not_checked: tuple[str, ...] = ()
 
@@ -125,12 +134,12 @@ class DrainRun(Record):
 
     @property
     def unknown(self) -> tuple[WorkloadReadiness, ...]:
-        """Workloads of which it is not known where their new pods run."""
+        """Workloads that lost Ready pods and whose replacement pods are not simulated."""
         return tuple(w for w in self.workloads if w.after < w.before and not w.recreated)
 
     @published
     def reason(self) -> str:
-        """Why it stops; empty if it completes."""
+        """The reason why the drain stops; empty if it completes."""
         if not self.blocked:
             return ""
         first = next((b for b in self.blocked if b.node == self.stopped_at), self.blocked[0])

@@ -51,7 +51,7 @@ _OF_OTHERS: Final = {"arrived", "bound", "node-added", "preempts", "refused", "q
 
 
 def describe(rollout: SimulatedRollout) -> RolloutRun:
-    """The report of one simulated order of events."""
+    """Return the report of one simulated run of a drain or node upgrade."""
     return _Description(rollout).run()
 
 

@@ -1,4 +1,4 @@
-"""Fixes for a rollout that stops: candidates in the order of effort, each replayed."""
+"""Fixes for a rollout that stops. Candidates are simulated in the order of effort."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from kschedx.fixes.edits.workloads import (
 )
 from kschedx.fixes.fix import Fix, steps
 from kschedx.fixes.harm import rollout_harm
-from kschedx.fixes.search import Limits, Problem, Trial, search
+from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.controllers.replicaset import to_delete
 from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.description import victims_of
@@ -49,19 +49,19 @@ from kschedx.simulate.world import World
 
 _MOST_UNAVAILABLE: Final = 2
 _MAX_HOLD_REPLAYS: Final = 5
-"""Maximum number of replays that suspend pending pods, each more pods than the one before."""
+"""Maximum number of replays that suspend pending pods. Each suspends more pods than the last."""
 _MOST_FEWER: Final = 3
-"""Pods that are scaled down together."""
+"""Maximum number of pods that one fix removes by scaling down."""
 _MOST_SCALED: Final = 5
-"""Ways to scale down that are replayed, those of fewer and smaller pods first."""
+"""Maximum number of ways to scale down that are replayed, fewer and smaller pods first."""
 _MOST_SIZES: Final = 2
-"""Existing sizes of nodes that are tried."""
+"""Maximum number of existing node sizes that are tried for a new node."""
 
 
 def policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
-    """Today's scheduler compared with two that treat upgraded pods differently.
+    """Compare today's scheduler with two hypothetical ones that favour upgraded pods.
 
-    `outcome`: how the rollout ends today.
+    `outcome` is the outcome of the rollout with today's scheduler.
     """
     compared = [PolicyOutcome("today", outcome, _reason(stuck.run))]
     for policy in (Hold(), Reserve()):
@@ -79,22 +79,22 @@ def _reason(run: RolloutRun) -> str:
 
 
 class RolloutFixes(Record):
-    """What a search has found for a rollout that stops."""
+    """The result of the search for fixes for a rollout that stops."""
 
     items: tuple[Fix, ...]
-    """What lets it complete, the least effort first."""
+    """Fixes that let the rollout continue, the least effort first."""
     runs: tuple[RolloutRun, ...]
-    """How it goes with each of them."""
+    """The simulated rollout with each fix of `items`."""
     avoid: tuple[Fix, ...]
-    """What would let it complete as well, but does harm."""
+    """Fixes that would also let the rollout continue, but do harm."""
     failed: tuple[FailedEdits, ...]
-    """The last failure of each other kind."""
+    """The last failure of each kind of edits that gave no fix."""
 
 
 def rollout_fixes(stuck: StuckRollout) -> RolloutFixes:
-    """Search for what lets the rollout complete. Each fix is simulated."""
+    """Search for fixes that let the rollout complete. Each fix is simulated."""
     problem = _RolloutProblem(stuck)
-    fixes = search(problem, Limits(max_per_kind=1))
+    fixes = search(problem, SearchLimits(max_per_kind=1))
     helping = {fix.codes for fix in fixes.items}
     return RolloutFixes(
         fixes.items,
@@ -104,13 +104,13 @@ def rollout_fixes(stuck: StuckRollout) -> RolloutFixes:
     )
 
 
-class _RolloutProblem(Problem[Trial]):
+class _RolloutProblem(FixProblem[Trial]):
     """A rollout that stops. Later candidates depend on how earlier replays ended."""
 
     def __init__(self, stuck: StuckRollout) -> None:
         self.stuck = stuck
         self.runs: dict[Edits, RolloutRun] = {}
-        """The rollout with each set of edits that works and does no harm."""
+        """The simulated rollout for each set of edits that works and does no harm."""
         self.failed: dict[tuple[str, ...], FailedEdits] = {}
         """The latest failure of each kind of edits, by their codes."""
 
@@ -147,21 +147,21 @@ class _RolloutProblem(Problem[Trial]):
 
     def _candidates(self) -> Iterator[Edits]:
         """Yield the sets of edits to try, the least effort first."""
-        yield from self._stuck_pods()
+        yield from self._stuck_pod_edits()
         if self.stuck.new_pod is not None:
             yield (HoldNewPods(self.stuck.new_pod.like),)
         yield from ((edit,) for edit in strategies(self.stuck.item))
-        yield from self._one_node()
-        yield from self._quotas()
-        yield from self._rules()
-        yield from self._priority()
-        yield from self._waiting_pods()
-        yield from self._partition()
-        yield from self._scale_down()
-        yield from self._nodes()
+        yield from self._same_node_edits()
+        yield from self._quota_edits()
+        yield from self._placement_edits()
+        yield from self._priority_edits()
+        yield from self._hold_edits()
+        yield from self._partition_edits()
+        yield from self._scale_down_edits()
+        yield from self._new_node_edits()
 
-    def _stuck_pods(self) -> Iterator[Edits]:
-        """Pods of the workload that were stuck before the change."""
+    def _stuck_pod_edits(self) -> Iterator[Edits]:
+        """Yield edits that delete the workload's pods that were stuck before the change."""
         waiting, ending = [], []
         for key, pod in self.stuck.cluster.snapshot.all(Pod).items():
             live = self.stuck.worst.world.pods.get(key)
@@ -179,8 +179,8 @@ class _RolloutProblem(Problem[Trial]):
             finalizers = tuple(pod.metadata.finalizers for pod in ending)
             yield (EndDeletion(ending[0].spec.node_name, keys, finalizers),)
 
-    def _one_node(self) -> Iterator[Edits]:
-        """Pods that share a volume which only one node can use at a time."""
+    def _same_node_edits(self) -> Iterator[Edits]:
+        """Yield edits that keep pods on one node, if they wait for a volume in use elsewhere."""
         worst, item = self.stuck.worst, self.stuck.item
         selector = item.spec.selector
         if selector is None or not any(map(worst.waits_for, worst.not_ready)):
@@ -190,8 +190,8 @@ class _RolloutProblem(Problem[Trial]):
         if (SetStrategy.code,) in self.failed:
             yield from ((edit, together) for edit in strategies(item))
 
-    def _quotas(self) -> Iterator[Edits]:
-        """Quotas with room for what the rollout creates before it deletes anything."""
+    def _quota_edits(self) -> Iterator[Edits]:
+        """Yield edits that raise quotas enough for the objects that the rollout adds first."""
         item = self.stuck.item
         surge = deployment_limits(item).max_surge if isinstance(item, Deployment) else 1
         for refusal in self.stuck.worst.refusals:
@@ -199,48 +199,52 @@ class _RolloutProblem(Problem[Trial]):
                 more = 1 if refusal.resource == REPLICA_SETS else max(surge, 1)
                 yield (RaiseQuota(refusal.quota, refusal.resource, refusal.hard_for(more)),)
 
-    def _rules(self) -> Iterator[Edits]:
-        """Spread and anti-affinity that ignore the old revision, or nodes out of reach."""
+    def _placement_edits(self) -> Iterator[Edits]:
+        """Yield edits that make placement rules ignore the old revision or tainted nodes."""
         spec = self.stuck.item.spec.template.spec
         deployment = isinstance(self.stuck.item, Deployment)
         label = TEMPLATE_HASH_LABEL if deployment else REVISION_LABEL
-        hard = [own for own in spec.topology_spread_constraints if is_hard(own)]
+        hard = [rule for rule in spec.topology_spread_constraints if is_hard(rule)]
         affinity = spec.affinity.pod_anti_affinity if spec.affinity is not None else None
         apart = affinity.required if affinity is not None else ()
         own_revision = [
-            CountOwnRevision(own.topology_key, label, apart=apart_from)
+            CountOwnRevision(rule.topology_key, label, apart=apart_from)
             for rules, apart_from in ((hard, False), (apart, True))
-            for own in rules
-            if label not in own.match_label_keys
+            for rule in rules
+            if label not in rule.match_label_keys
         ]
-        honor = [HonorTaints(own.topology_key) for own in hard if own.node_taints_policy != "Honor"]
+        honor = [
+            HonorTaints(rule.topology_key) for rule in hard if rule.node_taints_policy != "Honor"
+        ]
         yield from (tuple(dict.fromkeys(edits)) for edits in (own_revision, honor) if edits)
 
-    def _priority(self) -> Iterator[Edits]:
-        """A PriorityClass just above every pod that waits or took room."""
+    def _priority_edits(self) -> Iterator[Edits]:
+        """Yield the edit that raises the priority just above all competing pods."""
         live = self.stuck.worst.world.pods.values()
-        own = {each.key: each.view for each in live if self.stuck.is_own(each.owner)}
-        rivals = [pod.priority for pod in self.stuck.cluster.waiting.values() if pod.key not in own]
+        own_pods = {each.key: each.view for each in live if self.stuck.is_own(each.owner)}
+        rivals = [
+            pod.priority for pod in self.stuck.cluster.waiting.values() if pod.key not in own_pods
+        ]
         rivals += [thief.priority for thief in self.stuck.run.thieves]
         if not rivals:
             return
         # Pods that have the priority already may lack the right to preempt: the class gives it.
-        value = max(max(rivals) + 1, *(pod.priority for pod in own.values()))
+        value = max(max(rivals) + 1, *(pod.priority for pod in own_pods.values()))
         if value > MOST_PRIORITY:
             codes = (RaisePriority.code,)
             reason = f"a waiting pod has priority {value - 1}, the highest that a class can have"
             self.failed[codes] = FailedEdits(codes, "use a higher PriorityClass", reason)
             return
-        never = any(pod.pod.spec.preemption_policy == PREEMPT_NEVER for pod in own.values())
+        never = any(pod.pod.spec.preemption_policy == PREEMPT_NEVER for pod in own_pods.values())
         yield ((AllowPreemption if never else RaisePriority)(value, ""),)
 
-    def _waiting_pods(self) -> Iterator[Edits]:
-        """Propose to suspend the other pending pods that take the freed capacity."""
+    def _hold_edits(self) -> Iterator[Edits]:
+        """Yield the edit that suspends the other pending pods that take the freed capacity."""
         if thieves := self._pending_thieves(self.stuck.run):
-            yield (HoldPods(thieves, gates=self._knows_gates()),)
+            yield (HoldPods(thieves, gates=self._supports_gates()),)
 
     def _hold_more_pods(self, trial: Trial, run: RolloutRun) -> Trial | None:
-        """Extend a failed trial that suspends pods by the pods that took the capacity instead."""
+        """Extend a failed trial that suspends pods with the pods that now take the capacity."""
         hold = trial.edits[0]
         if not isinstance(hold, HoldPods) or run.outcome is not RolloutOutcome.DEADLOCK:
             return None
@@ -254,20 +258,20 @@ class _RolloutProblem(Problem[Trial]):
         keys = dict.fromkeys(thief.pod for thief in run.thieves)
         return tuple(key for key in keys if key in self.stuck.cluster.waiting)
 
-    def _knows_gates(self) -> bool:
+    def _supports_gates(self) -> bool:
         gated = self.stuck.pod.with_spec(scheduling_gates=(PodSchedulingGate("example.com/wait"),))
         scheduler, cluster = self.stuck.worst.world.scheduler, self.stuck.cluster
         return scheduler.held(cluster.view(gated), cluster) is not None
 
-    def _partition(self) -> Iterator[Edits]:
+    def _partition_edits(self) -> Iterator[Edits]:
         item = self.stuck.item
         if not isinstance(item, StatefulSet) or len(self.stuck.worst.rollout.steps) != 1:
             return
         if replicas_of(item) > 1 and item.spec.update_strategy.type != "OnDelete":
             yield (SetPartition(f"{item.namespace}/{item.name}", replicas_of(item) - 1),)
 
-    def _scale_down(self) -> Iterator[Edits]:
-        """The smallest sets of other workloads' pods whose room is enough for a stuck pod."""
+    def _scale_down_edits(self) -> Iterator[Edits]:
+        """Yield the smallest scale-downs of other workloads that let a stuck pod fit a node."""
         world, views = self.stuck.worst.world, self.stuck.cluster.pod_views()
         stuck = [world.pods[key] for key in self.stuck.run.stuck if key in world.pods]
         waiting = next((live.view for live in stuck if not live.node), None)
@@ -282,7 +286,7 @@ class _RolloutProblem(Problem[Trial]):
             )
             return len(deleted), *amounts, deleted
 
-        def makes_room(edits: Sequence[ScaleDown]) -> bool:
+        def frees_enough(edits: Sequence[ScaleDown]) -> bool:
             deleted = {key for edit in edits for key in edit.pods}
             nodes = {views[key].pod.spec.node_name for key in deleted}
             return any(
@@ -292,7 +296,7 @@ class _RolloutProblem(Problem[Trial]):
                 and (there := tuple(view for view in node.pods if view.key in deleted))
             )
 
-        smaller = list(self._smaller())
+        smaller = list(self._possible_scale_downs())
         sets: list[tuple[ScaleDown, ...]] = [(edit,) for edit in smaller]
         by_node: dict[str, list[ScaleDown]] = {}
         for edit in smaller:
@@ -302,13 +306,16 @@ class _RolloutProblem(Problem[Trial]):
             for beside in by_node.values():
                 largest = sorted(beside, key=lambda edit: size([edit]))[-2 * _MOST_FEWER :]
                 sets += combinations(largest, count)
-        for edits in sorted(filter(makes_room, sets), key=size)[:_MOST_SCALED]:
+        for edits in sorted(filter(frees_enough, sets), key=size)[:_MOST_SCALED]:
             yield edits
             if edits in self.runs:
                 return
 
-    def _smaller(self) -> Iterator[ScaleDown]:
-        """Each other workload with one to a few pods less; its own controller chooses them."""
+    def _possible_scale_downs(self) -> Iterator[ScaleDown]:
+        """Yield edits that scale each other workload down by one to a few pods.
+
+        The workload's own controller chooses the pods.
+        """
         world = World(self.stuck.worst.rollout.control_plane, self.stuck.cluster.snapshot, Timing())
         for owner, item in sorted(world.workloads.items()):
             if self.stuck.is_own(owner) or not isinstance(item, ReplicaSet | StatefulSet):
@@ -329,8 +336,8 @@ class _RolloutProblem(Problem[Trial]):
                 place = type(top).__name__, f"{top.namespace}/{top.name}"
                 yield ScaleDown(*place, replicas_of(top) - count, pods)
 
-    def _nodes(self) -> Iterator[Edits]:
-        """One more node: like the one that the rollout needs, then others, the smallest first."""
+    def _new_node_edits(self) -> Iterator[Edits]:
+        """Yield edits that add a node, first like the one last freed, then of other sizes."""
         nodes = self.stuck.cluster.nodes
         asked = self.stuck.cluster.view(self.stuck.pod).asked
         freed = [event.node for event in self.stuck.worst.events if event.code == "stopped"]
@@ -345,14 +352,14 @@ class _RolloutProblem(Problem[Trial]):
 
 
 def strategies(item: Rollable) -> Iterator[SetStrategy]:
-    """Strategies of a Deployment that ask for no extra room, the fewest missing pods first."""
+    """Yield Deployment strategies with maxSurge 0, the lowest maxUnavailable first."""
     if isinstance(item, Deployment) and item.spec.strategy.type != "Recreate":
         for unavailable in range(1, _MOST_UNAVAILABLE + 1):
             yield SetStrategy(f"{item.namespace}/{item.name}", 0, unavailable)
 
 
 def sizes(cluster: ClusterView) -> list[AddNode]:
-    """One more node of each size that exists, the smallest first."""
+    """Return edits that add one node of each existing size, the smallest first."""
     by_size: dict[tuple[int, int], AddNode] = {}
     for node in cluster.nodes.values():
         edit = AddNode.of(node, untainted=bool(node.node.spec.taints))
