@@ -1,0 +1,58 @@
+"""The search loop, with a problem whose replays are looked up in a table."""
+
+from kschedx.fixes.edits.nodes import LabelNode, Uncordon
+from kschedx.fixes.fix import Fix
+from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
+
+A, B, LABEL = Uncordon("a"), Uncordon("b"), LabelNode("a", "pool", "web")
+
+
+class Table(FixProblem[Trial]):
+    """Starts with the given edits. Each replay works unless `outcomes` says otherwise."""
+
+    def __init__(self, *starts, outcomes=None):
+        self.starts, self.outcomes, self.replayed = starts, outcomes or {}, []
+
+    def trials(self):
+        return map(Trial, self.starts)
+
+    def replay(self, trial):
+        self.work += 10
+        self.replayed.append((trial.edits, trial.depth))
+        return self.outcomes.get(trial.edits, Fix(trial.edits))
+
+    def rank(self, fix):
+        return (fix.cost,)
+
+
+def edits(fixes):
+    return [fix.edits for fix in fixes]
+
+
+def test_fixes_are_ranked_without_duplicates_and_harmful_ones():
+    problem = Table((LABEL,), (A,), (A,), (B,), outcomes={(B,): Fix((B,), harm="it hurts")})
+    fixes = search(problem, SearchLimits())
+    assert (edits(fixes.items), edits(fixes.avoid)) == ([(A,), (LABEL,)], [(B,)])
+
+
+def test_an_extended_trial_is_replayed_before_the_next_candidate():
+    problem = Table((A,), (LABEL,), outcomes={(A,): Trial((A, B))})
+    search(problem, SearchLimits())
+    assert problem.replayed == [((A,), 0), ((A, B), 1), ((LABEL,), 0)]
+
+
+def test_limits_on_trials_and_work_end_an_endless_chain():
+    for limits in (SearchLimits(max_trials=3), SearchLimits(max_work=30)):
+        fixes = search(Table((A,), (B,), outcomes={(A,): Trial((A,))}), limits)
+        assert (fixes.items, fixes.replays, fixes.limit_hit) == ((), 3, True)
+
+
+def test_a_second_candidate_of_one_kind_is_not_replayed():
+    problem = Table((A,), (B,), (LABEL,))
+    search(problem, SearchLimits(max_per_kind=1))
+    assert problem.replayed == [((A,), 0), ((LABEL,), 0)]
+
+
+def test_only_minimal_drops_a_fix_that_contains_a_later_one():
+    fixes = search(Table((A, B), (A,)), SearchLimits(only_minimal=True))
+    assert edits(fixes.items) == [(A,)]
