@@ -69,7 +69,9 @@ def run(*arguments: str) -> None:
 def needed(name: str = "kschedx", found: frozenset[str] = frozenset()) -> frozenset[str]:
     """The packages that kschedx imports, and theirs."""
     found |= {name}
-    for requirement in map(Requirement, distribution(name).requires or []):
+    # The installed metadata of kschedx may be older than pyproject.toml.
+    declared = PROJECT["dependencies"] if name == "kschedx" else distribution(name).requires
+    for requirement in map(Requirement, declared or []):
         other = canonicalize_name(requirement.name)
         wanted = requirement.marker is None or requirement.marker.evaluate(OLDEST)
         if wanted and other not in found | UNUSED:
