@@ -1,4 +1,4 @@
-"""Where the process starts, for `kschedx` and for `python -m kschedx`."""
+"""The entry point of `kschedx` and of `python -m kschedx`."""
 
 import os
 import sys
@@ -8,7 +8,7 @@ from kschedx import __version__
 
 
 def main() -> None:
-    """Run the command line. `--version` alone does not wait for typer to load."""
+    """Run the command line. A lone `--version` is answered without loading typer."""
     if sys.argv[1:] == ["--version"]:
         with suppress(OSError):  # the usual way reports it
             os.write(1, f"kschedx {__version__}\n".encode())

@@ -1,1 +1,1 @@
-"""CEL, the language of device selectors, as Kubernetes evaluates it. Knows nothing of scheduling."""
+"""CEL, the language of device selectors, as Kubernetes evaluates it, without any scheduling."""

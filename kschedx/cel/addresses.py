@@ -1,4 +1,4 @@
-"""IP addresses, networks, URLs and named formats.
+"""CEL functions for IP addresses, networks, URLs and named formats.
 
 Upstream: apiserver pkg/cel/library/ip.go, cidr.go, urls.go, format.go (v0.35.4).
 Differences: errors do not say what is wrong with a text. Unusual URLs, formats other than those of

@@ -1,4 +1,4 @@
-"""Operators, and conversions between types.
+"""CEL's operators and type conversions.
 
 Upstream: cel-go common/stdlib/standard.go, common/types (v0.26.0).
 Differences: hexadecimal texts are no numbers for double().
@@ -34,7 +34,7 @@ _FLOAT: Final = re.compile(
 _TRUE: Final = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE: Final = ("0", "f", "F", "FALSE", "false", "False")
 _RECEIVERS: Final = (str, Duration, Timestamp)
-"""Values that know methods: their error does not name the operator."""
+"""Types with methods. Their "no such overload" error does not name the operator."""
 _NUMBERS: Final = (int, Uint, float)
 _TAKES: Final[dict[str, tuple[type, ...]]] = {
     "_+_": (*_NUMBERS, str, bytes, list, Duration, Timestamp),
@@ -54,7 +54,7 @@ _TAKES: Final[dict[str, tuple[type, ...]]] = {
 
 
 def check_first(function: str, value: object) -> None:
-    """Raises EvaluationError if upstream's operator does not begin with such a value."""
+    """Raise EvaluationError if the operator does not accept this value as its first operand."""
     kinds = _TAKES.get(function)
     if kinds is None or type(value) in kinds or (dict in kinds and isinstance(value, dict)):
         return
@@ -73,7 +73,7 @@ def _in_range(number: int, kind: type) -> object:
 
 
 def _divided(a: int, b: int) -> int:
-    """Rounded towards zero, as in Go."""
+    """Divide two integers and round towards zero, as Go does."""
     if b == 0:
         raise EvaluationError("division by zero")
     return abs(a) // abs(b) * (1 if (a < 0) is (b < 0) else -1)
@@ -181,7 +181,7 @@ UNARY: Final[dict[str, Callable[[object], object]]] = {"-_": _negated, "!_": _op
 
 
 def convert(value: object, to: str) -> object:
-    """The value as another type, as with int("5"). Raises EvaluationError."""
+    """Convert a value to another CEL type, as int("5") does. Raises EvaluationError."""
     if type_name(value) == to:
         return value
     result = _converted(value, to)
@@ -191,7 +191,7 @@ def convert(value: object, to: str) -> object:
 
 
 def _converted(value: object, to: str) -> object:
-    """None if there is no such conversion."""
+    """Convert a value to another CEL type, or return None if there is no such conversion."""
     if to == "string":
         return _text(value)
     if isinstance(value, str):

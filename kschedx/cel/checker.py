@@ -1,4 +1,4 @@
-"""Find the type of each part and the functions that can be meant, or the mistakes.
+"""The type checker, which finds each node's type, each call's overloads, and type errors.
 
 Upstream: cel-go checker/checker.go, cel/validator.go (v0.26.0).
 Differences: none.
@@ -49,17 +49,17 @@ _OPTIONAL: Final = "optional_type"
 
 @dataclass(slots=True)
 class Checked:
-    """What the checker found out."""
+    """The result of type checking an expression."""
 
     types: dict[Node, Type] = field(default_factory=dict)
     overloads: dict[Node, tuple[Overload, ...]] = field(default_factory=dict)
     qualified: dict[Node, str] = field(default_factory=dict)
-    """Selections that are in truth one name with dots."""
+    """Field selections that are really one qualified name, such as `a.b.c`, with that name."""
     mistakes: list[Mistake] = field(default_factory=list)
 
 
 class Checker:
-    """Checks one expression."""
+    """The type checker for one expression."""
 
     def __init__(self, attribute: Type, minor: int) -> None:
         attributes = Type("map", (STRING, Type("map", (STRING, attribute))))
@@ -87,7 +87,7 @@ class Checker:
         return ERROR
 
     def visit(self, node: Node, names: dict[str, Type]) -> Type:
-        """The type of a part, which is remembered: macros use some parts twice."""
+        """Return a node's type. It is cached, because macros use some nodes twice."""
         if node not in self.found.types:
             self.found.types[node] = self.type_of(node, names)
         return self.found.types[node]
@@ -189,7 +189,7 @@ class Checker:
         return result
 
     def joined(self, before: Type | None, kind: Type) -> Type:
-        """The type of list items or map entries so far."""
+        """Return the common type of the earlier items of a list or map and the next item."""
         if before is None:
             return kind
         return more_general(before, kind) if self.bindings.accept((kind,), (before,)) else DYN
@@ -247,7 +247,7 @@ class Checker:
         return self.bindings.resolved(self.visit(node.result, outer))
 
     def literals(self, node: Node, *, in_format: bool) -> None:
-        """Mistakes that upstream looks for after the types are known."""
+        """Report invalid patterns and format strings, and list or map literals of mixed types."""
         types = self.found.types
         match node:
             case Call(function="matches", args=(Literal(value=str() as pattern) as arg, *_)):
@@ -267,7 +267,7 @@ class Checker:
             self.literals(part, in_format=in_format)
 
     def format(self, node: Node, text: str, items: tuple[Node, ...]) -> None:
-        """Mistakes in the use of "%s".format([value])."""
+        """Report errors in a call such as `"%s".format([value])`."""
         letters = strings.clauses(text)
         for letter, item in zip(letters, items, strict=False):
             for part in self.members(item) if letter == "s" else [item]:
@@ -283,7 +283,7 @@ class Checker:
             self.mistake(node, f"{problem} (expected {len(letters)}, got {len(items)})")
 
     def members(self, node: Node) -> list[Node]:
-        """The node, and all that it lists."""
+        """Return the node and, if it is a list or map literal, all nodes nested in it."""
         inner = parts(node) if isinstance(node, ListOf | MapOf) else ()
         return [node, *(each for part in inner for each in self.members(part))]
 
@@ -299,7 +299,7 @@ def _undeclared(name: str) -> str:
 
 
 def _dotted(node: Node) -> str:
-    """ "a.b.c" if the node is nothing but names and dots."""
+    """Return "a.b.c" if the node consists only of names and dots, else ""."""
     if isinstance(node, Name):
         return node.name
     if isinstance(node, Select) and not node.test:
@@ -309,7 +309,7 @@ def _dotted(node: Node) -> str:
 
 
 def parts(node: Node) -> tuple[Node, ...]:
-    """The parts of a node, in the order of the text."""
+    """Return the children of a node in source order."""
     match node:
         case Select():
             return (node.operand,)

@@ -1,4 +1,4 @@
-"""What a call costs when it runs. An expression may cost a million.
+"""The run-time cost of CEL calls. The limit for one evaluation is one million.
 
 Upstream: apiserver pkg/cel/library/cost.go (v0.35.4); cel-go interpreter/runtimecost.go,
 ext/lists.go, ext/sets.go (v0.26.0).
@@ -44,7 +44,7 @@ _TEXTS: Final = frozenset((Type("string"), Type("bytes")))
 
 
 class Meter:
-    """Counts the cost of one evaluation."""
+    """A counter for the cost of one evaluation."""
 
     __slots__ = ("cost",)
 
@@ -58,7 +58,7 @@ class Meter:
 
 
 def _read(length: int, times: int = 1) -> int:
-    """The cost to go through a text."""
+    """Return the cost of scanning a string of this length."""
     return math.ceil(length * times * 0.1)
 
 
@@ -79,14 +79,14 @@ def _traversal(value: object) -> int:
 
 
 def _compared(values: list[object]) -> int:
-    """The cost to compare a list with itself, as sorting may have to."""
+    """Return the cost of comparing all pairs of items in a list, the worst case of a sort."""
     items = values[-1] if isinstance(values[-1], list) else []
     factor = 2.1 if items and isinstance(items[0], str | bytes) else 2.0
     return int(len(items) ** 2 * factor) + 1 + LIST
 
 
 def call_cost(function: str, overloads: tuple[Overload, ...], values: list[object]) -> int:
-    """The cost of a call with these values. That of join() depends on its result: see `joined`."""
+    """Return the cost of a call with these arguments. The cost of join() is computed separately."""
     sizes = [_size(value) for value in values]
     if function == "join":
         return 0
@@ -123,7 +123,7 @@ def _new_list(function: str, size: int, values: list[object]) -> int:
 
 
 def _by_type(function: str, overloads: tuple[Overload, ...], sizes: list[int]) -> int:
-    """The cost of functions that is known only if the types are."""
+    """Return the cost of a call whose cost depends on the overload; 1 if that is ambiguous."""
     if len(overloads) != 1:
         return 1
     first = overloads[0].args[0] if overloads[0].args else None
@@ -146,5 +146,5 @@ def _by_type(function: str, overloads: tuple[Overload, ...], sizes: list[int]) -
 
 
 def joined(result: object) -> int:
-    """The cost of join(), which depends on its result."""
+    """Return the cost of join(), which depends on its result."""
     return _read(_size(result), 2)

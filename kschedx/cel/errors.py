@@ -1,14 +1,14 @@
-"""The ways in which an expression can fail. str() is upstream's text, letter by letter."""
+"""The errors of CEL expressions. Unless stated otherwise, str() is exactly upstream's text."""
 
 from __future__ import annotations
 
 
 class CelError(Exception):
-    """An expression that yields neither true nor false."""
+    """Base class of the errors of an expression that yields neither true nor false."""
 
 
 class CompileError(CelError):
-    """The expression is not valid: the claim or class cannot be used."""
+    """The expression is invalid, so the claim or class cannot be used."""
 
 
 class EvaluationError(CelError):
@@ -16,7 +16,7 @@ class EvaluationError(CelError):
 
 
 def with_hint(error: str) -> str:
-    """The text of an EvaluationError as kube-scheduler has it since 1.37."""
+    """Add the hint that kube-scheduler 1.37 and later append to a "no such key" error."""
     if "no such key:" not in error:
         return error
     return (
@@ -26,15 +26,18 @@ def with_hint(error: str) -> str:
 
 
 class StoppedError(CelError):
-    """The evaluation was stopped. No && or || can make up for it; it never leaves this package."""
+    """The evaluation was aborted, and `&&` or `||` cannot ignore that. Internal to this package."""
 
 
 class NotEvaluatedError(CelError):
-    """kschedx cannot tell what the scheduler would say. The text says why, in kschedx's words."""
+    """The expression is beyond what kschedx can evaluate.
+
+    The text is kschedx's own, and says why.
+    """
 
 
 class Mistake(Exception):  # noqa: N818 - it never leaves this package
-    """A compile error at one place of the text."""
+    """A compile error at one position in the expression."""
 
     def __init__(self, at: int, problem: str) -> None:
         super().__init__(problem)

@@ -1,4 +1,4 @@
-"""Turn a checked tree into Python functions that yield its value.
+"""The evaluator, which turns a type-checked syntax tree into Python functions.
 
 Upstream: cel-go interpreter/planner.go, interpretable.go, attributes.go, decorators.go (v0.26.0).
 Differences: none.
@@ -35,11 +35,14 @@ _NEEDS_LIST: Final = frozenset(("sort", "@sortByAssociatedKeys", "distinct"))
 _NO_LIST: Final = (
     "internal error: interface conversion: *types.Err is not traits.Lister: missing method Add"
 )
-"""What upstream says if the list to sort cannot be made: it crashes while it counts the cost."""
+"""Upstream's error if the list to sort fails to evaluate.
+
+Upstream panics while it counts the cost.
+"""
 
 
 class Scope:
-    """The variables of a part of the expression, and the cost so far."""
+    """The variables that a subexpression can see, and the cost of the evaluation so far."""
 
     __slots__ = ("meter", "names")
 
@@ -52,7 +55,7 @@ Run = Callable[[Scope], object]
 
 
 class _Key(NamedTuple):
-    """One step from a value to a value in it."""
+    """One field selection or index in a path such as `a.b[c]`."""
 
     key: Run
     optional: bool
@@ -60,14 +63,14 @@ class _Key(NamedTuple):
 
 
 class _Later(NamedTuple):
-    """A variable whose value is found when it is first read."""
+    """A variable that is evaluated when it is first read."""
 
     value: Run
     scope: Scope
 
 
 def evaluate(function: Run, names: dict[str, object]) -> object:
-    """The value of an expression. Raises EvaluationError, StoppedError, NotEvaluatedError."""
+    """Evaluate a planned expression. Raises EvaluationError, StoppedError, NotEvaluatedError."""
     return function(Scope(names, Meter()))
 
 
@@ -89,7 +92,7 @@ def _always(value: object) -> Run:
 
 
 def _look_up(value: object, key: object) -> tuple[object, ...]:
-    """What a value holds under a key, in a tuple; or an empty one."""
+    """Return a tuple with the item of a map or list at this key, or () if there is none."""
     if isinstance(value, dict):
         return find(value, key) or (({},) if isinstance(value, Defaults) else ())
     if isinstance(value, list):
@@ -101,7 +104,7 @@ def _look_up(value: object, key: object) -> tuple[object, ...]:
 
 
 class Planner:
-    """Makes the functions for one tree."""
+    """A builder of the Python functions that evaluate one syntax tree."""
 
     def __init__(self, checked: Checked) -> None:
         self.checked = checked
@@ -135,7 +138,10 @@ class Planner:
         return attribute
 
     def constant(self, node: Node) -> tuple[object] | None:
-        """The value of a part that needs no device. An empty list or map is made anew each time."""
+        """Return a tuple with the value of a constant node, or None.
+
+        Empty lists and maps do not count as constants.
+        """
         if isinstance(node, Literal):
             return (node.value,)
         if self.variable(node) in VARIABLES and self.checked.types[node].name == "type":
@@ -157,7 +163,7 @@ class Planner:
         return None
 
     def now(self, work: Callable[[], object]) -> object:
-        """Work that upstream does before any device is seen."""
+        """Run `work` at compile time, as upstream does. A failure becomes a CompileError."""
         try:
             return work()
         except (EvaluationError, regex.PatternError) as error:
@@ -167,7 +173,7 @@ class Planner:
         return isinstance(node, Select) and node.test
 
     def is_choice(self, node: Node) -> bool:
-        """Whether this is `a ? b : c`, or something in its result."""
+        """Return whether the node is `a ? b : c`, or selects from the result of one."""
         while isinstance(node, Select) or (isinstance(node, Call) and node.function in _INDEXES):
             if node in self.checked.qualified:
                 return False
@@ -175,13 +181,13 @@ class Planner:
         return isinstance(node, Call) and node.function == tree.IF
 
     def variable(self, node: Node) -> str | None:
-        """The name of the variable or type that a part is."""
+        """Return the name of the variable or type that the node refers to, or None."""
         if isinstance(node, Name):
             return node.name
         return self.checked.qualified.get(node) if isinstance(node, Select) else None
 
     def resolve(self, node: Node) -> Run:
-        """As `plan`, but variables and what they hold do not cost the step to the variable."""
+        """Plan a variable or a path into one, without the cost of reading the variable."""
         name = self.variable(node)
         if name is not None:
             return lambda scope: _read(scope, name)
@@ -310,7 +316,7 @@ class Planner:
         return _applied(function, overloads, args, texts_only=bool(pattern))
 
     def grows(self, node: Call) -> bool:
-        """Whether a macro adds to its own list, which nobody else can see yet."""
+        """Return whether the call appends to a macro's accumulator, which is safe in place."""
         first = node.args[0] if node.args else None
         is_total = isinstance(first, Name) and first.name == tree.TOTAL
         return node.function == "_+_" and is_total and isinstance(node.args[1], ListOf)
@@ -371,7 +377,10 @@ def _applied(
 
 
 def _values(args: list[Run], scope: Scope) -> tuple[list[object], EvaluationError | None]:
-    """The arguments, and the first error. Upstream pays for the second one even then."""
+    """Evaluate the arguments of a call, and return their values and the first error.
+
+    As upstream does, a call with two arguments evaluates both even if the first fails.
+    """
     values: list[object] = []
     problem = None
     for arg in args:
@@ -387,7 +396,7 @@ def _values(args: list[Run], scope: Scope) -> tuple[list[object], EvaluationErro
 
 
 def _work(function: str, overloads: tuple[Overload, ...]) -> Callable[..., object]:
-    """What a function does with the values of its arguments."""
+    """Return the Python function that implements a CEL function or operator."""
     if function in BINARY:
         return BINARY[function]
     if function in UNARY:
@@ -402,7 +411,7 @@ def _work(function: str, overloads: tuple[Overload, ...]) -> Callable[..., objec
 
 
 def _logic(terms: list[Run], *, decisive: bool) -> Run:
-    """&& and ||: one decisive value makes up for all errors."""
+    """Return a function for `&&` or `||`. One decisive operand overrides errors in the others."""
 
     def decide(scope: Scope) -> object:
         problem = None
@@ -424,7 +433,7 @@ def _logic(terms: list[Run], *, decisive: bool) -> Run:
 
 
 def _not_false(arg: Run) -> Run:
-    """Whether a loop goes on: an error so far does not end it."""
+    """Return a function for a loop's condition, which treats an error as true."""
 
     def test(scope: Scope) -> object:
         try:

@@ -1,4 +1,4 @@
-"""Which part of an expression decided, and with which values."""
+"""Finds the part of an expression that decided its result, and the values that it read."""
 
 from __future__ import annotations
 
@@ -12,27 +12,27 @@ from kschedx.cel.values import Optional, Quantity, Semver, go, show
 
 
 class Reading(Record):
-    """A value that an expression read: `device.attributes["gpu.example.com"].model` was "T4"."""
+    """A value that an expression read from a device, such as "T4" for the attribute `model`."""
 
     source: str
-    """The text of the expression that was read, as the user wrote it."""
+    """The subexpression that read the value, as the user wrote it."""
     value: str | None
-    """The value as CEL writes it ("T4" with its quotes, 81559Mi); None: the device has no such."""
+    """The value in CEL syntax, such as "T4" with its quotes. None if the device lacks it."""
 
 
 class Decision(Record):
-    """The smallest part of a selector that decided about a device."""
+    """The smallest part of a selector that decided whether a device matches."""
 
     part: str
-    """Its text, as the user wrote it."""
+    """The text of the subexpression, as the user wrote it."""
     result: bool | None
-    """None: the part failed with `error`."""
+    """The result of the subexpression, or None if it failed with `error`."""
     error: str = ""
     readings: tuple[Reading, ...] = ()
 
 
 def decide(text: str, node: Node, plan: Planner, names: dict[str, object]) -> Decision:
-    """Go down from the whole expression to the part that decided."""
+    """Find the smallest subexpression that decided the result of the whole expression."""
     explainer = _Explainer(text, plan, dict(names))
     part = explainer.deciding(node)
     result, error = explainer.outcome(part)
@@ -48,7 +48,7 @@ class _Explainer:
         self.names = names
 
     def outcome(self, node: Node) -> tuple[object, str]:
-        """The value of a part, or why it has none."""
+        """Return the value of a node and "", or None and the error text."""
         try:
             return evaluate(self.plan.plan(node), self.names), ""
         except (CelError, RecursionError) as error:
@@ -79,7 +79,7 @@ class _Explainer:
         return node
 
     def readings(self, node: Node) -> list[Reading]:
-        """What the part reads of the device, each with the longest path."""
+        """Return the values that a node reads from the device, each with its full path."""
         if self.is_path(node):
             return [Reading(self.text[node.place.start : node.place.end], self.shown(node))]
         return [reading for part in parts(node) for reading in self.readings(part)]

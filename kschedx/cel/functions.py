@@ -1,4 +1,4 @@
-"""The functions of Kubernetes' CEL environment: which types they take, and what they do.
+"""The signatures and implementations of the functions in Kubernetes' CEL environment.
 
 Upstream: apiserver pkg/cel/environment/base.go, pkg/cel/library (v0.35.4); cel-go
 common/stdlib/standard.go, cel/library.go, ext/strings.go, ext/lists.go, ext/sets.go (v0.26.0).
@@ -31,16 +31,16 @@ _Run = Callable[..., object]
 
 
 class Overload(Record):
-    """One way to call a function."""
+    """One signature of a function, with its implementation."""
 
     method: bool
     args: tuple[Type, ...]
-    """For a method, the first is the value that it belongs to."""
+    """The types of the arguments. For a method, the first is the receiver."""
     result: Type
     run: _Run | None
 
     def takes(self, values: list[object]) -> bool:
-        """Whether the values are of these types. What a list or map holds does not count."""
+        """Return whether the values have this overload's types, ignoring item types."""
         return len(values) == len(self.args) and all(
             kind.variable or is_dynamic(kind) or kind.name == type_name(value)
             for kind, value in zip(self.args, values, strict=True)
@@ -52,7 +52,10 @@ _ORDERED: Final = ["int", "uint", "double", "bool", "duration", "timestamp", "st
 
 
 def _table(*rows: tuple[str, _Run | None]) -> dict[str, tuple[Overload, ...]]:
-    """Rows such as "join(list(string); string) string": a semicolon marks a method."""
+    """Parse signatures into a table of overloads.
+
+    In "join(list(string); string) string", the semicolon marks a method.
+    """
     table: dict[str, tuple[Overload, ...]] = {}
     for signatures, run in rows:
         for signature in signatures.split(" | "):
@@ -66,7 +69,7 @@ def _table(*rows: tuple[str, _Run | None]) -> dict[str, tuple[Overload, ...]]:
 
 
 def _each(signature: str, types: list[str]) -> str:
-    """The signature for each of these types in place of X."""
+    """Repeat the signature once for each type, with that type in place of X."""
     return " | ".join(signature.replace("X", each) for each in types)
 
 
@@ -258,13 +261,13 @@ FUNCTIONS: Final = _table(
 
 
 SINCE: Final = {"includes": 36}
-"""Functions that older minor releases do not have."""
+"""The first minor release that has a function, for functions that older releases lack."""
 _UNGUARDED: Final = frozenset(("contains", "startsWith", "endsWith", "matches"))
-"""Functions whose error does not name them."""
+"""Functions whose "no such overload" error does not name the function."""
 
 
 def run(function: str, overloads: tuple[Overload, ...], values: list[object]) -> object:
-    """The result of a function other than an operator. Raises EvaluationError."""
+    """Call the overload that accepts the values. Not for operators. Raises EvaluationError."""
     for overload in overloads:
         if overload.takes(values):
             if overload.run is None:

@@ -1,4 +1,4 @@
-"""Functions of lists, sets and maps.
+"""CEL functions for lists, sets and maps.
 
 Upstream: apiserver pkg/cel/library/lists.go (v0.37.3); cel-go ext/lists.go, ext/sets.go,
 ext/comprehensions.go (v0.26.0).
@@ -140,7 +140,7 @@ def same_set(a: list[object], b: list[object]) -> bool:
 
 
 def insert(target: dict[object, object], *entry: object) -> dict[object, object]:
-    """Adds an entry, or all of a map, to the map that a macro builds."""
+    """Add one entry, or all entries of another map, to the map that a macro builds."""
     new = entry[0] if len(entry) == 1 else {entry[0]: entry[1]}
     for key, value in new.items() if isinstance(new, dict) else ():
         if find(target, key):
@@ -150,7 +150,7 @@ def insert(target: dict[object, object], *entry: object) -> dict[object, object]
 
 
 def unless_zero(value: object) -> Optional:
-    """`optional.ofNonZeroValue(x)`."""
+    """Implement `optional.ofNonZeroValue(x)`, which is empty for a zero value."""
     zero = value is None or (
         isinstance(value, int | float | str | bytes | list | dict) and not value
     )

@@ -1,4 +1,4 @@
-"""Macros, written out as folds, presence tests and calls.
+"""Expands CEL macros into folds, presence tests and calls.
 
 Upstream: cel-go parser/macro.go, ext/comprehensions.go, ext/bindings.go, ext/lists.go,
 cel/library.go (v0.26.0).
@@ -18,7 +18,7 @@ _TO_SORT: Final = "@sorted"
 
 
 def expanded(call: Call) -> Node:
-    """The call, or what it stands for if it is a macro. Raises Mistake."""
+    """Expand a call if it is a macro, else return it unchanged. Raises Mistake."""
     target, args = call.target, call.args
     if target is None:
         return _has(call) if (call.function, len(args)) == ("has", 1) else call
@@ -47,14 +47,14 @@ def _has(call: Call) -> Node:
 
 
 def _bound(place: Place, name: str, value: Node, result: Node) -> Node:
-    """Cel.bind: a fold over nothing, whose first total is the value."""
+    """Expand `cel.bind` into a fold over an empty list, whose accumulator is the bound value."""
     nothing = ListOf(place, ())
     never = Literal(place, value=False)
     return Fold(place, nothing, "#unused", "", name, value, never, Name(place, name), result)
 
 
 class _Loop:
-    """A macro with one variable, or two if it has one argument more than `others` + 1."""
+    """A builder for the fold of a macro with one or two loop variables."""
 
     def __init__(self, call: Call, target: Node, *, two: bool) -> None:
         self.place = call.place
@@ -88,7 +88,7 @@ class _Loop:
         )
 
     def collected(self, start: Node, step: Node, only_if: Node | None) -> Node:
-        """A fold whose total grows by each step, or by those for which `only_if` is true."""
+        """Return a fold that applies `step` to each item, skipping items that fail `only_if`."""
         if only_if is not None:
             step = self.call(tree.IF, only_if, step, self.total)
         return self.fold(start, self.literal(value=True), step)

@@ -1,4 +1,4 @@
-"""Text to tree.
+"""The parser, which turns a CEL expression into a syntax tree.
 
 Upstream: cel-go parser/gen/CEL.g4, parser/parser.go, parser/unescape.go (v0.26.0).
 Differences: stops at the first misplaced word, and does not always list all that could stand there.
@@ -38,7 +38,7 @@ _ESCAPE: Final = re.compile(
 _CONTROL: Final = dict(zip("abfnrtv", "\a\b\f\n\r\t\v", strict=True))
 _LEVELS: Final = (("==", "!=", "<", "<=", ">", ">=", "in"), ("+", "-"), ("*", "/", "%"))
 _LONG: Final = 99
-"""More digits than any number has."""
+"""A number of digits that no valid number reaches."""
 _CONSTANTS: Final = {"true": True, "false": False, "null": None}
 _RESERVED: Final = frozenset(
     [
@@ -75,7 +75,7 @@ class _Token(NamedTuple):
 
 
 def parse(text: str, mistakes: list[Mistake]) -> Node | None:
-    """The tree of an expression; or None, and what is wrong with it is added to the list."""
+    """Parse an expression. If it is invalid, add the errors to `mistakes` and return None."""
     tokens = _tokens(text, mistakes)
     try:
         node = _Parser(tokens).everything()
@@ -109,7 +109,7 @@ class _Parser:
         return self.tokens[self.next]
 
     def take(self, *operators: str) -> _Token | None:
-        """The next token, if it is one of these operators."""
+        """Consume and return the next token if it is one of these operators, else return None."""
         token = self.token
         if token.kind != "operator" or token.text not in operators:
             return None
@@ -130,7 +130,7 @@ class _Parser:
         return Mistake(token.start, f"Syntax error: {problem}")
 
     def place(self, first: int, at: int) -> Place:
-        """The text from token number `first` to the last one that was read."""
+        """Return the source range from token number `first` to the last consumed token."""
         return Place(at, self.tokens[first].start, self.tokens[self.next - 1].end)
 
     def everything(self) -> Node:

@@ -1,4 +1,4 @@
-"""Devices of a ResourceSlice as selectors see them."""
+"""Converts the devices of a ResourceSlice into the form that selectors evaluate."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from kschedx.cel.selector import Device, Version
 
 
 def selectable(driver: str, device: PublishedDevice) -> Device:
-    """What a selector can see of a device of this driver."""
+    """Convert a device of this driver into the form that selectors evaluate."""
     return Device(
         driver=driver,
         attributes={name: attribute_value(each) for name, each in device.attributes.items()},
@@ -18,7 +18,7 @@ def selectable(driver: str, device: PublishedDevice) -> Device:
 
 
 def attribute_value(attribute: DeviceAttribute) -> bool | int | str | Version | None:
-    """None for lists, and for kinds that the scheduler does not know."""
+    """Return an attribute's value, or None for a list or a type unknown to the scheduler."""
     if attribute.version_value is not None:
         return Version(attribute.version_value)
     if attribute.string_value is not None:

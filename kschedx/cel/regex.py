@@ -19,9 +19,9 @@ _MAX_SIZE: Final = 50_000
 """Maximum length of a pattern, also with its repetitions written out."""
 _MAX_REPEATS: Final = 1000
 _MAX_DEPTH: Final = 249
-"""Maximum depth of groups. Go rejects a syntax tree of 1,000 levels; a group adds up to 4."""
+"""Maximum nesting of groups. Go allows 1,000 levels in a syntax tree, and a group adds up to 4."""
 _MAX_STEPS: Final = 500_000_000
-"""Maximum of instructions times bytes of text, which bounds the work of RE2."""
+"""Maximum work for one search, as the size of the program times the bytes of the text."""
 _TOO_LARGE: Final = "a regular expression is too large for kschedx"
 _MISSING_PARENTHESIS: Final = "missing closing )"
 _INVALID_RANGE: Final = "invalid character class range"
@@ -49,7 +49,7 @@ _TOKEN: Final = r"""(?sax)
     | (?P<close> \) )
     | .
 """
-"""One token of a pattern. A class in brackets and a quoted text are one token each."""
+"""Matches one token of a pattern. A class in brackets and a quoted text are one token each."""
 _INVALID_IN_GO: Final = {
     "escape": "invalid escape sequence",
     "name": "invalid named capture",
@@ -100,7 +100,7 @@ def _check_go_syntax(tokens: Iterable[re.Match[str]]) -> None:
 
 
 def _bounds(count: re.Match[str]) -> tuple[int, int]:
-    """Return the numbers of a repetition such as `{2,5}`. Five digits show that one is too large."""
+    """Return the minimum and maximum of a repetition such as `{2,5}`, each cut to five digits."""
     return int(count["min"][:5]), int((count["max"] or count["min"])[:5])
 
 
@@ -147,7 +147,7 @@ def _problem_of(pattern: str) -> str | None:
 
 
 def _compile_with_re2(pattern: str, *, only_parse: bool) -> Any:
-    """Return the program; None if it is too large, or with `only_parse`. Raises PatternError."""
+    """Compile a pattern, or raise PatternError. Return None if it is too large or only parsed."""
     try:
         import re2
     except ImportError as error:  # the single file on a system that is too old for it

@@ -1,4 +1,4 @@
-"""Device selectors: compile an expression once, then ask it about devices.
+"""Device selectors, which are compiled once and then evaluated for many devices.
 
     selector = compile_selector("device.driver == 'gpu.example.com'", minor=35)
     selector.matches(device)     # True, False, or raises EvaluationError
@@ -30,7 +30,7 @@ if TYPE_CHECKING:  # the compiler loads slowly, and most clusters have no select
     from kschedx.cel.tree import Node
 
 _DYNAMIC_ATTRIBUTES: Final = 37
-"""Since this minor release attributes can be lists, to the type checker at least."""
+"""The first minor release whose type checker allows attributes to be lists."""
 _NO_BOOL: Final = {
     "string": "unsupported native conversion from string to 'bool'",
     "int": "unsupported type conversion from 'int' to bool",
@@ -48,21 +48,21 @@ class Version(Record):
 
 
 class Device(Record, dict=True):
-    """What a selector can see of a device. Make it once per device; it remembers its CEL form.
+    """A device as selectors see it. Create it once per device, because it caches its CEL value.
 
     Names of attributes and capacities may lack a domain: they then belong to the driver's.
     """
 
     driver: str
     attributes: Mapping[str, bool | int | str | Version | None] = field(default_factory=dict)
-    """None: the attribute has no value of a kind that the scheduler supports."""
+    """The attributes by name. A value is None if the scheduler does not support its type."""
     capacity: Mapping[str, str] = field(default_factory=dict)
-    """Quantities as the ResourceSlice has them."""
+    """The capacities by name, as quantity strings from the ResourceSlice."""
     allow_multiple_allocations: bool = False
 
     @cached_property
     def names(self) -> dict[str, object]:
-        """The variables of an expression. Raises EvaluationError."""
+        """The CEL variables for this device. Raises EvaluationError for an invalid value."""
         attributes = {name: _attribute(name, each) for name, each in self.attributes.items()}
         capacity = {name: Quantity.parsed(each) for name, each in self.capacity.items()}
         return {
@@ -95,7 +95,7 @@ def _attribute(name: str, value: bool | int | str | Version | None) -> object:  
 
 
 class Selector(Record, eq=False):
-    """A compiled expression."""
+    """A compiled device selector."""
 
     expression: str
     _tree: Node
@@ -103,7 +103,7 @@ class Selector(Record, eq=False):
     _plan: Planner
 
     def matches(self, device: Device) -> bool:
-        """Whether the device matches. Raises EvaluationError with the scheduler's text.
+        """Return whether the device matches. Raises EvaluationError with the scheduler's text.
 
         Raises NotEvaluatedError if kschedx cannot tell.
         """
@@ -120,7 +120,7 @@ class Selector(Record, eq=False):
         raise EvaluationError(f"CEL result of type {kind} could not be converted to bool: {reason}")
 
     def decided_by(self, device: Device) -> Decision:
-        """Why the device matches, does not match, or why the expression fails. Never raises."""
+        """Explain why the device matches or not, or why the expression fails. Never raises."""
         from kschedx.cel.explain import Decision, decide
 
         try:
@@ -132,7 +132,7 @@ class Selector(Record, eq=False):
 
 @lru_cache(maxsize=4096)
 def compile_selector(expression: str, minor: int) -> Selector:
-    """The expression as kube-scheduler 1.<minor> compiles it. Remembers earlier results.
+    """Compile an expression as kube-scheduler 1.<minor> does. Results are cached.
 
     Raises CompileError with the scheduler's text, NotEvaluatedError if kschedx cannot tell.
     """
@@ -160,7 +160,7 @@ def compile_selector(expression: str, minor: int) -> Selector:
 
 
 def _listed(expression: str, mistakes: list[Mistake]) -> str:
-    """All mistakes in the order of the text, each with its line and a mark below it."""
+    """Format compile errors in source order, each with its line and a caret below it."""
     lines = []
     for mistake in sorted(mistakes, key=lambda each: each.at):
         before = expression[: mistake.at]

@@ -1,4 +1,4 @@
-"""Functions of texts.
+"""CEL functions for strings.
 
 Upstream: cel-go ext/strings.go, ext/formatting.go (v0.26.0); apiserver pkg/cel/library/regex.go.
 Differences: format() does not write %e; a text of more than ten million characters ends the
@@ -143,7 +143,7 @@ def quote(text: str) -> str:
 
 
 def formatted(text: str, values: list[object]) -> str:
-    """ "%s has %d".format([a, b])."""
+    """Implement `format()`, as in `"%s has %d".format([a, b])`."""
     waiting = iter(values)
     used = 0
 
@@ -184,12 +184,12 @@ _CLAUSES: Final[dict[str, tuple[tuple[str, ...], str]]] = {
 
 
 def clauses(text: str) -> list[str]:
-    """The letters of "%s" and the like, in their order."""
+    """Return the verbs of a format string in order, such as "s" for "%s"."""
     return [match[2] for match in _CLAUSE.finditer(text) if match[0] != "%%"]
 
 
 def unfit(letter: str, kind: str) -> str:
-    """Why a type cannot be written with %<letter>, or ""."""
+    """Return the error for formatting this type with %<letter>, or "" if that is allowed."""
     if not letter:
         return "unexpected end of string"
     if letter.lower() not in _CLAUSES or letter in "DBOFES":
@@ -213,7 +213,7 @@ def _clause(value: object, letter: str, precision: str | None) -> str:
 
 
 def _string(value: object) -> str:
-    """A value as %s writes it."""
+    """Format a value as %s does."""
     if value is None:
         return "null"
     if isinstance(value, list):
@@ -239,7 +239,7 @@ _MEMBERS: Final[dict[type, Callable[[str], str]]] = {
 
 
 def _member(value: object) -> str:
-    """A value in a list or map, as %s writes it."""
+    """Format an item of a list or map as %s does."""
     if isinstance(value, float):
         return f"{value:.6f}"
     wrapped = _MEMBERS.get(type(value), str)

@@ -1,4 +1,4 @@
-"""Durations and timestamps.
+"""CEL's durations and timestamps.
 
 Upstream: cel-go common/types/duration.go, timestamp.go, overflow.go (v0.26.0); Go time.ParseDuration.
 Differences: a timestamp forgets its time zone; functions with a time zone are not evaluated.
@@ -37,7 +37,7 @@ _LAST: Final = 253402300800 * _SECOND
 
 
 def duration(text: str) -> Duration | None:
-    """ "1h30m" as a duration; None if it is none."""
+    """Parse a duration such as "1h30m". Return None if it is invalid."""
     match = _DURATION.fullmatch(text)
     if match is None:
         return None
@@ -54,7 +54,7 @@ def duration(text: str) -> Duration | None:
 
 
 def timestamp(text: str) -> Timestamp | None:
-    """ "2026-01-31T23:59:59Z" as a timestamp; None if it is none."""
+    """Parse a timestamp such as "2026-01-31T23:59:59Z". Return None if it is invalid."""
     match = _TIMESTAMP.fullmatch(text)
     if match is None:
         return None
@@ -74,14 +74,14 @@ def timestamp(text: str) -> Timestamp | None:
 
 
 def in_range(nanoseconds: int) -> Timestamp:
-    """Raises EvaluationError for a time outside of the years 1 to 9999."""
+    """Return a Timestamp. Raises EvaluationError outside of the years 1 to 9999."""
     if not _FIRST <= nanoseconds < _LAST:
         raise EvaluationError("timestamp overflow")
     return Timestamp(nanoseconds)
 
 
 def calculate(function: str, a: Duration | Timestamp, b: Duration | Timestamp) -> object:
-    """The sum or difference. Raises EvaluationError."""
+    """Add or subtract durations and timestamps. Raises EvaluationError."""
     moments = isinstance(a, Timestamp), isinstance(b, Timestamp)
     if function == "_+_" and moments != (True, True):
         total, moment = int(a) + int(b), any(moments)
@@ -97,7 +97,7 @@ def calculate(function: str, a: Duration | Timestamp, b: Duration | Timestamp) -
 
 
 def text(value: Duration | Timestamp) -> str:
-    """As string() writes it: "90s", "2026-01-31T23:59:59Z"."""
+    """Format a value as CEL's string() does, such as "90s" or "2026-01-31T23:59:59Z"."""
     seconds, rest = divmod(abs(int(value)) if isinstance(value, Duration) else int(value), _SECOND)
     fraction = f".{rest:09}".rstrip("0") if rest else ""
     if isinstance(value, Duration):
@@ -114,7 +114,7 @@ def _field(read: Callable[[datetime], int]) -> Callable[[Timestamp], int]:
 
 
 def _unit(nanoseconds: int) -> Callable[[Duration], int]:
-    """A duration in such units, rounded towards zero."""
+    """Return a function that converts a duration to this unit, rounded towards zero."""
     return lambda value: abs(int(value)) // nanoseconds * (-1 if value < 0 else 1)
 
 

@@ -1,4 +1,4 @@
-"""The parts of an expression. Macros are gone: each is a Fold, as cel-go expands it."""
+"""The nodes of a CEL syntax tree. Macros are already expanded, as in cel-go."""
 
 from __future__ import annotations
 
@@ -8,34 +8,34 @@ from kschedx.api.record import Record
 
 
 class Place(NamedTuple):
-    """Where a part stands in the text."""
+    """The position of a node in the expression's text."""
 
     at: int
-    """Where an error about the part points to: its operator, dot or bracket."""
+    """The offset that errors point to, which is the node's operator, dot or bracket."""
     start: int
     end: int
 
 
 class Node(Record, eq=False):
-    """A part of an expression. Two parts are never equal, even if they look alike."""
+    """A node of the syntax tree. Nodes are compared by identity."""
 
     place: Place
 
 
 class Literal(Node, eq=False):
-    """A constant."""
+    """A literal value in an expression, such as 5 or "a"."""
 
     value: object
 
 
 class Name(Node, eq=False):
-    """A variable."""
+    """A reference to a variable or a type."""
 
     name: str
 
 
 class Select(Node, eq=False):
-    """`operand.field`, or the test `has(operand.field)`."""
+    """A field selection `operand.field`, or the presence test `has(operand.field)`."""
 
     operand: Node
     field: str
@@ -43,7 +43,7 @@ class Select(Node, eq=False):
 
 
 class Call(Node, eq=False):
-    """A function, a method of `target`, or an operator such as "_==_"."""
+    """A call of a function, of a method of `target`, or of an operator such as "_==_"."""
 
     function: str
     target: Node | None
@@ -51,14 +51,14 @@ class Call(Node, eq=False):
 
 
 class ListOf(Node, eq=False):
-    """`[a, ?b]`."""
+    """A list literal, such as `[a, ?b]`."""
 
     items: tuple[Node, ...]
     optional: frozenset[int] = frozenset()
 
 
 class Entry(NamedTuple):
-    """`key: value` or `?key: value`."""
+    """An entry of a map literal, `key: value` or `?key: value`."""
 
     key: Node
     value: Node
@@ -66,18 +66,18 @@ class Entry(NamedTuple):
 
 
 class MapOf(Node, eq=False):
-    """`{a: b, ?c: d}`."""
+    """A map literal, such as `{a: b, ?c: d}`."""
 
     entries: tuple[Entry, ...]
 
 
 class Fold(Node, eq=False):
-    """Go through `over`, with `total` as the value so far; every macro that has a loop is one."""
+    """A loop over `over` with the accumulator `total`. Macros with a loop expand to it."""
 
     over: Node
     variable: str
     second: str
-    """The value's variable, if `variable` is the index or key; "" without one."""
+    """The name of the second loop variable, which holds the value; "" if there is only one."""
     total: str
     start: Node
     condition: Node
@@ -94,4 +94,4 @@ OPTIONAL_INDEX = "_[?_]"
 OPTIONAL_SELECT = "_?._"
 NOT_FALSE = "@not_strictly_false"
 TOTAL = "@result"
-"""The value so far of a macro. No user can write this name."""
+"""The name of a macro's accumulator, which is not a valid name in an expression."""

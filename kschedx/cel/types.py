@@ -1,4 +1,4 @@
-"""The types that are known before a device is seen, and which fits which.
+"""The static types of CEL, and the rules for which type is assignable to which.
 
 Upstream: cel-go checker/types.go, checker/format.go, common/types/types.go (v0.26.0).
 Differences: none.
@@ -38,7 +38,7 @@ _WORD: Final = re.compile(r"[\w.!]+|[(),]")
 
 
 def parsed(text: str) -> Type:
-    """ "map(string, A)" as a type. A name with one letter is a type variable."""
+    """Parse a type such as "map(string, A)". A name of one letter is a type variable."""
     words = _WORD.findall(text)
 
     def next_type() -> Type:
@@ -72,12 +72,12 @@ _PLAIN: Final = frozenset(
 
 
 def is_dynamic(kind: Type) -> bool:
-    """Whether only the device tells what it is."""
+    """Return whether the type is known only at run time."""
     return kind in (DYN, ANY)
 
 
 class Bindings:
-    """What the type variables of an expression stand for."""
+    """The types that the type variables of an expression are bound to."""
 
     def __init__(self) -> None:
         self.known: dict[Type, Type] = {}
@@ -88,7 +88,7 @@ class Bindings:
         return Type(f"_{self.count}")
 
     def instance(self, kinds: tuple[Type, ...]) -> tuple[Type, ...]:
-        """The types with new variables in place of theirs."""
+        """Return the types with their type variables replaced by fresh ones."""
         fresh: dict[Type, Type] = {}
 
         def renamed(kind: Type) -> Type:
@@ -101,7 +101,7 @@ class Bindings:
         return tuple(map(renamed, kinds))
 
     def resolved(self, kind: Type, *, final: bool = False) -> Type:
-        """The type with known variables replaced; if `final`, the others are dyn."""
+        """Replace the bound type variables in a type. With `final`, unbound ones become dyn."""
         while kind in self.known:
             kind = self.known[kind]
         if kind.variable:
@@ -112,7 +112,7 @@ class Bindings:
         return Type(kind.name, tuple(parameters))
 
     def accept(self, wanted: tuple[Type, ...], given: tuple[Type, ...]) -> bool:
-        """Whether all types fit. Only then the variables remember what they stand for."""
+        """Return whether the given types match the wanted ones, and bind variables only if so."""
         before = dict(self.known)
         if len(wanted) == len(given) and all(map(self._fits, given, wanted)):
             return True
@@ -137,7 +137,10 @@ class Bindings:
         return all(map(self._fits, one.parameters, other.parameters))
 
     def _substitutes(self, kind: Type, variable: Type) -> tuple[bool, bool]:
-        """Whether a variable can stand for a type, and whether it stood for one already."""
+        """Try to bind a variable to a type.
+
+        Return whether that works, and whether it was bound before.
+        """
         if kind == variable:
             return True, True
         known = self.known.get(variable)
@@ -162,7 +165,7 @@ class Bindings:
 
 
 def more_general(one: Type, other: Type) -> Type:
-    """The type that says less."""
+    """Return the less specific of two types."""
     return one if _says_less(one, other) else other
 
 

@@ -1,4 +1,4 @@
-"""Values of CEL: what they are called, when they are equal, which is greater.
+"""CEL's values, with their type names, equality and order.
 
 A bool, int, double, string, bytes, null, list or map is Python's own. The other types are here.
 
@@ -34,31 +34,31 @@ _SMALL_DIGITS: Final = 18
 
 
 class Uint(int):
-    """An unsigned number, such as 5u."""
+    """An unsigned integer, such as 5u."""
 
 
 class Duration(int):
-    """Nanoseconds."""
+    """A CEL duration in nanoseconds."""
 
 
 class Timestamp(int):
-    """Nanoseconds since 1970."""
+    """A CEL timestamp in nanoseconds since 1970."""
 
 
 class Optional(Record):
-    """`optional.of(x)`: a tuple with the value, or an empty one."""
+    """A CEL optional. `content` is a tuple with the value, or an empty tuple."""
 
     content: tuple[object, ...] = ()
 
 
 class TypeValue(Record):
-    """What type(x) returns."""
+    """A type used as a value, such as the result of type(x)."""
 
     name: str
 
 
 class Url(Record):
-    """A parsed address."""
+    """A parsed URL."""
 
     scheme: str
     host: str
@@ -73,17 +73,21 @@ class Format(Record):
 
 
 def fits(number: int) -> bool:
-    """Whether this is a signed number of 64 bits."""
+    """Return whether the number fits into a signed 64-bit integer."""
     return -(1 << 63) <= number < 1 << 63
 
 
 class Quantity(Record):
-    """An amount. `scale` is the power of ten that upstream stores it with, None for big ones."""
+    """A Kubernetes quantity.
+
+    `scale` is the power of ten that upstream stores it with, or None if upstream needs a big
+    decimal.
+    """
 
     nano: int
     scale: int | None
     computed: bool = False
-    """The result of add or sub. Upstream cannot compare anything with such a value."""
+    """Whether this is a result of add() or sub(), which upstream cannot compare with anything."""
     text: str = ""
 
     def __eq__(self, other: object) -> bool:
@@ -137,7 +141,7 @@ class Quantity(Record):
         return float(self.nano // 10 ** (scale - _NANO)) * float(f"1e{scale}")
 
     def plus(self, other: Quantity, sign: int = 1) -> Quantity:
-        """The sum, or the difference with -1 as sign."""
+        """Add another quantity, or subtract it if `sign` is -1."""
         total = self.nano + sign * other.nano
         scale = None
         if self.scale is not None and other.scale is not None:
@@ -154,11 +158,11 @@ _ALPHANUMERIC: Final = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRST
 
 
 class Semver(Record):
-    """A semantic version. Its build metadata does not count."""
+    """A semantic version. Comparisons ignore its build metadata."""
 
     numbers: tuple[int, int, int]
     pre: tuple[tuple[bool, int, str], ...]
-    """Identifiers in their order: numbers before words."""
+    """The pre-release identifiers, as sort keys that put numbers before words."""
     text: str = ""
 
     def __eq__(self, other: object) -> bool:
@@ -188,7 +192,7 @@ class Semver(Record):
 
     @classmethod
     def normalized(cls, text: str) -> Semver:
-        """As `parsed`, but "v1.2" and "01.2.3" are fine."""
+        """Parse a version leniently, accepting forms such as "v1.2" and "01.2.3"."""
         parts = text.removeprefix("v").split(".", 2)
         for position, part in enumerate(parts):
             if len(part) > 1:
@@ -261,16 +265,16 @@ _ORDERED: Final = (bool, str, bytes, Duration, Timestamp)
 
 
 class Defaults(dict[object, object]):
-    """device.attributes and device.capacity: a domain without entries is an empty map."""
+    """The map of device.attributes or device.capacity. An unknown domain yields an empty map."""
 
 
 def type_name(value: object) -> str:
-    """The name of a value's type."""
+    """Return the CEL name of a value's type."""
     return _NAMES.get(type(value), "map")
 
 
 def find(box: dict[object, object], key: object) -> tuple[object, ...]:
-    """The value of a key in a tuple, or an empty one."""
+    """Return a tuple with the map's value for this key, or () if there is none."""
     try:
         found = key in box
     except TypeError:  # a list or map as a key
@@ -282,7 +286,7 @@ def find(box: dict[object, object], key: object) -> tuple[object, ...]:
 
 
 def equal(a: object, b: object) -> bool:
-    """Raises EvaluationError for values that cannot be compared."""
+    """Return whether two values are equal. Raises EvaluationError if they cannot be compared."""
     kind = type(a)
     if kind in _NUMBERS:
         return type(b) in _NUMBERS and a == b
@@ -306,7 +310,7 @@ def equal(a: object, b: object) -> bool:
 
 
 def _alike(a: object, b: object) -> bool:
-    """Equality of list and map members, where values that cannot be compared count as equal."""
+    """Return whether two items of lists or maps are equal. Incomparable items count as equal."""
     try:
         return equal(a, b)
     except EvaluationError:
@@ -314,12 +318,12 @@ def _alike(a: object, b: object) -> bool:
 
 
 def contains(items: list[object], value: object) -> bool:
-    """Whether a list has the value. Members that cannot be compared with it are different."""
+    """Return whether a list contains the value. Incomparable items count as different."""
     return index_of(items, value) >= 0
 
 
 def index_of(items: list[object], value: object) -> int:
-    """The first position of a value in a list, or -1."""
+    """Return the first position of a value in a list, or -1."""
     for position, item in enumerate(items):
         try:
             if equal(value, item):
@@ -330,7 +334,7 @@ def index_of(items: list[object], value: object) -> int:
 
 
 def compare(a: object, b: object) -> int:
-    """-1, 0 or 1. Raises EvaluationError for values without an order."""
+    """Return -1, 0 or 1 if a < b, a == b or a > b. Raises EvaluationError for unordered values."""
     if type(a) in _NUMBERS and type(b) in _NUMBERS:
         if (isinstance(a, float) and math.isnan(a)) or (isinstance(b, float) and math.isnan(b)):
             raise EvaluationError("NaN values cannot be ordered")
@@ -345,7 +349,7 @@ ESCAPES: Final[dict[str, str | int | None]] = dict(
 
 
 def go(text: str) -> str:
-    """A text in quotes, as Go writes it."""
+    """Quote a string as Go's %q does."""
     parts = []
     for character in text:
         if character in ESCAPES or character.isprintable():
@@ -358,7 +362,7 @@ def go(text: str) -> str:
 
 
 def show(value: object) -> str:
-    """A value as it stands in an error message."""
+    """Format a value for an error message."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, float):
@@ -369,7 +373,7 @@ def show(value: object) -> str:
 
 
 def go_float(value: float) -> str:
-    """The shortest text of a number, as Go's %g."""
+    """Format a float as Go's %g does, with as few digits as possible."""
     if not math.isfinite(value):
         return "NaN" if math.isnan(value) else "+Inf" if value > 0 else "-Inf"
     sign, digits, power = Decimal(repr(value)).as_tuple()

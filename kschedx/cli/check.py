@@ -1,4 +1,4 @@
-"""`kschedx check`: what would go wrong if these manifests were applied?"""
+"""`kschedx check`, which reports what would go wrong if manifests were applied."""
 
 import enum
 import functools
@@ -39,7 +39,7 @@ _finding_option = functools.partial(typer.Option, rich_help_panel="Finding optio
 
 
 class CheckFormat(enum.StrEnum):
-    """Formats of the report."""
+    """The output formats of `kschedx check`."""
 
     TEXT = "text"
     JSON = "json"
@@ -240,7 +240,7 @@ def check(
 def _refuse_unchecked(
     manifests: "Manifests", paths: list[str], sources: Sources, *, allow_empty: bool
 ) -> None:
-    """Raises KschedxError if there is nothing to check: a typo must not pass."""
+    """Raise KschedxError if there is nothing to check, so that a mistyped path does not pass."""
     from kschedx.fixes.commands import check_output_of
 
     if not manifests.nothing_to_check:
@@ -305,7 +305,7 @@ def _accepted(path: str | None) -> "list[Finding]":
 
 
 def _accept(report: "CheckReport", path: str) -> "CheckReport":
-    """Save all findings as accepted; the report no longer has any."""
+    """Save all findings to the baseline file, and return the report with them marked accepted."""
     from kschedx.api.record import replace
     from kschedx.gate import baseline
     from kschedx.snapshot.files.save import write

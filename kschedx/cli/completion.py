@@ -1,4 +1,4 @@
-"""Shell completion: names from the snapshot that -f names, or else from the live cluster.
+"""Shell completion of names, read from the files of -f or else from the live cluster.
 
 Errors and slow answers are ignored: then nothing is offered.
 """
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
 
 TIMEOUT_SECONDS: Final = 2.0
 _PLAIN: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
-"""Every valid name of a Kubernetes object, but no option, and nothing that a shell evaluates."""
+"""Matches every valid Kubernetes name, but no option and nothing that a shell would evaluate."""
 _SCRIPTS: Final = {"bash": "kschedx.bash", "zsh": "_kschedx", "fish": "kschedx.fish"}
 _WORKLOADS: Final = ("deploy", "sts", "ds", "rs", "job")
 
 
 def complete_target(context: typer.Context, incomplete: str) -> list[str]:
-    """POD, NAMESPACE/POD or KIND/NAME. Pending pods come first, others only if none matches."""
+    """Complete POD, NAMESPACE/POD or KIND/NAME. If Pending pods match, offer no other pods."""
     from kschedx.api.pod import Pod
     from kschedx.snapshot.kinds import find_kind
 
@@ -40,14 +40,14 @@ def complete_target(context: typer.Context, incomplete: str) -> list[str]:
 
 
 def complete_pod(context: typer.Context, incomplete: str) -> list[str]:
-    """POD or NAMESPACE/POD."""
+    """Complete POD or NAMESPACE/POD."""
     from kschedx.api.pod import Pod
 
     return _spelled(context, _names(context, Pod), incomplete)
 
 
 def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
-    """KIND/NAME."""
+    """Complete a workload, written as KIND/NAME."""
     from kschedx.snapshot.kinds import find_kind
 
     word, slash, name = incomplete.partition("/")
@@ -58,14 +58,14 @@ def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
 
 
 def complete_node(context: typer.Context, incomplete: str) -> list[str]:
-    """The name of a node."""
+    """Complete the name of a node."""
     from kschedx.api.node import Node
 
     return _matching((name for _, name in _names(context, Node)), incomplete)
 
 
 def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
-    """A namespace; if a file has no Namespace objects, the namespaces of its pods."""
+    """Complete a namespace. Without Namespace objects, offer the namespaces of the pods."""
     from kschedx.api.pod import Pod
     from kschedx.api.workloads import Namespace
 
@@ -74,7 +74,7 @@ def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
 
 
 def complete_context(context: typer.Context, incomplete: str) -> list[str]:
-    """A context of the kubeconfig."""
+    """Complete the name of a context in the kubeconfig."""
     from kschedx.snapshot.live.access import ClusterOptions, context_names
 
     target = ClusterOptions(kubeconfig=context.params.get("kubeconfig"))
@@ -82,7 +82,7 @@ def complete_context(context: typer.Context, incomplete: str) -> list[str]:
 
 
 def complete_file(incomplete: str) -> list[str]:
-    """A path, or a bundled example."""
+    """Complete a path or the name of a bundled example."""
     from kschedx.snapshot.files.sources import EXAMPLE, example_names
 
     examples = [f"{EXAMPLE}{name}" for name in example_names()]
@@ -90,7 +90,7 @@ def complete_file(incomplete: str) -> list[str]:
 
 
 def _paths(incomplete: str) -> list[str]:
-    """Matching files and folders; folders end in a slash."""
+    """Return the files and folders that begin with this text. Folders end in a slash."""
     folder, _, start = incomplete.rpartition("/")
     place = Path(folder or ("/" if incomplete.startswith("/") else ".")).expanduser()
     try:
@@ -108,7 +108,7 @@ def _paths(incomplete: str) -> list[str]:
 
 
 def _names(context: typer.Context, kind: "type[Object]", *, pending: bool = False) -> "Names":
-    """The names of all objects of a kind; `pending`: only of Pending pods."""
+    """Return the names of all objects of a kind. With `pending`, return only Pending pods."""
     from kschedx.api.pod import Pod
     from kschedx.snapshot.files.load import read_files
     from kschedx.snapshot.kinds import BY_TYPE
@@ -137,7 +137,7 @@ def _names(context: typer.Context, kind: "type[Object]", *, pending: bool = Fals
 
 
 def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
-    """The result of a function; empty if it fails or takes too long."""
+    """Call a function and return its result, or nothing if it fails or takes too long."""
     results: list[Sequence[Any]] = []
 
     def run() -> None:
@@ -153,7 +153,10 @@ def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
 
 
 def _spelled(context: typer.Context, names: "Names", incomplete: str) -> list[str]:
-    """NAME within the namespace of -n; without -n NAMESPACE/NAME, or NAME if only that matches."""
+    """Return the matching names within the namespace of -n.
+
+    Without -n, return NAMESPACE/NAME, or plain names if only these match.
+    """
     namespace = context.params.get("namespace")
     if namespace:
         return _matching((name for ns, name in names if ns == namespace), incomplete)
@@ -162,7 +165,7 @@ def _spelled(context: typer.Context, names: "Names", incomplete: str) -> list[st
 
 
 def _matching(words: Iterable[str], incomplete: str) -> list[str]:
-    """Words that a shell can take as they are: zsh evaluates what it is offered."""
+    """Return the words with this prefix that are safe for a shell, since zsh evaluates them."""
     return sorted(
         word
         for word in set(words)
@@ -172,7 +175,7 @@ def _matching(words: Iterable[str], incomplete: str) -> list[str]:
 
 
 def completion_script(shell: str) -> str:
-    """What the user's shell has to run once: "bash", "zsh" or "fish"."""
+    """Return the completion script for "bash", "zsh" or "fish"."""
     package = Path(__file__).parents[1]
     # An installed package has them inside, a checkout has them beside it.
     folder = next(

@@ -1,4 +1,4 @@
-"""Durations in options, written as for kubectl."""
+"""Parses the durations in options, which are written as for kubectl."""
 
 import re
 from typing import Final
@@ -10,7 +10,7 @@ _PART: Final = re.compile(rf"([0-9]{{1,9}}(?:\.[0-9]*)?|\.[0-9]+)({'|'.join(_SEC
 
 
 def parse_duration(text: str) -> float | None:
-    """Seconds in "30s", "500ms", "1.5m", "1h30m" or "90"; None for 0, which means no limit.
+    """Parse "30s", "500ms", "1h30m" or "90" into seconds. Return None for 0, meaning no limit.
 
     Raises UsageError.
     """

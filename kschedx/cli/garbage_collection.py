@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from kschedx.snapshot.snapshot import Snapshot
 
 _MIN_THRESHOLD: Final = 100_000
-"""Allocations between collections. With more, simulations need more memory and get slower."""
+"""Minimum allocations between collections. A higher value makes simulations larger and slower."""
 
 
 def pause_until_read() -> None:

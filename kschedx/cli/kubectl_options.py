@@ -1,4 +1,4 @@
-"""kubectl's global options: what they are, and how kubectl lets people write them.
+"""kubectl's global options, and the spellings that kubectl accepts for them.
 
 Upstream: `kubectl options` (1.35). Like kubectl, the help of a command does not list them all.
 """
@@ -21,7 +21,7 @@ hidden_option = functools.partial(typer.Option, hidden=True)
 
 @dataclass(frozen=True, slots=True, repr=False)
 class KubectlOptions:
-    """What replaces values of the kubeconfig. It holds credentials: never print it."""
+    """Options that override the kubeconfig. They include credentials, so never print them."""
 
     cluster: Annotated[str | None, hidden_option("--cluster")] = None
     user: Annotated[str | None, hidden_option("--user")] = None
@@ -42,7 +42,7 @@ class KubectlOptions:
 
 
 def overrides_of(options: KubectlOptions) -> "Overrides":
-    """The same as values of a kubeconfig. Raises UsageError."""
+    """Convert kubectl's options into overrides of the kubeconfig. Raises UsageError."""
     from kschedx.snapshot.live.kubeconfig import Overrides, Server, User
 
     extra: dict[str, tuple[str, ...]] = {}
@@ -90,7 +90,7 @@ _UNUSED: Final = (
     "--profile-output",
     "--vmodule",
 )
-"""These two are about kubectl itself. They are accepted, and change nothing."""
+"""Options that only concern kubectl itself. They are accepted and ignored."""
 _WITHOUT_VALUE: Final = (*_SWITCHES, "-A", "-v", "--verbose", "-q", "--quiet", "--no-color")
 _LEVEL: Final = re.compile(r"(?:-v=?|--v=)(\d+)")
 _SHORT_WITH_EQUALS: Final = re.compile(r"(-[nsofl])=(.*)", re.DOTALL)
@@ -98,7 +98,7 @@ _BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": Fal
 
 
 def as_typer_reads(arguments: Sequence[str], commands: Collection[str]) -> list[str]:
-    """The same command line with the command first, and without forms that only kubectl knows."""
+    """Rewrite a command line for typer, with the command first and kubectl's spellings replaced."""
     end = arguments.index("--") if "--" in arguments else len(arguments)
     words = list(_plain(arguments[:end]))
     at = 0

@@ -1,4 +1,4 @@
-"""Completion for kubectl's plugin `kubectl schedx`."""
+"""Shell completion for the kubectl plugin `kubectl schedx`."""
 
 import os
 import sys
@@ -9,7 +9,7 @@ from kschedx.cli.main import COMPLETE_VARIABLE, run
 
 
 def kubectl_complete() -> None:
-    """`kubectl_complete-schedx WORDS...`: kubectl runs this to complete the last word.
+    """Complete the last word for kubectl, which runs `kubectl_complete-schedx WORDS...`.
 
     Upstream: kubectl pkg/cmd/plugin_completion.go (v0.35.4).
     """

@@ -1,4 +1,4 @@
-"""From the options of a command to a live cluster."""
+"""Connects to the live cluster that a command's options select."""
 
 import math
 import re
@@ -23,14 +23,14 @@ Report = TypeVar("Report")
 
 
 class LiveCluster:
-    """The cluster that the options name. It is chosen once, when it is first needed."""
+    """The live cluster that the options select. The selection is made once, on first use."""
 
     def __init__(self, sources: Sources) -> None:
         self._sources = sources
 
     @cached_property
     def access(self) -> "Access":
-        """Raises UsageError for an option that cannot be used."""
+        """The connection settings of the cluster. Raises UsageError for an invalid option."""
         from kschedx.snapshot.live.access import Access, ClusterOptions
 
         sources, timeout = self._sources, self._sources.request_timeout
@@ -40,7 +40,7 @@ class LiveCluster:
 
     @property
     def namespace(self) -> str | None:
-        """That of the context; None for files."""
+        """The namespace of the kubeconfig's context, or None if the input is files."""
         if not self._sources.filenames:
             with suppress(KschedxError):  # reading reports it
                 return self.access.target.namespace
@@ -49,7 +49,7 @@ class LiveCluster:
     def read(
         self, display: Display, essential: "Collection[type[Object]]", namespaces: Sequence[str]
     ) -> "Snapshot":
-        """As `read_cluster`, with a progress bar on stderr."""
+        """Read the cluster into a snapshot, with a progress bar on stderr."""
         from kschedx.api.record import replace
         from kschedx.snapshot.live.read import read_cluster
 
@@ -65,7 +65,7 @@ class LiveCluster:
 
 
 def for_same_cluster(report: Report, sources: Sources) -> Report:
-    """The report with commands that reach the cluster which the options name, not the current one."""
+    """Add options such as --context to the report's commands, so they reach the same cluster."""
     kubectl = sources.kubectl
     stated = {
         "--kubeconfig": sources.kubeconfig,

@@ -1,4 +1,4 @@
-"""The `kschedx` command: its subcommands and its exit codes.
+"""The `kschedx` command, with its subcommands and exit codes.
 
 0 success; 1 a finding; 2 wrong usage; 3 unusable input; 4 an internal error; 130 interrupted;
 141 the output pipe was closed. A command returns its exit code, or None for 0.
@@ -42,7 +42,7 @@ COMMANDS: Final = (
     "watch",
     "mcp",
 )
-"""Each is a function in a module of its name."""
+"""The subcommands. Each is a function in the module of the same name."""
 
 app = typer.Typer(
     add_completion=False,  # its script for zsh evaluates the names that it is offered
@@ -94,12 +94,12 @@ def kschedx(
 
 
 def _help(command: Callable[..., int | None]) -> str:
-    """The docstring of a command; typer wraps its paragraphs, but not the examples."""
+    """Return a command's docstring as help text, in which typer does not wrap the examples."""
     return inspect.cleandoc(command.__doc__ or "").replace("Examples:\n", "\b\nExamples:\n")
 
 
 def _add_commands(arguments: Sequence[str]) -> None:
-    """Load the command that is called; all of them if another word comes first, such as --help."""
+    """Register the command named by the first argument, or all commands if it names none."""
     called, only_listed = list(COMMANDS), False
     if COMPLETE_VARIABLE not in os.environ:
         called = [name for name in COMMANDS if name in arguments[:1]] or called
@@ -207,5 +207,5 @@ def _print_error(error: str, hint: str | None) -> None:
 
 
 def _program_name() -> str:
-    """The command as the user typed it; kubectl runs its plugin as kubectl-schedx."""
+    """Return the program's name as the user typed it, "kschedx" or "kubectl schedx"."""
     return "kubectl schedx" if Path(sys.argv[0]).name == "kubectl-schedx" else "kschedx"

@@ -1,4 +1,4 @@
-"""`kschedx mcp`: the answers as tools for agents."""
+"""`kschedx mcp`, which serves the commands as tools for AI agents."""
 
 import sys
 from importlib.util import find_spec

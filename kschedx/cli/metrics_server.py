@@ -1,4 +1,4 @@
-"""The HTTP server of `kschedx watch`: one page with metrics."""
+"""The HTTP server that publishes the metrics of `kschedx watch`."""
 
 import socket
 import threading
@@ -11,7 +11,7 @@ from kschedx.render.prometheus import CONTENT_TYPE
 
 
 class MetricsServer(ThreadingHTTPServer):
-    """Serves /metrics from threads of its own."""
+    """An HTTP server that serves /metrics from background threads."""
 
     daemon_threads = True
 
@@ -24,7 +24,7 @@ class MetricsServer(ThreadingHTTPServer):
         TCPServer.server_bind(self)  # HTTPServer also looks up the name of the address
 
     def start(self) -> None:
-        """Answer from now on; requests that came earlier have waited."""
+        """Start serving in a background thread. Earlier requests are queued until then."""
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     @property
@@ -51,11 +51,11 @@ class _Handler(BaseHTTPRequestHandler):
         return "kschedx"
 
     def log_message(self, *_: object) -> None:
-        """Nothing: stderr is for errors."""
+        """Do not log requests, because stderr is reserved for errors."""
 
 
 def listen(address: str, port: int, metrics: Callable[[], str]) -> MetricsServer:
-    """Raises KschedxError if the address cannot be used."""
+    """Bind a metrics server to the address. Raises KschedxError if that fails."""
     try:
         return MetricsServer(address, port, metrics)
     except OSError as error:

@@ -14,7 +14,7 @@ from kschedx.cli.completion import complete_context, complete_file, complete_nam
 from kschedx.cli.kubectl_options import KubectlOptions, hidden_option
 
 VERBOSE = "kschedx.verbose"
-"""Key in the context object, a dict, that main.py checks for `-v`."""
+"""The key that `-v` sets in typer's context object, for main.py to check."""
 
 Result = TypeVar("Result")
 
@@ -45,7 +45,7 @@ class HelpCommand(TyperCommand):
 
 
 class OutputFormat(enum.StrEnum):
-    """Formats of a report."""
+    """The output formats of commands without HTML output."""
 
     TEXT = "text"
     JSON = "json"
@@ -53,7 +53,7 @@ class OutputFormat(enum.StrEnum):
 
 
 class PageFormat(enum.StrEnum):
-    """Formats of a report that also has a page."""
+    """The output formats of commands with HTML output."""
 
     TEXT = "text"
     JSON = "json"
@@ -62,7 +62,7 @@ class PageFormat(enum.StrEnum):
 
 
 class SimulationFailsOn(enum.StrEnum):
-    """Which outcomes of a simulation make the command fail."""
+    """The values of --fail-on, which select the simulation outcomes that make a command fail."""
 
     ERROR = "error"
     NOT_CHECKED = "not-checked"
@@ -128,7 +128,7 @@ Namespace = Annotated[
     ),
 ]
 UnusedNamespace = Annotated[str | None, hidden_option("--namespace", "-n")]
-"""kubectl takes it with every command, also with those about the whole cluster."""
+"""An ignored --namespace option. kubectl also accepts it for cluster-wide commands."""
 AllNamespaces = Annotated[
     bool, cluster_option("--all-namespaces", "-A", help="Use all namespaces. This is the default.")
 ]
@@ -136,7 +136,7 @@ AllNamespaces = Annotated[
 
 @dataclass(frozen=True, slots=True)
 class Sources:
-    """The cluster to read and the scheduler to replay."""
+    """Options that select the cluster to read and the scheduler to replay."""
 
     filenames: Annotated[
         list[str] | None,
@@ -252,7 +252,7 @@ class Sources:
 
 @dataclass(frozen=True, slots=True)
 class AutoscalerOptions:
-    """How the cluster gets more nodes."""
+    """Options that control how autoscalers are simulated."""
 
     no_autoscaler: Annotated[
         bool,
@@ -285,7 +285,7 @@ class AutoscalerOptions:
 
 @dataclass(frozen=True, slots=True)
 class Display:
-    """How output is shown."""
+    """Options that control colour and the amount of output."""
 
     no_color: Annotated[
         bool, output_option("--no-color", help="Disable colour, like NO_COLOR=1.")
@@ -297,7 +297,7 @@ class Display:
 
 
 def with_groups(command: Callable[..., Result]) -> Callable[..., Result]:
-    """Let a command take several options as one dataclass parameter, with a field for each.
+    """Decorate a command so that it can take a group of options as one dataclass parameter.
 
     typer sees the fields, with their annotations and defaults, in place of the parameter.
     """
@@ -326,7 +326,7 @@ def with_groups(command: Callable[..., Result]) -> Callable[..., Result]:
 
 
 def _take_group(group: Any, options: dict[str, Any]) -> Any:
-    """The dataclass with these options, which are removed. It may hold other groups."""
+    """Build an option group, and any nested groups, from values that it removes from `options`."""
     return group(
         **{
             field.name: _take_group(field.type, options)

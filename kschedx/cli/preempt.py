@@ -1,4 +1,4 @@
-"""`kschedx preempt`: can preemption help a pod?"""
+"""`kschedx preempt`, which shows whether preemption can help a pod."""
 
 import sys
 from typing import Annotated

@@ -1,4 +1,4 @@
-"""Work on all processors: Python uses one for each process."""
+"""Runs work in forked processes, because one Python process uses only one core."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from kschedx.api.words import OnProgress
 def spread(
     work: Work[Part, Result], parts: Sequence[Part], on_progress: OnProgress
 ) -> list[Result]:
-    """As in api.spread, with copies of this process.
+    """Run `work` on all parts in forked processes, and return the results in order.
 
-    What a copy does not finish is done here, where an error can be reported.
+    Parts that a child does not finish are run in this process, where an error can be reported.
     """
     workers = min(len(parts), _processors())
     copies: list[tuple[int, IO[bytes]]] = []
@@ -51,12 +51,15 @@ def spread(
 
 
 def _processors() -> int:
-    """How many may be used. Elsewhere than on Linux a process is not safely copied."""
+    """Return the number of usable cores.
+
+    Outside Linux it is 1, because forking is not safe there.
+    """
     return len(os.sched_getaffinity(0)) if sys.platform == "linux" else 1
 
 
 def _start(work: Work[Any, Any], parts: Sequence[Any]) -> tuple[int, IO[bytes]]:
-    """A copy of this process, and the pipe to which it writes its results."""
+    """Fork a worker, and return its process ID and the pipe to which it writes its results."""
     original = os.getpid()
 
     def end_with_original(what: str, done: int, total: int) -> None:

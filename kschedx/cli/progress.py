@@ -11,15 +11,15 @@ from typing import Final, TextIO
 from kschedx.api.words import OnProgress
 
 QUIET_SECONDS: Final = 1.0
-"""A command that ends sooner shows nothing."""
+"""Seconds that a command must run before a progress bar appears."""
 _FLICKER_SECONDS: Final = 0.2
-"""Nor does a shorter step of a long command."""
+"""Seconds that a step must run before its progress bar appears."""
 _BEGAN: Final = time.monotonic()
 
 
 @contextmanager
 def progress_bar(stream: TextIO, doing: str, *, quiet: bool = False) -> Iterator[OnProgress]:
-    """A bar on this stream if it is a terminal; it disappears at the end.
+    """Show a progress bar while the block runs, if the stream is a terminal.
 
     `doing` is shown with the time so far, also where nothing is counted.
     """

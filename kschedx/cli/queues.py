@@ -1,4 +1,4 @@
-"""`kschedx queues`: what does each queue deserve, and what has it?"""
+"""`kschedx queues`, which shows the share and the usage of each Volcano queue."""
 
 import sys
 

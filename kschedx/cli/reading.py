@@ -1,4 +1,4 @@
-"""From the options of a command to a snapshot and the schedulers to replay."""
+"""Reads the snapshot and sets up the schedulers that a command's options select."""
 
 import enum
 import math
@@ -28,13 +28,13 @@ if TYPE_CHECKING:
 
 
 class Need(enum.Enum):
-    """What a command cannot do without."""
+    """The objects that a command requires in the snapshot."""
 
     NOTHING = enum.auto()
     PODS = enum.auto()
-    """Those of one namespace are enough: the command explains recorded messages."""
+    """The pods of one namespace, which are enough to explain recorded scheduler messages."""
     REPLAY = enum.auto()
-    """All pods and nodes."""
+    """All pods and all nodes, which a replay of the scheduler requires."""
 
 
 def read(
@@ -47,10 +47,10 @@ def read(
     need: Need = Need.REPLAY,
     live: LiveCluster | None = None,
 ) -> "tuple[Snapshot, Setup]":
-    """Read the cluster and set up its schedulers; print notes to stderr.
+    """Read the cluster and set up its schedulers. Print notes to stderr.
 
-    `namespace` and `target`: what the user asks about. `live`: the cluster, if it is chosen already.
-    Raises KschedxError if an option or the input cannot be used.
+    `namespace` and `target` name the subject of the question. `live` is the cluster, if it is
+    already selected. Raises KschedxError if an option or the input cannot be used.
     """
     from kschedx.answers.scheduler_names import other_names
     from kschedx.answers.setup import set_up
@@ -105,7 +105,10 @@ def read(
 
 
 def namespaces_meant(target: str | None, default: str) -> tuple[str, ...]:
-    """Where the target may be, the most likely first. "jobs/x" is a Job here, or a pod in jobs."""
+    """Return the namespaces that may contain the target, the most likely first.
+
+    For example, "jobs/x" is a Job in the default namespace or a pod in the namespace "jobs".
+    """
     from kschedx.snapshot.kinds import find_kind
 
     match (target or "").split("/"):
@@ -127,10 +130,10 @@ def _essential(need: Need) -> "tuple[type[Object], ...]":
 def reading_bar(
     paths: Sequence[str], display: Display, later: Sequence[str] = ()
 ) -> "Iterator[OnRead]":
-    """Shown while files are read.
+    """Show a progress bar while files are read.
 
-    It waits until all pipes have ended, because the command that fills one may ask for a password.
-    `later`: paths that are read afterwards; a pipe among them hides the bar.
+    The bar waits until all pipes have ended, because the command that writes to a pipe may ask for
+    a password. `later` lists paths that are read afterwards. A pipe among them hides the bar.
     """
     pipes = set(filter(_is_pipe, (*paths, *later)))
     bar = progress_bar(sys.stderr, "reading files", quiet=display.quiet or not paths)
@@ -147,7 +150,7 @@ def reading_bar(
 
 
 def _is_pipe(path: str) -> bool:
-    """Standard input, or anything that is neither a file nor a folder."""
+    """Return whether the path is standard input, or neither a regular file nor a folder."""
     try:
         mode = stat.S_IFIFO if path == "-" else Path(path).stat().st_mode
     except (OSError, ValueError):  # reading reports it
@@ -168,7 +171,7 @@ def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":
 
 
 def seconds(option: str, value: float) -> Fraction | int:
-    """An exact number of seconds. Raises UsageError for infinity."""
+    """Convert an option's seconds into an exact number. Raises UsageError unless it is finite."""
     if not math.isfinite(value):
         raise UsageError("not-seconds", f"{option} must be a number of seconds, such as 30 or 0.5")
     exact = Fraction(str(value))
@@ -176,7 +179,7 @@ def seconds(option: str, value: float) -> Fraction | int:
 
 
 def max_bytes(sources: Sources) -> int:
-    """The limit for unpacked text. Raises UsageError if the option is not a size."""
+    """Return the maximum size of unpacked input. Raises UsageError if --max-size is invalid."""
     from kschedx.api.quantity import QuantityError, whole
     from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES
 
@@ -194,7 +197,7 @@ def max_bytes(sources: Sources) -> int:
 
 
 def refuse_stdin_twice(paths: Sequence[str]) -> None:
-    """Raises UsageError if standard input is named more than once."""
+    """Raise UsageError if standard input is named more than once."""
     if paths.count("-") > 1:
         raise UsageError(
             "stdin-twice",
@@ -204,7 +207,7 @@ def refuse_stdin_twice(paths: Sequence[str]) -> None:
 
 
 def _refuse_cluster_options(sources: Sources) -> None:
-    """Raises UsageError for options that -f would ignore."""
+    """Raise UsageError if an option for live clusters is combined with -f."""
     given = {name: getattr(sources, name) for name in ("context", "kubeconfig", "request_timeout")}
     for name, value in (given | asdict(sources.kubectl)).items():
         if value not in (None, False, (), []):
@@ -213,7 +216,10 @@ def _refuse_cluster_options(sources: Sources) -> None:
 
 
 def refuse_without_nodes(snapshot: "Snapshot", sources: Sources) -> None:
-    """Raises KschedxError if the nodes were not read, which does not mean that there are none."""
+    """Raise KschedxError if nodes were not read.
+
+    A cluster that is known to have none is accepted.
+    """
     from kschedx.api.node import Node
 
     _refuse_unread(snapshot, Need.REPLAY)
@@ -227,7 +233,7 @@ def refuse_without_nodes(snapshot: "Snapshot", sources: Sources) -> None:
 
 
 def _refuse_unread(snapshot: "Snapshot", need: Need) -> None:
-    """Raises KschedxError for a snapshot that was taken without the rights for what is needed."""
+    """Raise KschedxError if a required kind is missing because the user may not list it."""
     for kind in _essential(need):
         if kind.__name__ in snapshot.unread:
             raise KschedxError(
@@ -238,7 +244,10 @@ def _refuse_unread(snapshot: "Snapshot", need: Need) -> None:
 
 
 def _request(sources: Sources) -> "Request":
-    """The scheduler that the options name. Raises KschedxError if it cannot be replayed."""
+    """Return the scheduler settings from the options.
+
+    Raises KschedxError if they are unsupported.
+    """
     from kschedx.api.release import parse_release
     from kschedx.schedulers.factory import Request
 
@@ -266,7 +275,7 @@ def _print_details(snapshot: "Snapshot", setup: "Setup") -> None:
 
 
 def parse_gates(texts: Sequence[str]) -> dict[str, bool]:
-    """ "A=true" or "A=true,B=false" as feature gates; the last value wins, as in kube-scheduler.
+    """Parse feature gates such as "A=true,B=false". As in kube-scheduler, the last value wins.
 
     Raises UsageError for the first part that is not a feature gate.
     """

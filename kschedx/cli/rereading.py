@@ -1,4 +1,4 @@
-"""The cluster of a command that keeps running: read again when it may have changed."""
+"""Rereads the cluster for long-running commands, such as `watch` and `mcp`."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from kschedx.snapshot.snapshot import Snapshot
 
 _FileState = tuple[str, int, int]
-"""Path, time of the last change in nanoseconds, size."""
+"""A file's path, modification time in nanoseconds, and size."""
 
 
 class Rereader:
-    """Reads what the options name, as often as it is asked."""
+    """A reader that can read the same files or live cluster repeatedly."""
 
     def __init__(self, sources: Sources, display: Display, autoscaler: AutoscalerOptions) -> None:
         self._files = tuple(sources.filenames or ())
@@ -40,25 +40,28 @@ class Rereader:
 
     @property
     def live(self) -> bool:
-        """Whether it is a cluster and not files."""
+        """Whether the input is a live cluster rather than files."""
         return not self._files
 
     @property
     def name(self) -> str:
-        """Such as "context prod"; empty for files. Raises KschedxError without a cluster."""
+        """The cluster's name, such as "context prod", or "" for files.
+
+        Raises KschedxError if no cluster is configured.
+        """
         return self._cluster.access.target.shown if self.live else ""
 
     @property
     def changed(self) -> bool:
-        """Whether reading again may give something else. A live cluster always may."""
+        """Whether the input may have changed since the last read. Always true for a cluster."""
         return self.live or self._read != self._states()
 
     def read(
         self, need: Need = Need.REPLAY, namespace: str | None = None, target: str | None = None
     ) -> "tuple[Snapshot, Setup]":
-        """Read everything. Notes are printed only once. Raises KschedxError.
+        """Read the cluster again. Notes are printed only the first time. Raises KschedxError.
 
-        Whoever still holds the last snapshot keeps its memory in use.
+        The previous snapshot is freed only if the caller no longer refers to it.
         """
         garbage_collection.free_old_snapshots()
         states = self._states()
@@ -81,7 +84,7 @@ class Rereader:
 
 
 def _states_below(path: Path) -> Iterator[_FileState]:
-    """The file, or everything in the folder; nothing for a bundled example."""
+    """Yield the state of a file, or of everything in a folder. Bundled examples yield nothing."""
     for each in (path, *(sorted(path.rglob("*")) if path.is_dir() else ())):
         try:
             state = each.stat()

@@ -1,4 +1,4 @@
-"""`kschedx score`: which node would the scheduler choose?"""
+"""`kschedx score`, which shows which node the scheduler would choose."""
 
 import sys
 from typing import Annotated

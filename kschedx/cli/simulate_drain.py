@@ -1,4 +1,4 @@
-"""`kschedx simulate-drain`: would these nodes get empty?"""
+"""`kschedx simulate-drain`, which checks whether nodes can be drained."""
 
 import functools
 import sys
@@ -148,7 +148,7 @@ def answer(
     fail_on: SimulationFailsOn,
     display: Display,
 ) -> int:
-    """Simulate, with a progress bar on stderr, and write the report."""
+    """Simulate a drain with a progress bar, write the report, and return the exit code."""
     from kschedx.answers.drain import simulate_drain as simulate
     from kschedx.render.text.drain import render_drain
     from kschedx.simulate.scenarios.drain.report import DrainOutcome

@@ -1,4 +1,4 @@
-"""`kschedx simulate-upgrade`: would this rollout get stuck?"""
+"""`kschedx simulate-upgrade`, which checks whether a rollout would get stuck."""
 
 import enum
 import functools
@@ -39,7 +39,7 @@ _simulation_option = functools.partial(typer.Option, rich_help_panel="Simulation
 
 
 class Order(enum.StrEnum):
-    """Which order of simultaneous events to try."""
+    """The orders of simultaneous events that a simulation can try."""
 
     WORST = "worst"
     BEST = "best"
@@ -307,7 +307,7 @@ def _image(text: str) -> tuple[str, str]:
 
 
 def parse_requests(text: str) -> tuple[str, dict[str, str]]:
-    """ "main:cpu=2,memory=4Gi" as a container and its requests. Raises UsageError."""
+    """Parse "main:cpu=2,memory=4Gi" into a container name and its requests. Raises UsageError."""
     from kschedx.api.quantity import QuantityError, milli
 
     container, colon, rest = text.rpartition(":")

@@ -1,4 +1,4 @@
-"""`kschedx snapshot`: save a cluster to a file."""
+"""`kschedx snapshot`, which saves a cluster to a file."""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""`kschedx simulate-upgrade --nodes`: would the upgrade of these nodes get stuck?"""
+"""`kschedx simulate-upgrade --nodes`, which checks whether a node upgrade would get stuck."""
 
 import enum
 import re
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Cloud(enum.StrEnum):
-    """Managed services whose way to upgrade nodes is documented."""
+    """Managed Kubernetes services whose procedure for node upgrades can be simulated."""
 
     GKE = "gke"
     EKS = "eks"
@@ -24,7 +24,7 @@ class Cloud(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class NodeUpgrade:
-    """What the user says of how nodes are replaced."""
+    """Options that describe how nodes are replaced."""
 
     like: Cloud | None
     surge: str | None
@@ -44,7 +44,7 @@ def upgrade_nodes(
     display: Display,
     fixes: bool,
 ) -> int:
-    """Simulate the upgrade and write the report."""
+    """Simulate a node upgrade, write the report, and return the exit code."""
     from kschedx.answers.drain import DrainPlan, selected_nodes
     from kschedx.answers.node_upgrades import UpgradeSettings, upgrade_plan
     from kschedx.api.selectors import parse_selector_text
@@ -64,14 +64,17 @@ def upgrade_nodes(
 
 
 def _surge(text: str) -> int | str:
-    """A number, or a percentage such as "33%". Raises UsageError."""
+    """Parse --surge, which is a number or a percentage such as "33%". Raises UsageError."""
     if not re.fullmatch(r"[0-9]{1,9}%?", text):
         raise UsageError("usage", f"--surge {text}: expected a number or a percentage, such as 33%")
     return text if text.endswith("%") else int(text)
 
 
 def _changes(text: str) -> tuple[tuple[str, int], ...]:
-    """ "cpu=-300m,memory=-500Mi" as amounts. Raises UsageError."""
+    """Parse changes of allocatable resources, such as "cpu=-300m,memory=-500Mi".
+
+    Raises UsageError.
+    """
     from kschedx.api.quantity import QuantityError, amount
 
     changes = []

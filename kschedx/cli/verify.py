@@ -1,4 +1,4 @@
-"""`kschedx verify`: does the replay agree with the cluster's own scheduler?"""
+"""`kschedx verify`, which compares the replay with the cluster's own scheduler."""
 
 import sys
 

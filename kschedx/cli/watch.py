@@ -1,4 +1,4 @@
-"""`kschedx watch`: Pending pods over time, as metrics and as lines."""
+"""`kschedx watch`, which reports Pending pods over time as metrics and log lines."""
 
 import signal
 import sys
@@ -79,7 +79,7 @@ def watch(
 
 
 class _Watcher:
-    """What was seen last."""
+    """The state of `kschedx watch`, with its latest report and its count of errors."""
 
     def __init__(self, cluster: Rereader, namespace: str | None) -> None:
         self._cluster = cluster
@@ -103,7 +103,7 @@ class _Watcher:
         self._read_at = time.time()
 
     def look_again(self) -> None:
-        """The same, but an error is only printed, once, and the last metrics stay."""
+        """Read the cluster again. On an error, print it once and keep the previous metrics."""
         problem = ""
         try:
             self.look()
@@ -116,7 +116,7 @@ class _Watcher:
         self._problem = problem
 
     def metrics(self) -> str:
-        """What was seen last, for Prometheus."""
+        """Return the latest report as Prometheus metrics."""
         from kschedx.render.prometheus import render_metrics
 
         assert self._report is not None  # the server starts after the first look

@@ -1,4 +1,4 @@
-"""`kschedx why`: why is a pod pending?"""
+"""`kschedx why`, which explains why a pod is Pending."""
 
 import sys
 from typing import TYPE_CHECKING, Annotated
@@ -171,7 +171,7 @@ def _as_text(report: "PodGroupReport | QueueReport | WhyReport", style: "Style")
 def _check(
     target: str | None, *, selector: str | None, node: str | None, nodes: bool, fix: int | None
 ) -> None:
-    """Raises UsageError for options that contradict each other."""
+    """Raise UsageError for options that contradict each other."""
     problem = None
     if target is not None and selector is not None:
         problem = "-l cannot be used with a name"

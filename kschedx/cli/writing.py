@@ -1,4 +1,4 @@
-"""Writing a report to standard output, in the chosen format and for the terminal."""
+"""Writes a report to standard output in the selected format."""
 
 import os
 import shutil
@@ -25,7 +25,7 @@ def write_report(
     *,
     no_color: bool,
 ) -> None:
-    """Write nothing but the report to standard output."""
+    """Write the report, and nothing else, to standard output in the selected format."""
     if output == OutputFormat.JSON:
         from kschedx.render.json import render_json
 
@@ -47,7 +47,7 @@ def write_report(
 
 
 def style_of_stdout(*, no_color: bool) -> "Style":
-    """Width, colour and characters that the terminal supports; a pipe always gets the same."""
+    """Return the width, colours and characters that stdout supports. A pipe has a fixed width."""
     from kschedx.render.text.page import PIPE_WIDTH, Style
 
     terminal = sys.stdout.isatty()

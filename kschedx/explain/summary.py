@@ -1,4 +1,4 @@
-"""The first two lines of an answer: what happened to the pod, and the most important causes."""
+"""The first two lines of an answer, with the pod's state and the most important causes."""
 
 from __future__ import annotations
 
@@ -59,7 +59,10 @@ _CONTROL_PLANE: Final = "node-role.kubernetes.io/control-plane"
 
 
 def state(situation: Situation, pod: Pod, *, supposed: bool) -> str:
-    """The verb of the headline: "is Pending". `supposed`: the user has changed the cluster."""
+    """Return the pod's state for the headline, such as "is Pending".
+
+    `supposed` is true if the snapshot has what-if changes.
+    """
     match situation:
         case Situation.FINISHED:
             return f"has {pod.status.phase.lower()}: there is nothing left to schedule"
@@ -84,7 +87,7 @@ def predicate(
     rejection: Sequence[ReportedCause],
     nomination: Nomination | None,
 ) -> str:
-    """The reason in the headline, with the pod as its subject: "it fits none of 12 nodes"."""
+    """Return the reason for the headline, such as "it fits none of 12 nodes"."""
     match situation:
         case Situation.SCHEDULER_NOT_SERVED if quoted_reason(attempt.pod.pod):
             return of_other_scheduler(attempt.pod.pod)
@@ -145,7 +148,7 @@ def _undecided(
 
 
 def placed_summary(situation: Situation, pod: Pod, placement: Placement | None) -> str:
-    """What keeps a pod from running although it has a node."""
+    """Return why a scheduled pod is not running, or "" if there is no known reason."""
     waits = placement.waits if placement is not None and not placement.volumes else ()
     if not waits or pod.status.phase not in ("Pending", "Failed"):
         return ""
@@ -156,7 +159,7 @@ def placed_summary(situation: Situation, pod: Pod, placement: Placement | None) 
 
 
 def summary(situation: Situation, evidence: Evidence) -> str:
-    """The second line; empty if the headline says everything."""
+    """Return the line below the headline with the main causes, or "" if the headline suffices."""
     nomination = evidence.nomination
     if nomination is not None and nomination.then:
         causes = "; ".join(map(_with_miss, nomination.then))
@@ -195,7 +198,7 @@ def summary(situation: Situation, evidence: Evidence) -> str:
 
 
 def _data_at_risk(evidence: Evidence) -> Iterator[str]:
-    """Data that is lost once a running pod ends."""
+    """Yield a warning for each claim being deleted whose data is lost when its last pod ends."""
     prefilter, cluster = evidence.attempt.prefilter, evidence.cluster
     for cause in prefilter.causes if prefilter is not None else ():
         users = [pod.key for pod in users_of_deleted(cause, cluster)]
@@ -212,7 +215,7 @@ _PROBLEMS: Final = {
 
 
 def _with_miss(cause: ReportedCause) -> str:
-    """The cause and, if it is a missing amount, how much is missing."""
+    """Return the cause's message, with the shortfall if a resource is insufficient."""
     if cause.code != InsufficientResource.code:
         return cause.message
     facts = cause.facts
@@ -223,7 +226,7 @@ def _with_miss(cause: ReportedCause) -> str:
 
 
 def _missing_nodes(evidence: Evidence) -> str:
-    """The pod may only run on nodes that do not exist."""
+    """Return a phrase if the pod is restricted to nodes that do not exist, else ""."""
     allowed = sorted(evidence.attempt.narrowed_to or ())
     if allowed and not any(name in evidence.cluster.nodes for name in allowed):
         return f"it may only run on {listed(allowed, 'or')}, which does not exist"
@@ -263,7 +266,7 @@ def _by_hand(evidence: Evidence) -> Iterator[str]:
 
 
 def _why_no_eviction(evidence: Evidence) -> str:
-    """Why preemption does not do what works by hand."""
+    """Return why the scheduler does not preempt, although deleting pods by hand would work."""
     preemption, by_hand = evidence.preemption, evidence.what_if.by_hand
     if preemption is not None and preemption.why_not:
         spec = evidence.attempt.pod.pod.spec
@@ -304,12 +307,12 @@ def _causes(situation: Situation, evidence: Evidence, *, most: int) -> Iterator[
 
 
 def _nodes(blocker: Blocker, one: str = "", several: str = "") -> str:
-    """The nodes, and the verb that goes with their number."""
+    """List the blocker's nodes, followed by the singular or plural verb."""
     return f"{listed(blocker.nodes)} {one if len(blocker.nodes) == 1 else several}".rstrip()
 
 
 def _on_nodes(blocker: Blocker, evidence: Evidence) -> Iterator[tuple[str, Cause]]:
-    """The blocker's causes, node by node."""
+    """Yield each of the blocker's nodes with its cause on that node."""
     for name in blocker.nodes:
         trace = evidence.attempt.traces.get(name)
         for cause in trace.causes if trace is not None else ():
@@ -364,19 +367,19 @@ def _resource(blocker: Blocker, evidence: Evidence) -> str:
 
 
 def _held(node: NodeView, blocker: Blocker, evidence: Evidence, *, residents: bool = False) -> str:
-    """Who holds the node's room, to be added in brackets."""
+    """Return a suffix that names the pods which use the resource on the node, or ""."""
     pod, resource = evidence.attempt.pod, blocker.cause.facts["resource"]
     held = holders(node, resource, pod, evidence.cluster, residents=residents)
     return f"; in use: {held}" if held else ""
 
 
 def _most(node: NodeView, resource: str) -> int:
-    """What the node could give to one pod."""
+    """Return the node's allocatable amount minus the requests of DaemonSet and static pods."""
     return node.allocatable.get(resource, 0) - resident(node, resource)
 
 
 def _unhealthy(node: NodeView, resource: str) -> bool:
-    """Whether the node has devices, and its kubelet reports none of them as usable."""
+    """Return whether the node has devices, but its kubelet reports none as healthy."""
     status = node.node.status
     whole = amount(resource, status.capacity.get(resource, 0))
     return whole > 0 and not node.allocatable.get(resource, 0)
@@ -455,7 +458,7 @@ def _near(blocker: Blocker, evidence: Evidence) -> str:
 
 
 def _holders(blocker: Blocker, evidence: Evidence, attribute: str) -> str:
-    """ "prod/web-1 on n1 and prod/web-2 on n2"."""
+    """List the conflicting pods with their nodes, such as "prod/a on n1 and prod/b on n2"."""
     causes = _on_nodes(blocker, evidence)
     return listed(list(dict.fromkeys(f"{getattr(c, attribute)} on {node}" for node, c in causes)))
 
@@ -475,7 +478,7 @@ def _port(blocker: Blocker, evidence: Evidence) -> str:
 
 
 def _volumes_apart(evidence: Evidence) -> str:
-    """The pod's volumes are in different places, so that no node can access them all."""
+    """Return a phrase if no single node can access all of the pod's volumes, else ""."""
     out_of_reach = {
         (name, cause.claim, cause.volume)
         for name, trace in evidence.attempt.traces.items()
@@ -494,7 +497,7 @@ def _volumes_apart(evidence: Evidence) -> str:
 
 
 def _place(volume: str, cluster: ClusterView) -> str:
-    """Where a volume is, such as "z1"."""
+    """Return the values of a volume's node affinity, such as the zone "z1"."""
     affinity = cluster.snapshot.all(PersistentVolume)[volume].spec.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
     values = [value for term in terms for each in term.match_expressions for value in each.values]
@@ -517,7 +520,7 @@ def _provisioned(blocker: Blocker, evidence: Evidence) -> str:
 
 
 def _devices(blocker: Blocker, evidence: Evidence) -> str:
-    """What the requests need, and what the closest node has."""
+    """Return a phrase on the devices that the pod needs and those that the closest node has."""
     causes = [(n, c) for n, c in _on_nodes(blocker, evidence) if isinstance(c, NoDevices)]
     node, cause = min(causes, key=lambda item: item[1].distance())
     if len({cause.detail() for _, cause in causes}) == 1:
@@ -529,7 +532,7 @@ def _devices(blocker: Blocker, evidence: Evidence) -> str:
 
 
 def _no_volume(blocker: Blocker, evidence: Evidence) -> str:
-    """With the volume that comes closest to matching."""
+    """Return a phrase for a claim that no volume matches, naming the closest volume if any."""
     phrase = _plain(blocker, evidence)
     for _, cause in _on_nodes(blocker, evidence):
         if isinstance(cause, NoVolumeToBind) and not cause.suitable and not cause.reserved:

@@ -1,1 +1,1 @@
-"""A report as text, JSON, YAML. Knows no plugin: what a rule says comes with the report."""
+"""The output formats of reports. They know no scheduler plugin and only show a report's text."""

@@ -1,4 +1,4 @@
-"""A report in brief, for an agent: one statement a line, each with its code and its proof.
+"""A short form of reports for AI agents, as statements that each have a code and a proof.
 
 A proof is a JSON Pointer (RFC 6901) into the report as `-o json` prints it.
 """
@@ -27,14 +27,14 @@ from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.reports.why import WhyReport
 
 MOST_CHARACTERS: Final = 6000
-"""Of an answer: less than 2,000 tokens, also where names take many of them."""
+"""Maximum length of an answer. It stays below 2,000 tokens, even with names that tokenize badly."""
 _MOST_OF_A_TEXT: Final = 600
 _MOST_OF_A_COMMAND: Final = 1200
-"""A longer command is left out: half of one would do something else."""
+"""Maximum length of a statement's commands. Longer ones are omitted, as cutting them is unsafe."""
 _MOST_CAUSES: Final = 6
 _MOST_FIXES: Final = 3
 _LENGTHS: Final = (20, 10, 5, 3, 1)
-"""Lists in a proof are cut to the first of these with which it is short enough."""
+"""Lengths to which the lists in a proof are cut, tried in order until the proof is short enough."""
 
 BriefReport = (
     WhyReport
@@ -52,17 +52,17 @@ class Statement(Record):
     """One fact of an answer."""
 
     code: str
-    """What kind of fact it is. Codes never change."""
+    """The kind of statement. Codes never change."""
     text: str
     proof: str
-    """Where the report has what it is based on."""
+    """A JSON Pointer to the part of the report that supports the statement."""
     commands: tuple[str, ...] = ()
 
 
 def render_brief(report: BriefReport, cluster: str = "") -> str:
-    """The answer and its statements, the most important first, as one line of JSON.
+    """Render the answer and its statements, the most important first, as one line of JSON.
 
-    `cluster`: the name of a live one, such as "context prod".
+    `cluster` is the name of the live cluster, such as "context prod".
     """
     report = printable_report(report)
     answer: dict[str, Any] = {
@@ -85,7 +85,7 @@ def render_brief(report: BriefReport, cluster: str = "") -> str:
 
 
 def render_proof(report: BriefReport, pointer: str) -> str:
-    """The part of the report that a statement is based on; long lists are cut.
+    """Render the part of the report at a JSON Pointer, with long lists cut.
 
     Raises KschedxError if the report has no such part.
     """
@@ -137,7 +137,7 @@ def _shortened(value: Any, most: int) -> Any:
 
 @singledispatch
 def _statements(report: BriefReport) -> Iterator[Statement]:
-    """What the report says, the most important first."""
+    """Yield the statements of a report, the most important first."""
     raise NotImplementedError(type(report).__name__)
 
 
@@ -165,7 +165,7 @@ def _of_pods(report: WhyReport) -> Iterator[Statement]:
 
 
 def _in_short(explanation: Explanation, proof: str) -> Statement:
-    """Pods with the same causes, with the first of these."""
+    """Return one statement for a group of pods, with their two most important causes."""
     pods = listed([pod.key for pod in explanation.pods])
     causes = [f"{b.subject} on {counted(len(b.nodes), 'node')}" for b in explanation.blockers[:2]]
     text = f"{pods}: {explanation.predicate_for_all}"
@@ -209,7 +209,7 @@ def _causes(explanation: Explanation, proof: str) -> Iterator[Statement]:
 
 
 def _remedies(explanation: Explanation, proof: str) -> Iterator[Statement]:
-    """What the scheduler, the autoscaler, time and people can do."""
+    """Yield statements about preemption, the autoscaler, waiting and fixes."""
     preemption, fixes = explanation.preemption, explanation.fixes
     if preemption is not None:
         text = f"Preemption: {preemption.message}"
@@ -240,7 +240,7 @@ def _of_queue(report: QueueReport) -> Iterator[Statement]:
 def _of_fixes(
     fixes: Sequence[Fix], avoid: Sequence[Fix], parent: str, key: str
 ) -> Iterator[Statement]:
-    """Yield the fixes, which are at `parent`/`key`, and the harmful ones at `parent`/avoid."""
+    """Yield statements for fixes. Their proofs are below `parent`, under `key` or "avoid"."""
     for index, fix in enumerate(fixes[:_MOST_FIXES]):
         by_hand = dict.fromkeys(step.by_hand for step in fix.steps if step.by_hand)
         text = "; ".join([fix.summary, *by_hand])

@@ -1,4 +1,4 @@
-"""GitHub workflow commands: a CheckReport as annotations on the lines of a pull request.
+"""Renders a CheckReport as GitHub workflow commands, which annotate a pull request.
 
 Upstream: actions/toolkit packages/core/src/command.ts (escapeData, escapeProperty).
 """
@@ -19,7 +19,7 @@ _COMMANDS: Final = {
 
 
 def render_github(report: CheckReport) -> str:
-    """One command per finding, then a summary as plain log lines."""
+    """Render one workflow command for each finding, then a summary as plain log lines."""
     return "".join(f"{line}\n" for line in _lines(report))
 
 

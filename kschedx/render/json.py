@@ -1,4 +1,4 @@
-"""JSON: any report, published as its records are."""
+"""Renders any report as JSON, following the fields of its records."""
 
 from __future__ import annotations
 
@@ -16,34 +16,37 @@ from kschedx.api.words import visible_json
 
 API_VERSION: Final = "kschedx.io/v1"
 MOST_NODES: Final = 20
-"""Of a longer list of node names only the first are published; the exact count always is."""
+"""Maximum number of node names that a list in JSON shows. The full count is always included."""
 _PLAIN: Final = frozenset({str, int, float, bool, type(None)})
 
 
 def render_json(report: object) -> str:
-    """The report as one JSON object, indented, with a final newline."""
+    """Render a report as one indented JSON object with a final newline."""
     text = msgspec.json.format(msgspec.json.encode(document(report)), indent=2).decode() + "\n"
     return visible_json(text)
 
 
 def document(report: object) -> dict[str, Any]:
-    """The report as plain values. Its class names its kind."""
+    """Convert a report into plain JSON values. `kind` is the name of the report's class."""
     return {"apiVersion": API_VERSION, "kind": type(report).__name__, **_value(report)}
 
 
 class Member(NamedTuple):
-    """One published value of a record."""
+    """A field or computed property of a record that appears in JSON."""
 
     name: str
     key: str
-    """Its name in JSON."""
+    """The member's key in JSON."""
     marker: str
-    """One of kschedx.api.published, or empty."""
+    """The member's marker from kschedx.api.published, such as SHORTENED, or ""."""
 
 
 @cache
 def members(kind: type[Record]) -> tuple[Member, ...]:
-    """The fields of a record, then its computed values; those of base classes first."""
+    """Return the published fields of a record, then its published properties.
+
+    Those of base classes come first.
+    """
     hints = get_type_hints(kind, include_extras=True)
     names = list(kind.__struct_fields__)
     names += [
@@ -59,25 +62,25 @@ def members(kind: type[Record]) -> tuple[Member, ...]:
 
 @cache
 def camel_case(name: str) -> str:
-    """ "node_count" as "nodeCount"."""
+    """Convert a name such as "node_count" to "nodeCount"."""
     first, *others = name.split("_")
     return first + "".join(word.capitalize() for word in others)
 
 
 def code(value: enum.Enum) -> Any:
-    """An enum's value; its name in kebab-case if the value only orders it."""
+    """Return an enum member's JSON value. For an IntEnum, that is its name in kebab-case."""
     if isinstance(value, enum.IntEnum):
         return value.name.lower().replace("_", "-")
     return value.value
 
 
 def count_key(key: str) -> str:
-    """Where the number of shortened names is: "nodes" have a "nodeCount"."""
+    """Return the JSON key for the length of a shortened list, such as "nodeCount" for "nodes"."""
     return f"{key.removesuffix('s')}Count"
 
 
 def _value(value: Any) -> Any:
-    """Any value as JSON has it."""
+    """Convert any value of a report into plain JSON values."""
     kind = type(value)
     if kind in _PLAIN:
         return value
@@ -111,5 +114,5 @@ def _object(item: Any) -> dict[str, Any]:
 
 
 def _named(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Values by the names of Python fields."""
+    """Convert a mapping into plain JSON values, with its keys in camelCase."""
     return {camel_case(name): _value(value) for name, value in values.items()}

@@ -1,4 +1,4 @@
-"""JSON schemas of the reports, made from the records that are published.
+"""Generates the JSON schemas of the reports from their records.
 
 Descriptions are the docstrings of classes and fields. Python drops those of fields, so they are
 read from the source: schemas are made while developing, never by a command.
@@ -34,7 +34,7 @@ _PLAIN: Final[Mapping[Any, Schema]] = {
 
 
 def json_schema(name: str, *reports: type) -> Schema:
-    """The JSON Schema (2020-12) of what one command publishes: one of these reports."""
+    """Return the JSON Schema (2020-12) for a command whose output is one of these reports."""
     parts: dict[str, Schema] = {}
     for report in reports:
         _add(report, parts)
@@ -58,7 +58,7 @@ def _reference(kind: type) -> Schema:
 
 
 def _add(kind: type, parts: dict[str, Schema]) -> None:
-    """The schema of a record, and of all that it refers to."""
+    """Add the schema of a record, and of all records that it refers to, to `parts`."""
     if kind.__name__ in parts:
         return
     parts[kind.__name__] = {}  # a type may refer to itself
@@ -80,7 +80,7 @@ def _add(kind: type, parts: dict[str, Schema]) -> None:
 
 
 def _hints(kind: type) -> dict[str, Any]:
-    """The types of fields and of computed values."""
+    """Return the types of a record's fields and published properties."""
     hints = get_type_hints(kind)
     for base in kind.__mro__:
         for name, value in vars(base).items():
@@ -90,7 +90,7 @@ def _hints(kind: type) -> dict[str, Any]:
 
 
 def _schema(hint: Any, parts: dict[str, Schema]) -> Schema:
-    """The schema of a type; records on the way are added to the parts."""
+    """Return the schema of a type, and add the records that it mentions to `parts`."""
     if hint in _PLAIN:
         return dict(_PLAIN[hint])
     origin, arguments = get_origin(hint), get_args(hint)
@@ -117,7 +117,7 @@ def _text(docstring: str) -> str:
 
 
 def _docstrings(kind: type) -> dict[str, str]:
-    """What is written below the fields, and in the computed values."""
+    """Return the docstrings of a record's fields and published properties, by name."""
     texts: dict[str, str] = {}
     for base in reversed(kind.__mro__[: kind.__mro__.index(Record)]):
         texts |= _field_docstrings(base.__module__).get(base.__name__, {})
@@ -129,7 +129,7 @@ def _docstrings(kind: type) -> dict[str, str]:
 
 @cache
 def _field_docstrings(module: str) -> dict[str, dict[str, str]]:
-    """Class -> field -> the string below it."""
+    """Read the docstrings of all fields from a module's source, by class and field name."""
     tree = ast.parse(inspect.getsource(sys.modules[module]))
     texts: dict[str, dict[str, str]] = {}
     for definition in ast.walk(tree):

@@ -1,4 +1,4 @@
-"""JUnit XML: a CheckReport as CI servers read test results.
+"""Renders a CheckReport as JUnit XML, which CI servers show as test results.
 
 Upstream: the schema of Jenkins' xUnit plugin, junit-10.xsd.
 """
@@ -20,7 +20,7 @@ _NOT_XML: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010f
 
 
 def render_junit(report: CheckReport) -> str:
-    """One test case per checked object: a failure for each finding that fails the check."""
+    """Render one test case per object, with a failure for each finding that fails the check."""
     by_object: dict[ObjectName, list[Finding]] = {c.object: [] for c in report.checked}
     places: dict[ObjectName, Source | None] = {c.object: c.place for c in report.checked}
     for finding in report.findings:

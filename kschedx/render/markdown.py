@@ -1,4 +1,4 @@
-"""Markdown: a CheckReport as a comment on a pull request or a job's summary."""
+"""Renders a CheckReport as Markdown, for a pull request comment or a job summary."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from kschedx.reports.check import CheckReport, Problem
 
 _SPECIAL: Final = re.compile(r"([\\`*_{}\[\]#!|~])")
 MOST_PROBLEMS: Final = 100
-"""GitHub limits a comment to 65,536 characters."""
+"""Maximum number of problems shown, because GitHub limits a comment to 65,536 characters."""
 
 
 def render_markdown(report: CheckReport) -> str:
-    """A heading, a table of the findings, and their explanations to unfold."""
+    """Render a heading, a table of the findings, and their collapsed explanations."""
     return "\n".join(_lines(report)) + "\n"
 
 
@@ -75,7 +75,7 @@ def _explanation(problem: Problem) -> Iterator[str]:
 
 
 def _html(text: str) -> str:
-    """Text without markup and without mentions."""
+    """Escape text so that it produces no HTML and no @-mentions."""
     escaped = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     return " ".join(escaped.split()).replace("@", "@\N{ZERO WIDTH SPACE}")
 
@@ -85,6 +85,6 @@ def _text(text: str) -> str:
 
 
 def _code(text: str) -> str:
-    """A code span, without characters that would end it or the table cell."""
+    """Format text as a code span, replacing characters that would end the span or table cell."""
     plain = " ".join(text.split()).replace("`", "'").replace("|", "\\|")
     return f"`{plain}`"

@@ -1,4 +1,4 @@
-"""A WatchReport as metrics, in Prometheus' text format."""
+"""Renders a WatchReport in Prometheus' text format."""
 
 from __future__ import annotations
 
@@ -30,7 +30,11 @@ _GAUGES: Final[dict[str, tuple[str, Callable[[PendingWorkload], int | None]]]] =
 
 
 def render_metrics(report: WatchReport, *, read_at: float, errors: int) -> str:
-    """`read_at`: when the cluster was last read, in seconds since 1970. `errors`: failed readings."""
+    """Render the metrics of a report.
+
+    `read_at` is the Unix time of the last successful read, and `errors` is the number of failed
+    reads.
+    """
     return "\n".join(_lines(printable_report(report), read_at, errors)) + "\n"
 
 

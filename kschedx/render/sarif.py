@@ -1,4 +1,4 @@
-"""SARIF 2.1.0: a CheckReport as code scanning reads it.
+"""Renders a CheckReport as SARIF 2.1.0, for code scanning tools.
 
 Upstream: OASIS Static Analysis Results Interchange Format 2.1.0.
 """
@@ -24,7 +24,7 @@ _INDEX: Final = {rule.code: index for index, rule in enumerate(RULES)}
 
 
 def render_sarif(report: CheckReport, version: str) -> str:
-    """One run; `version` is kschedx's own."""
+    """Render the report as one SARIF run. `version` is the version of kschedx."""
     run = {
         "tool": {
             "driver": {
@@ -88,6 +88,6 @@ def _location(finding: Finding, place: Source | None) -> dict[str, Any]:
 
 
 def artifact_uri(file: str) -> str:
-    """A relative reference for a relative path, so that it is found in the repository."""
+    """Return a file's URI. A relative path stays relative, so it resolves within the repository."""
     path = Path(file)
     return path.as_uri() if path.is_absolute() else quote(path.as_posix())

@@ -1,4 +1,4 @@
-"""How good or bad something is, which text and pages colour alike.
+"""Tones, which say how good or bad a result is, so that text and HTML use the same colours.
 
 A tone is "wrong", "waits", "right", "headline" (neither) or "quiet" (less important).
 """
@@ -60,12 +60,12 @@ SEVERITIES: Final = {Severity.ERROR: "wrong", Severity.WARNING: "waits", Severit
 
 
 def of_situation(situation: Situation) -> str:
-    """The tone of an explanation."""
+    """Return the tone for a pod's situation."""
     return _SITUATIONS.get(situation, "wrong")
 
 
 def of_report(report: Report) -> str:
-    """The tone of a report's message."""
+    """Return the tone for a report's headline."""
     match report:
         case WhyReport(asked=""):
             return of_situation(report.explanations[0].situation)

@@ -1,4 +1,4 @@
-"""YAML: the same document as JSON, for eyes and for kubectl users."""
+"""Renders reports as YAML, with the same content as JSON."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ from kschedx.fixes.fix import Fix
 from kschedx.render.json import document
 
 _UNBROKEN: Final = 1_000_000
-"""Characters in a line before the dumper breaks it."""
+"""A line width at which the YAML dumper wraps no line."""
 
 
 def render_yaml(report: object) -> str:
-    """The report as one YAML document; long lines stay whole."""
+    """Render a report as one YAML document, without wrapping long lines."""
     return _shown(document(report))
 
 
 def render_kustomization(fix: Fix) -> str:
-    """The fix as patches for a kustomization. Raises KschedxError if it changes no template."""
+    """Render a fix as kustomize patches. Raises KschedxError if it changes no pod template."""
     patches = [
         {
             "target": {

@@ -1,1 +1,1 @@
-"""One type per answer, with its sentences; published as it is."""
+"""The report types, one for each kind of answer. Their fields are published as JSON."""

@@ -1,4 +1,4 @@
-"""DrainReport: the answer to `kschedx simulate-drain` and `kschedx simulate-upgrade --nodes`."""
+"""The report of `kschedx simulate-drain` and `kschedx simulate-upgrade --nodes`."""
 
 from __future__ import annotations
 
@@ -13,27 +13,27 @@ from kschedx.simulate.scenarios.rollout.report import Search
 
 
 class DrainReport(Report, kw_only=True):
-    """How the drain or the upgrade of some nodes ends."""
+    """The result of a simulated drain or upgrade of nodes."""
 
     nodes: tuple[str, ...]
-    """In the order in which they are drained."""
+    """The nodes, in the order in which they are drained."""
     upgrade: str
-    """How the nodes are replaced, such as "1 new node first"; empty for a drain alone."""
+    """The strategy for replacing nodes, such as "1 new node first"; empty for a plain drain."""
     outcome: DrainOutcome
     worst: DrainRun
-    """The worst order of events."""
+    """The simulation with the worst order of events."""
     best: DrainRun | None = None
-    """An order of events in which it completes, if it does not in others; else null."""
+    """A simulation in which the drain completes, if other orders of events block it; else null."""
     search: Search
     fixes: tuple[Fix, ...] = ()
-    """What lets it complete, the least effort first."""
+    """Fixes that let the drain complete, the least effort first."""
     avoid: tuple[Fix, ...] = ()
-    """What would let it complete as well, but does harm."""
+    """Fixes that would let the drain complete, but are harmful."""
     assumptions: tuple[str, ...] = ()
 
     @property
     def title(self) -> str:
-        """What was simulated."""
+        """A title that names the simulated drain or upgrade."""
         what = (
             f"Upgrade of {_nodes(self.nodes)}" if self.upgrade else f"Drain of {_nodes(self.nodes)}"
         )
@@ -63,7 +63,7 @@ class DrainReport(Report, kw_only=True):
 
     @property
     def _but(self) -> str:
-        """What "drained" does not say."""
+        """A caveat to append to "COMPLETES", such as lost Ready pods; empty if there is none."""
         losing = self.worst.losing
         if losing:
             return f", but {listed([_ends(each) for each in losing])}"
@@ -76,7 +76,7 @@ class DrainReport(Report, kw_only=True):
 
     @property
     def in_order(self) -> bool:
-        """It completes, and every workload has as many Ready pods as before."""
+        """Whether the drain completes without a caveat, such as lost Ready pods."""
         return self.outcome is DrainOutcome.COMPLETES and not self._but
 
 

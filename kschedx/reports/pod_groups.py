@@ -1,4 +1,4 @@
-"""What `kschedx why` answers about a group of pods, or about a queue."""
+"""The reports of `kschedx why` for a PodGroup or a queue."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from kschedx.reports.report import Report
 
 
 class PodGroupReport(Report, kw_only=True):
-    """Why a group of pods waits, or what becomes of it now."""
+    """An explanation of why a PodGroup waits, or of what the scheduler does with it next."""
 
     group: GroupExplanation
     queue: QueueRow | None
-    """Null if it does not exist."""
+    """The PodGroup's queue; null if that queue does not exist."""
     fixes: Fixes | None = None
-    """Null if none were searched."""
+    """The fixes for the PodGroup; null if there was no search for fixes."""
     notes: tuple[str, ...] = ()
 
     @published
@@ -28,20 +28,20 @@ class PodGroupReport(Report, kw_only=True):
 
     @published
     def finding(self) -> bool:
-        """Something holds the group back."""
+        """Whether something blocks the PodGroup."""
         return self.group.state.finding
 
     def fix(self, number: int) -> Fix:
-        """One of the numbered fixes. Raises KschedxError if there is none of that number."""
+        """Return the fix with this number. Raises KschedxError if there is none."""
         return numbered(self.fixes.items if self.fixes is not None else (), number)
 
 
 class QueueReport(Report, kw_only=True):
-    """What a queue deserves and has, and which groups wait in it."""
+    """A queue's share and usage, and the PodGroups that wait in it."""
 
     queue: QueueRow
     groups: tuple[GroupExplanation, ...]
-    """Those that wait."""
+    """The PodGroups that wait in the queue."""
     notes: tuple[str, ...] = ()
 
     @published
@@ -67,11 +67,11 @@ class QueueReport(Report, kw_only=True):
 
     @published
     def finding(self) -> bool:
-        """Something holds a group back."""
+        """Whether something blocks a PodGroup in the queue."""
         return any(group.state.finding for group in self.groups)
 
     def fix(self, number: int) -> Fix:
-        """Raises KschedxError: fixes are searched for one group."""
+        """Always raise KschedxError, because fixes exist only for a single PodGroup."""
         return numbered((), number)
 
 

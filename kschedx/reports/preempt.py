@@ -1,4 +1,4 @@
-"""PreemptReport: the answer to `kschedx preempt`: the dry run of preemption, node by node."""
+"""The report of `kschedx preempt`, with the dry run of preemption on each node."""
 
 from __future__ import annotations
 
@@ -21,31 +21,31 @@ from kschedx.reports.report import PodReport, not_replayed
 COMPARISON: Final = "Compared from left to right; the first difference decides"
 _MOST_GROUPS: Final = 6
 _RAISED: Final = 2**31
-"""The scheduler adds it to every priority, so that one more victim always raises the sum."""
+"""The offset that the scheduler adds to each priority, so that every victim raises the sum."""
 
 
 class RankedCandidate(Record):
-    """A node where evicting pods makes room."""
+    """A node where the pod would fit after evictions."""
 
     node: str
     chosen: bool
-    """It is the best, or ties with the best."""
+    """Whether this node is the best candidate, or ties with the best."""
     victims: tuple[Victim, ...]
-    """The most important first."""
+    """The pods that would be evicted, the most important first."""
     spared: tuple[PodReference, ...]
     """Pods of lower priority that can stay."""
     equals: tuple[PodReference, ...]
-    """Those of them that are as important as a victim: the scheduler may evict them instead."""
+    """Spared pods that are as important as a victim, so the scheduler may evict them instead."""
     violations: int
-    """How many evictions violate a disruption budget."""
+    """Number of evictions that violate a disruption budget."""
     highest_priority: int
-    """Of the victims."""
+    """The highest priority among the victims."""
     priority_sum: int
-    """Of the victims, with 2**31 added to each priority, as the scheduler compares it."""
+    """The sum of the victims' priorities. As in the scheduler, 2**31 is added to each."""
     started: str
-    """Start of the longest running of the most important victims; empty if not known."""
+    """The earliest start time among the victims with the highest priority; empty if unknown."""
     rank: Hidden[tuple[float, ...]]
-    """The scheduler's criteria in their order; more is better."""
+    """The values of the scheduler's ranking criteria, in order. Higher is better."""
 
     @classmethod
     def of(cls, candidate: Candidate, *, chosen: bool) -> RankedCandidate:
@@ -67,33 +67,33 @@ class RankedCandidate(Record):
 
 
 class RejectedNodes(Record):
-    """Nodes with the same causes."""
+    """Nodes that reject the pod for the same causes."""
 
     nodes: NodeNames
     causes: tuple[ReportedCause, ...]
-    """On the first of the nodes."""
+    """The causes, with the details of the first node."""
 
     @property
     def text(self) -> str:
-        """ "needs 3 cpu, 1 of 1 free on n1"."""
+        """The causes as text, such as "needs 3 cpu, 1 of 1 free on n1"."""
         causes = "; ".join(cause.message for cause in self.causes)
         return f"{causes} on {self.nodes[0]}" if len(self.nodes) > 1 else causes
 
 
 class EvictedPod(Record):
-    """What happens to a victim after its eviction."""
+    """A victim of preemption, and what happens to it after its eviction."""
 
     pod: PodReference
     recreated: bool
-    """False: it has no controller that would recreate it."""
+    """Whether a controller recreates the pod."""
     nodes: NodeNames = ()
-    """The node that its replacement gets; several if they tie."""
+    """The node that the replacement pod would get; several if they tie."""
     scheduler_message: str = ""
     """The scheduler's own message if the replacement fits no node."""
 
     @published
     def message(self) -> str:
-        """The same in one sentence."""
+        """One sentence that says whether and where the pod is recreated."""
         if not self.recreated:
             return f"{self.pod.key} has no controller and is not recreated"
         name = f"{self.pod.key} ({self.pod.owner})"
@@ -103,27 +103,27 @@ class EvictedPod(Record):
 
 
 class Shortlist(Record):
-    """The real scheduler compares only the first candidates that it finds."""
+    """The limit on candidate nodes. The real scheduler compares only the first that it finds."""
 
     size: int
-    """How many."""
+    """Number of candidates after which the scheduler stops searching."""
     potential: int
-    """How many nodes it could look at."""
+    """Number of nodes on which the scheduler could try preemption."""
     may_nominate: NodeNames
-    """The best candidates, over all nodes at which the search may start."""
+    """The nodes that may be nominated, depending on where the scheduler starts its search."""
 
 
 class PreemptReport(PodReport, kw_only=True):
-    """Whether evicting pods of lower priority gets a pod a node."""
+    """A report on whether evicting pods of lower priority lets a pod be scheduled."""
 
     not_checked: bool = False
-    """Whether any pod has to be evicted is not known: some rule could not be checked."""
+    """Whether the need for evictions is unknown, because a rule could not be checked."""
     enabled: bool = True
-    """False: the scheduler's profile has no preemption."""
+    """Whether the scheduler's profile has preemption enabled."""
     eligible: bool = True
-    """False: the pod may not preempt others."""
+    """Whether the pod is allowed to preempt other pods."""
     ineligible_reason: str = ""
-    """The scheduler's reason."""
+    """The scheduler's reason why the pod may not preempt other pods."""
     tried: NodeNames = ()
     """Nodes on which evictions were tried."""
     not_helpful: tuple[RejectedNodes, ...] = ()
@@ -133,23 +133,23 @@ class PreemptReport(PodReport, kw_only=True):
     still_rejected: tuple[RejectedNodes, ...] = ()
     """Nodes that reject the pod even without the pods of lower priority."""
     candidates: tuple[RankedCandidate, ...] = ()
-    """The best first."""
+    """The nodes where the pod would fit after evictions, the best first."""
     nominated: NodeNames = ()
-    """The best candidate; several if they tie."""
+    """The node that the scheduler would nominate; several if they tie."""
     decided_by: str = ""
-    """The criterion that decided; empty if there was no choice."""
+    """The criterion that selected the best candidate; empty if there was no choice."""
     evicted: tuple[EvictedPod, ...] = ()
-    """What happens to the victims on the first nominated node."""
+    """The victims on the first nominated node, and what happens to each."""
     shortlist: Shortlist | None = None
-    """Null if the real scheduler compares all candidates."""
+    """The limit on compared candidates; null if the real scheduler compares them all."""
     budgets_read: bool = True
-    """False: the snapshot has no disruption budgets, so the real ranking may differ."""
+    """Whether disruption budgets were read. If not, the real ranking may differ."""
     undecided_by: tuple[str, ...] = ()
-    """Those of `notModelled` that could change the answer."""
+    """The plugins in `notModelled` that could change the answer."""
 
     @property
     def solved(self) -> bool:
-        """The pod gets a node, now or after evictions."""
+        """Whether the pod gets a node, either now or after evictions."""
         return bool(self.winners or (self.nominated and self.enabled)) and not self.undecided_by
 
     @published
@@ -182,7 +182,7 @@ class PreemptReport(PodReport, kw_only=True):
         return evicts
 
     def dry_run(self) -> Iterator[TopicParagraph]:
-        """What was tried, and where it does not help."""
+        """Yield paragraphs on the nodes that were tried, and those where evictions do not help."""
         if self.unchecked:
             yield Topic.NOT_CHECKED, "; ".join(cause.message for cause in self.unchecked)
         if self.winners or self.held or self.not_checked or not (self.eligible and self.node_count):
@@ -202,7 +202,7 @@ class PreemptReport(PodReport, kw_only=True):
         yield from _groups(Topic.STILL_REJECTED, "even then ", self.still_rejected)
 
     def consequences(self) -> Iterator[TopicParagraph]:
-        """Why this node, what comes next, and how sure that is."""
+        """Yield paragraphs on why the node was chosen, what happens next, and what is uncertain."""
         if self.decided_by:
             yield Topic.DECIDED_BY, self.decided_by
         elif len(self.candidates) == 1:
@@ -227,7 +227,7 @@ class PreemptReport(PodReport, kw_only=True):
             yield Topic.NOT_REPLAYED, f"{', '.join(others)}: {self._influence()}"
 
     def _ties(self) -> Iterator[TopicParagraph]:
-        """Choices between equals, which nothing in the cluster decides."""
+        """Yield paragraphs on ties between nodes, and between possible victims."""
         if len(self.nominated) > 1:
             yield Topic.TIE, "by every criterion; the scheduler picks any of them"
         equals = self.candidates[0].equals if self.candidates else ()
@@ -245,7 +245,7 @@ class PreemptReport(PodReport, kw_only=True):
         return f"{stops}, but always finds {same}"
 
     def _influence(self) -> str:
-        """What plugins that are not replayed may still change."""
+        """Return a phrase that says what the unmodelled plugins may still change."""
         if self.nominated:
             return "may affect what happens after the evictions, not who is evicted"
         if len(self.winners) > 1:
@@ -271,7 +271,10 @@ def preempt_report(
     evicted: tuple[EvictedPod, ...],
     budgets_read: bool,
 ) -> PreemptReport:
-    """The dry run of an attempt; without one if the pod fits or nothing could be decided."""
+    """Build the report for a scheduling attempt.
+
+    It has no dry run if the pod fits or could not be checked.
+    """
     preemption = attempt.preemption
     dry_run = preemption or Preemption(eligible=True, undecided_by=attempt.may_refuse)
     rejection = attempt.held if preemption is None else attempt.prefilter
@@ -320,9 +323,10 @@ def preempt_report(
 def may_nominate(
     potential: Sequence[str], ranked: Sequence[RankedCandidate], size: int
 ) -> tuple[str, ...]:
-    """The best of every run of `size` candidates along the ring of potential nodes, sorted.
+    """Return the nodes that the scheduler may nominate, depending on where its search starts.
 
-    A run ends only once it has a candidate that violates no budget.
+    From each start, it collects `size` candidates, or more until one violates no disruption budget,
+    and takes the best of them.
     """
     by_node = {candidate.node: candidate for candidate in ranked}
     ring = [by_node[name] for name in potential if name in by_node]
@@ -339,12 +343,12 @@ def may_nominate(
 
 
 def _own(cause: ReportedCause) -> str:
-    """What must be equal as well: devices are different things, not one number."""
+    """Return extra text for grouping nodes. Device causes are equal only if their messages are."""
     return cause.message if cause.code == NoDevices.code else ""
 
 
 def _same_causes(traces: Iterable[NodeTrace]) -> tuple[RejectedNodes, ...]:
-    """Nodes grouped by the codes and subjects of their causes, the largest group first."""
+    """Group nodes by the codes and subjects of their causes, the largest group first."""
     groups: dict[tuple[tuple[str, str, str], ...], list[str]] = {}
     first: dict[tuple[tuple[str, str, str], ...], tuple[ReportedCause, ...]] = {}
     for trace in traces:

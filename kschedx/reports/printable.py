@@ -1,4 +1,4 @@
-"""A report whose texts are safe to print: the one place through which all formats for people pass."""
+"""Makes the texts of a report safe to print. All formats for people go through this module."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Part = TypeVar("Part")
 
 
 def printable_report(report: Value) -> Value:
-    """The same report with every control character in its texts made visible.
+    """Return the report with every control character in its texts made visible.
 
     Names, labels and messages come from whoever may create objects in the cluster.
     """
@@ -22,10 +22,10 @@ def printable_report(report: Value) -> Value:
 
 
 def changed_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:
-    """The report with a change to all its parts of one type, at every depth."""
+    """Return the report with `change` applied to every value of one type, at any depth."""
 
     def changed(value: Any) -> Any:
-        """The same object if there is nothing to change, which is nearly always so."""
+        """Apply the change recursively. Return the same object if nothing in it changes."""
         if isinstance(value, enum.Enum):
             return value
         if isinstance(value, kind):

@@ -1,4 +1,4 @@
-"""QueuesReport: the queues of a batch scheduler, what each deserves and has, and who waits in it."""
+"""The report of `kschedx queues`, with each queue's share, usage and PodGroups."""
 
 from __future__ import annotations
 
@@ -14,46 +14,49 @@ _PODS = "pods"
 
 
 class QueueResource(Record):
-    """One resource of a queue. Cpu in milli, memory in bytes, everything else in whole units."""
+    """A queue's amounts of one resource, in millicores for cpu, bytes for memory, else units."""
 
     allocated: int
-    """Held by pods that have a node."""
+    """The amount requested by the queue's pods that have a node."""
     requested: int
-    """By these and the waiting pods."""
+    """The amount requested by the queue's scheduled and pending pods together."""
     deserved: int | None = None
     """The queue's share; null if the scheduler computes none."""
     capability: int | None = None
     """The limit that the queue sets; null without one."""
     at_most: int | None = None
-    """What it can ever get: its capability, or what the cluster has and guarantees to no other."""
+    """The most that the queue can ever get.
+
+    This is its capability, or the cluster's total minus the guarantees of other queues.
+    """
     may_take: int | None = None
-    """How much more its pods may get now; null if nothing limits them."""
+    """The additional amount that the queue's pods may get now; null if there is no limit."""
 
 
 class QueueRow(Record):
-    """One queue."""
+    """The settings, resource usage and PodGroups of one queue."""
 
     name: str
     state: str
-    """Open, Closed, Closing or Unknown."""
+    """The queue's state, which is Open, Closed, Closing or Unknown."""
     weight: int
     priority: int
     reclaimable: bool
-    """Whether other queues may take back what it has beyond its share."""
+    """Whether other queues may reclaim what this queue uses beyond its share."""
     resources: Mapping[str, QueueResource]
-    """By name."""
+    """The queue's amounts, by resource name."""
     running: int
-    """PodGroups that have started."""
+    """Number of PodGroups that have started."""
     waiting: int
-    """PodGroups that were admitted to the queue and have not started (Inqueue)."""
+    """Number of PodGroups that were admitted to the queue and have not started (Inqueue)."""
     pending: int
-    """PodGroups that were not admitted yet."""
+    """Number of PodGroups that have not been admitted yet."""
     phases: Mapping[str, int]
-    """How many PodGroups are in each phase."""
+    """Number of PodGroups in each phase."""
 
     @classmethod
     def of(cls, queue: QueueState) -> QueueRow:
-        """What a session found out about a queue."""
+        """Build the row from a queue's state in a scheduling session."""
         kinds = (queue.allocated, queue.request, queue.deserved or {}, queue.capability or {})
         names = sorted({name for amounts in kinds for name in amounts if amounts[name]} - {_PODS})
         phases = dict(sorted(queue.phases.items()))
@@ -87,7 +90,7 @@ class QueuesReport(Report, kw_only=True):
     """The queues of the cluster."""
 
     queues: tuple[QueueRow, ...]
-    """By name."""
+    """The queues, sorted by name."""
     notes: tuple[str, ...] = ()
 
     @published

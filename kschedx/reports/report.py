@@ -1,4 +1,4 @@
-"""Report: what the answers have in common."""
+"""The base classes of reports."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ class Report(Record, kw_only=True):
     scheduler: str
     """The replayed scheduler, such as "kube-scheduler 1.35.4"."""
     version_assumed: bool = False
-    """Neither the user nor the snapshot named a version."""
+    """Whether the version is a default, because neither the user nor the snapshot named one."""
 
     @property
     def scheduler_name(self) -> str:
-        """The scheduler, and whether its version is a guess."""
+        """The scheduler's name and version, with "(assumed)" if the version is a default."""
         return f"{self.scheduler} (assumed)" if self.version_assumed else self.scheduler
 
     @published
@@ -33,7 +33,7 @@ class Report(Record, kw_only=True):
 
 
 def not_replayed(plugins: Sequence[str]) -> str:
-    """ "Coscheduling is not replayed"."""
+    """Return a phrase such as "Coscheduling is not replayed"."""
     return f"{listed(plugins)} {'is' if len(plugins) == 1 else 'are'} not replayed"
 
 
@@ -42,29 +42,29 @@ class PodReport(Report, kw_only=True):
 
     pod: PodReference
     on_node: str = ""
-    """The node that the pod is already on: the answer treats it as a new pod. Else empty."""
+    """The pod's current node, or empty. The answer treats a scheduled pod as a new one."""
     node_count: int
     winners: NodeNames = ()
     """The nodes with the highest score, one of which is chosen; empty if no node fits."""
     held: tuple[ReportedCause, ...] = ()
-    """Why the scheduler does not try the pod at all."""
+    """The causes for which the scheduler does not try to schedule the pod at all."""
     unchecked: tuple[ReportedCause, ...] = ()
-    """What could not be checked."""
+    """The rules that could not be checked, each with its reason."""
     not_modelled: tuple[str, ...] = ()
     """Plugins and features that affect the pod and are not replayed."""
     unknown_fields: tuple[str, ...] = ()
-    """Fields that the pod sets and that the scheduler does not know: it ignores them."""
+    """Fields of the pod that this scheduler does not know and therefore ignores."""
     scheduler_message: str = ""
     """The scheduler's own message if no node fits."""
 
     def ignored(self) -> Iterator[TopicParagraph]:
-        """What the pod asks for in vain."""
+        """Yield a paragraph on the pod's fields that the scheduler ignores, if there are any."""
         if self.unknown_fields:
             yield Topic.IGNORED, ignores(self.scheduler, self.unknown_fields)
 
     @property
     def premise(self) -> str:
-        """What the answer assumes about a pod that has a node already; else empty."""
+        """A note that an already scheduled pod is treated as a new one; empty for other pods."""
         if not self.on_node:
             return ""
         return f"{self.pod.key} is already on {self.on_node}; this answer treats it as a new pod"

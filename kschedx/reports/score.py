@@ -1,4 +1,4 @@
-"""ScoreReport: the answer to `kschedx score`: which node would win, and by what."""
+"""The report of `kschedx score`, with the winning node and the scores of each plugin."""
 
 from __future__ import annotations
 
@@ -14,36 +14,39 @@ from kschedx.reports.report import PodReport, not_replayed
 
 
 class ScoreReport(PodReport, kw_only=True):
-    """Which node the scheduler would choose for a pod, and why."""
+    """A report on which node the scheduler would choose for a pod, and why."""
 
     feasible: NodeNames
-    """The nodes that fit."""
+    """The nodes that fit the pod."""
     nodes: tuple[NodeScore, ...] = ()
-    """The best first. Empty if fewer than two nodes fit: then nothing is scored."""
+    """The nodes' scores, the best first.
+
+    Empty if fewer than two nodes fit, as none is scored then.
+    """
     weights: Mapping[str, int] = field(default_factory=dict)
-    """Plugin -> weight, of the plugins that scored."""
+    """The weight of each plugin that scored the nodes, by plugin name."""
     same: Mapping[str, int] = field(default_factory=dict)
-    """Plugin -> weighted score, of the plugins that score all nodes alike."""
+    """The weighted score of each plugin that gives all nodes the same score, by plugin name."""
     runner_up: str = ""
     """The best node that does not win; empty if all nodes tie."""
     margins: Mapping[str, int] = field(default_factory=dict)
-    """Plugin -> points by which the first winner leads the runner-up; may be negative."""
+    """The first winner's lead over the runner-up in points, by plugin name. It may be negative."""
     by_nomination: Hidden[bool] = False
-    """The winner is the pod's nominated node."""
+    """Whether the winner is the pod's nominated node, regardless of scores."""
     takes_turns: Hidden[bool] = False
-    """The scheduler takes equal winners in turn, not at random."""
+    """Whether the scheduler breaks ties round-robin instead of at random."""
     sought: int | None = None
-    """The real scheduler scores only this many nodes that fit; null: all of them."""
+    """Maximum number of fitting nodes that the real scheduler scores; null if it scores all."""
     sought_by: str = ""
-    """The scheduler's setting that limits this."""
+    """The scheduler's setting that limits the number of scored nodes."""
     rejection: tuple[ReportedCause, ...] = ()
-    """Why the pod is rejected before any node is checked."""
+    """The causes that reject the pod before any node is checked."""
     unchecked_nodes: NodeNames = ()
-    """Nodes that may or may not fit."""
+    """Nodes that may or may not fit, because a rule could not be checked."""
 
     @property
     def decided(self) -> bool:
-        """Some node wins, whatever the plugins do that are not replayed."""
+        """Whether a node wins and no unmodelled plugin could change that."""
         return bool(self.winners) and not self.not_modelled
 
     @published
@@ -77,7 +80,7 @@ class ScoreReport(PodReport, kw_only=True):
         return f"{key} fits no node, so there is nothing to score"
 
     def paragraphs(self) -> Iterator[Paragraph]:
-        """What explains the table of nodes."""
+        """Yield the paragraphs that explain the table of scores."""
         if self.margins:
             margins = ", ".join(f"{plugin} {points:+}" for plugin, points in self.margins.items())
             lead = sum(self.margins.values())
@@ -110,7 +113,7 @@ class ScoreReport(PodReport, kw_only=True):
         return f"the scheduler takes them in turn: {turns}; a snapshot does not show who is next"
 
     def top(self, count: int) -> ScoreReport:
-        """The report with only the best nodes."""
+        """Return the report with only the `count` best nodes."""
         return replace(self, nodes=self.nodes[:count])
 
 
@@ -119,7 +122,7 @@ def _pairs(values: Mapping[str, int]) -> str:
 
 
 def score_report(attempt: Attempt, *, version_assumed: bool) -> ScoreReport:
-    """An attempt's scores compared."""
+    """Build the report that compares the node scores of a scheduling attempt."""
     nodes = sorted(attempt.scores.values(), key=lambda score: (-score.total, score.node))
     weights = {name: weight for name, weight in attempt.weights if nodes and name in nodes[0].raw}
     runner_up = next((score for score in nodes if score.total < nodes[0].total), None)

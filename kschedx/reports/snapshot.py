@@ -1,4 +1,4 @@
-"""SnapshotReport: the answer to `kschedx snapshot`: what the file contains."""
+"""The report of `kschedx snapshot`, which describes the saved file."""
 
 from __future__ import annotations
 
@@ -14,33 +14,33 @@ _MEGABYTE: Final = 1_000_000
 
 
 class SnapshotReport(Record):
-    """What was saved."""
+    """A description of a saved snapshot file."""
 
     file: str
     size_bytes: int
-    """0 until the file is written."""
+    """The size of the file; 0 until it is written."""
     kubernetes_version: str | None
-    """Such as "v1.35.4"; null if not known."""
+    """The cluster's version, such as "v1.35.4"; null if unknown."""
     taken_at: str | None
-    """RFC 3339; null if not known."""
+    """The time at which the cluster was read, in RFC 3339 format; null if unknown."""
     counts: Mapping[str, int]
-    """Kind -> number of objects, without empty kinds."""
+    """Number of objects of each kind. Kinds without objects are omitted."""
     complete: bool
-    """The cluster has no objects of the missing kinds. False: they may not have been read."""
+    """Whether a kind without objects is known to be empty. If false, it may not have been read."""
     unread: tuple[str, ...] = ()
     """Kinds that could not be read."""
     redacted: bool = False
     tables: bool = False
-    """Pods and nodes are saved as tables, which only kschedx reads."""
+    """Whether pods and nodes are saved as compact tables, which only kschedx can read."""
     replayed: int = 0
-    """Pending pods that were replayed before and after redaction, with equal results."""
+    """Number of Pending pods that gave equal results before and after redaction."""
     dropped_messages: int = 0
-    """Recorded messages that could not be redacted and are left out."""
+    """Number of recorded scheduler messages that were omitted as they could not be redacted."""
     notes: tuple[str, ...] = ()
 
     @published
     def message(self) -> str:
-        """The size of the file, in one sentence."""
+        """One sentence with the file's name, number of objects and size."""
         megabytes = self.size_bytes >= _MEGABYTE
         size = (
             f"{self.size_bytes / 1e6:,.1f} MB" if megabytes else f"{self.size_bytes / 1e3:,.1f} kB"
@@ -48,7 +48,7 @@ class SnapshotReport(Record):
         return f"{self.file}: saved {sum(self.counts.values()):,} objects, {size}"
 
     def paragraphs(self) -> Iterator[Paragraph]:
-        """What the file contains, and what it lacks."""
+        """Yield paragraphs on what the file contains and what it lacks."""
         taken = f", taken at {self.taken_at}" if self.taken_at else ""
         yield "Cluster", f"{self.kubernetes_version or 'version not known'}{taken}"
         kinds = sorted(self.counts.items(), key=lambda item: (-item[1], item[0]))

@@ -1,4 +1,4 @@
-"""RolloutReport and RolloutList: the answers to `kschedx simulate-upgrade`."""
+"""The reports of `kschedx simulate-upgrade`, for one workload and for all workloads."""
 
 from __future__ import annotations
 
@@ -24,31 +24,31 @@ from kschedx.simulate.scenarios.rollout.report import (
 
 
 class RolloutReport(Report, kw_only=True):
-    """How one workload's rollout ends."""
+    """The result of one workload's simulated rollout."""
 
     workload: ObjectName
     change: tuple[str, ...]
-    """What changes in the workload."""
+    """Descriptions of the changes to the workload."""
     replicas: int
     strategy: str
     outcome: RolloutOutcome
     worst: RolloutRun
-    """The worst order of events."""
+    """The simulation with the worst order of events."""
     best: RolloutRun | None
-    """An order of events that does not stop the rollout, if others do; else null."""
+    """A simulation in which the rollout is not blocked, if other orders block it; else null."""
     search: Search
     new_pod: NewPod | None = None
-    """The new pod that stops the rollout; null if it does not depend on one."""
+    """A newly arriving pod that would block the rollout; null if the result depends on none."""
     new_pods: ArrivalSearch | None = None
-    """Null if no new pods were taken into account."""
+    """The search for arriving pods that could block the rollout; null if there was none."""
     policies: tuple[PolicyOutcome, ...] = ()
-    """The scheduler today, and two ways to change its queue."""
+    """The outcome with the current scheduler, and with two alternative policies for its queue."""
     fixes: tuple[Fix, ...] = ()
-    """What an operator can do, the least effort first."""
+    """Fixes that let the rollout complete, the least effort first."""
     with_fixes: tuple[RolloutRun, ...] = ()
-    """How the rollout goes with each of them."""
+    """The simulated rollout with each of the fixes, in the same order."""
     avoid: tuple[Fix, ...] = ()
-    """What would let it complete as well, but does harm."""
+    """Fixes that would let the rollout complete, but are harmful."""
     failed_edits: tuple[FailedEdits, ...] = ()
     assumptions: tuple[str, ...] = ()
     not_checked: tuple[ObjectName, ...] = ()
@@ -56,7 +56,7 @@ class RolloutReport(Report, kw_only=True):
 
     @property
     def title(self) -> str:
-        """The workload and its change."""
+        """A title that names the workload and its change."""
         pods = counted(self.replicas, "pod")
         about = f"{pods}, {self.strategy}" if self.strategy else pods
         return f"{self.workload}: {', '.join(self.change) or 'no change'} ({about})"
@@ -86,14 +86,14 @@ class RolloutReport(Report, kw_only=True):
 
     @property
     def condition(self) -> str:
-        """When a rollout at risk stops."""
+        """The condition under which an at-risk rollout gets stuck, as a phrase."""
         if self.new_pod is None:
             return "in some orders of events"
         return self.new_pod.condition(self.workload.namespace)
 
     @property
     def ending(self) -> tuple[str, ...]:
-        """What the worst order leaves behind."""
+        """Sentences on the final state after the worst order of events."""
         run = self.worst
         lines = [wait.message for wait in run.waits]
         if run.undo is not None and (not run.undo.helps or run.outcome is RolloutOutcome.DEADLOCK):
@@ -106,13 +106,13 @@ class RolloutReport(Report, kw_only=True):
 
     @property
     def alternative(self) -> str:
-        """What the best order of events shows."""
+        """The heading for the timeline in which the rollout is not blocked."""
         if self.new_pod is not None:
             return "Nothing stops the rollout without the new pod:"
         return "Another order of events does not stop it:"
 
     def difference(self) -> Sequence[TimelineEntry]:
-        """The best order of events, from where it differs from the worst."""
+        """Return the best timeline, from just before it diverges from the worst one."""
         if self.best is None:
             return ()
         best, worst = self.best.timeline, self.worst.timeline
@@ -121,31 +121,34 @@ class RolloutReport(Report, kw_only=True):
 
     @property
     def simulated(self) -> str:
-        """How thorough the search was."""
+        """A phrase that says how many orders of events were simulated."""
         if self.best is None:
             return self.search.message
         return f"{self.search.orders}, until both outcomes were found"
 
 
 class RolloutSummary(Record):
-    """One workload of many."""
+    """The result of one workload's rollout, in a list of several."""
 
     workload: ObjectName
     outcome: RolloutOutcome
     proved: bool
-    """It completes for certain, without a simulation: every step has room to spare."""
+    """Whether the rollout is certain to complete without a simulation.
+
+    That is so if every step has spare capacity.
+    """
     step: int = 0
-    """The step that cannot finish."""
+    """The number of the step at which the rollout gets stuck."""
     steps: int = 0
     reason: str = ""
     thieves: tuple[str, ...] = ()
-    """Pods that take the room that the rollout frees."""
+    """Other pods that take the capacity which the rollout frees."""
     missing: str = ""
-    """The room that would unblock it, such as "3 cpu"."""
+    """The additional capacity that would unblock the rollout, such as "3 cpu"."""
 
     @published
     def message(self) -> str:
-        """Why it ends like this."""
+        """The reason for the rollout's outcome."""
         if self.proved:
             return "every step has room to spare"
         if self.thieves:
@@ -154,25 +157,25 @@ class RolloutSummary(Record):
 
 
 class RolloutList(Report, kw_only=True):
-    """How the rollouts of all workloads end."""
+    """The results of the simulated rollouts of several workloads."""
 
     rollouts: tuple[RolloutSummary, ...]
-    """The worst first."""
+    """The result for each workload, the worst first."""
     room: Mapping[str, int] = field(default_factory=dict)
-    """One more node of each size -> how many of the stuck rollouts then complete."""
+    """Number of stuck rollouts that would complete with one more node, by node size."""
     assumptions: tuple[str, ...] = ()
     not_checked: tuple[ObjectName, ...] = ()
     """Hooks, new Jobs and custom resources in the manifests, which are not simulated."""
 
     @published
     def outcome(self) -> RolloutOutcome:
-        """The worst of them."""
+        """The worst outcome among the rollouts."""
         outcomes = [rollout.outcome for rollout in self.rollouts]
         return min(outcomes, key=list(RolloutOutcome).index, default=RolloutOutcome.COMPLETES)
 
     @published
     def message(self) -> str:
-        """How many rollouts end how."""
+        """One sentence with the number of rollouts for each outcome."""
         counts = {o: sum(rollout.outcome is o for rollout in self.rollouts) for o in RolloutOutcome}
         outcomes = ", ".join(f"{count} {outcome}" for outcome, count in counts.items() if count)
         workloads = counted(len(self.rollouts), "workload")

@@ -1,4 +1,4 @@
-"""VerifyReport: the answer to `kschedx verify`: how far the replay and the cluster agree."""
+"""The report of `kschedx verify`, which compares the replay with the cluster's scheduler."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ _MOST_REASONS: Final = 20
 
 
 class Disagreement(Record):
-    """A Pending pod for which the cluster's scheduler recorded another message."""
+    """A Pending pod whose recorded scheduler message differs from the replayed one."""
 
     pod: PodReference
     difference: str
-    """The first difference."""
+    """The first difference between the two messages."""
     recorded: str
-    """The message in the pod's condition."""
+    """The scheduler's message in the pod's condition."""
     recorded_at: str
-    """When the condition last changed its status; the message may be newer."""
+    """The time at which the condition last changed its status. The message may be newer."""
     replayed: str
     """The message of the replay; empty if the pod fits a node."""
 
 
 class Drift(Record):
-    """A pod that would no longer fit its node."""
+    """A scheduled pod that would no longer fit its node."""
 
     pod: PodReference
     node: str
@@ -44,19 +44,19 @@ class SkippedPod(Record):
 
     pod: PodReference
     message: str
-    """Why not."""
+    """The reason why the pod could not be compared."""
 
 
 class VerifyReport(Report, kw_only=True):
-    """How far the replay agrees with the cluster's own scheduler."""
+    """A comparison of the replay with the cluster's own scheduler."""
 
     pending: Mapping[AgreementStatus, int] = field(default_factory=dict)
-    """How the recorded messages compare -> how many Pending pods."""
+    """Number of Pending pods for each result of comparing the messages."""
     disagreements: tuple[Disagreement, ...] = ()
     not_compared: tuple[SkippedPod, ...] = ()
     """Pending pods whose message cannot be compared."""
     placed: int = 0
-    """How many pods were checked against their own node."""
+    """Number of scheduled pods that were checked against their own node."""
     drifted: tuple[Drift, ...] = ()
     not_checked: tuple[SkippedPod, ...] = ()
     """Pods that could not be checked against their own node."""
@@ -66,12 +66,12 @@ class VerifyReport(Report, kw_only=True):
 
     @published
     def finding(self) -> bool:
-        """Some message differs. Drift is no fault of the replay: the cluster has changed."""
+        """Whether any message differs. Drift does not count, as it means the cluster changed."""
         return bool(self.disagreements)
 
     @published
     def message(self) -> str:
-        """How many messages agree, in one sentence."""
+        """One sentence that says how many messages agree."""
         agreeing = self.pending.get(AgreementStatus.AGREES, 0)
         compared = agreeing + self.pending.get(AgreementStatus.DIFFERS, 0)
         if not compared:
@@ -81,7 +81,7 @@ class VerifyReport(Report, kw_only=True):
 
     @published
     def drift_message(self) -> str:
-        """How many pods no longer fit their node, in one sentence."""
+        """One sentence that says how many pods no longer fit their node."""
         if not self.placed:
             return "Drift: no pod was checked against its node"
         if not self.drifted:
@@ -91,7 +91,7 @@ class VerifyReport(Report, kw_only=True):
         return f"Drift: {pods} no longer {verb}"
 
     def skipped_pending(self) -> Iterator[Paragraph]:
-        """Pending pods without a message, or with one that cannot be compared."""
+        """Yield paragraphs on Pending pods whose message is missing or cannot be compared."""
         silent = self.pending.get(AgreementStatus.NONE_RECORDED, 0)
         if silent:
             yield "No message", f"{counted(silent, 'Pending pod')} without a recorded message"
@@ -99,7 +99,7 @@ class VerifyReport(Report, kw_only=True):
             yield "Not compared", f"{counted(count, 'Pending pod')}: {reason}"
 
     def skipped_placed(self) -> Iterator[Paragraph]:
-        """Pods that could not be checked against their node, and what limits the answer."""
+        """Yield paragraphs on unchecked scheduled pods, unmodelled plugins and notes."""
         for reason, count in _reasons(self.not_checked):
             yield "Not checked", f"{counted(count, 'pod')}: {reason}"
         if self.not_modelled:
@@ -109,6 +109,6 @@ class VerifyReport(Report, kw_only=True):
 
 
 def _reasons(skipped: Sequence[SkippedPod]) -> list[tuple[str, int]]:
-    """Why, with how many pods; the most frequent first."""
+    """Return the reasons for skipping pods, each with its count, the most frequent first."""
     counts = Counter(pod.message for pod in skipped)
     return sorted(counts.items(), key=lambda item: (-item[1], item[0]))[:_MOST_REASONS]

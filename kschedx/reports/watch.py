@@ -1,4 +1,4 @@
-"""WatchReport: which workloads have Pending pods, as `kschedx watch` reports it over time."""
+"""The report of `kschedx watch`, which lists the workloads that have Pending pods."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ class PendingWorkload(Record, kw_only=True):
     """The code of the most important cause."""
     pods: int
     preemption_helps: int | None
-    """For how many of them evicting pods would make room; None if that is not known."""
+    """Number of these pods that preemption would help; None if unknown."""
     new_node_helps: int | None
-    """For how many of them one more node like an existing one would be enough; None: not known."""
+    """Number of these pods that would fit one more node like an existing one; None if unknown."""
     seconds: int
-    """Since the oldest of them was created."""
+    """Age of the oldest of these pods, in seconds."""
     reason: str
-    """The causes in words."""
+    """A description of the causes."""
 
     @property
     def name(self) -> str:
@@ -32,12 +32,12 @@ class PendingWorkload(Record, kw_only=True):
 
     @property
     def state(self) -> tuple[str, int, int | None, int | None]:
-        """What counts as a change if it differs."""
+        """The values that are compared to detect a change between two reports."""
         return self.cause, self.pods, self.preemption_helps, self.new_node_helps
 
     @property
     def message(self) -> str:
-        """Such as "2 pods are Pending: insufficient cpu; one more node would help"."""
+        """A summary, such as "2 pods are Pending: insufficient cpu; one more node would help"."""
         verb = "is" if self.pods == 1 else "are"
         text = f"{counted(self.pods, 'pod')} {verb} Pending: {self.reason}"
         if self.preemption_helps:
@@ -51,13 +51,13 @@ class PendingWorkload(Record, kw_only=True):
 
 
 class WatchReport(Record):
-    """All Pending pods at one time."""
+    """All Pending pods at one point in time."""
 
     workloads: tuple[PendingWorkload, ...] = ()
-    """By name and cause."""
+    """The workloads with Pending pods, sorted by name and cause."""
 
     def changes_since(self, before: WatchReport) -> Iterator[str]:
-        """One line for each workload whose Pending pods changed."""
+        """Yield one line for each workload whose Pending pods have changed."""
         old, new = before.by_name(), self.by_name()
         for name in sorted({*old, *new}):
             now = new.get(name, ())
@@ -66,7 +66,7 @@ class WatchReport(Record):
             yield f"{name}: {'; '.join(each.message for each in now) or 'no pod is Pending'}"
 
     def by_name(self) -> dict[str, Sequence[PendingWorkload]]:
-        """The workloads by their names; one for each cause."""
+        """Group the entries by workload name. A workload has one entry for each cause."""
         found: dict[str, list[PendingWorkload]] = {}
         for each in self.workloads:
             found.setdefault(each.name, []).append(each)

@@ -1,4 +1,4 @@
-"""WhyReport: the answer to `kschedx why`, for one pod, a workload's pods or all Pending pods."""
+"""The report of `kschedx why`, for one pod, a workload's pods or all Pending pods."""
 
 from __future__ import annotations
 
@@ -21,34 +21,34 @@ _RECORDED: Final = {
     AgreementStatus.NONE_RECORDED: ("no recorded message", "missing"),
     AgreementStatus.NOT_COMPARABLE: ("recorded message not compared, see below", "not compared"),
 }
-"""How one recorded message compares, and how several do."""
+"""The wording for each result of comparing a recorded message, for one pod and for several."""
 
 
 class WhyReport(Report, kw_only=True):
-    """Why pods are Pending."""
+    """A report on why pods are Pending."""
 
     asked: str = ""
-    """What the question was about, such as "StatefulSet prod/api"; empty if it was one pod."""
+    """The subject of the question, such as "StatefulSet prod/api"; empty for a single pod."""
     explanations: tuple[Explanation, ...]
-    """The worst first; pods with the same causes share one."""
+    """The explanations, the worst first. Pods with the same causes share one."""
     workload: WorkloadState | None = None
-    """Null if the question was not about a workload."""
+    """The state of the workload; null if the question was not about a workload."""
     lacking: tuple[WorkloadState, ...] = ()
-    """Workloads whose pods are not created; only if the question was about all Pending pods."""
+    """Workloads whose pods are not created. Set only if the question was about all Pending pods."""
     node: PodOnNode | None = None
-    """The node of --node, else null."""
+    """The result for the node that --node names; null without that option."""
     notes: tuple[str, ...] = ()
     all_namespaces: Hidden[bool] = False
     """Whether the question was about the Pending pods of all namespaces."""
 
     @published
     def pod_count(self) -> int:
-        """How many pods are explained."""
+        """Number of pods that the report explains."""
         return sum(len(explanation.pods) for explanation in self.explanations)
 
     @published
     def finding(self) -> bool:
-        """Some pod is not scheduled or not created, or no longer fits its node."""
+        """Whether a pod is not scheduled, is not created, or no longer fits its node."""
         missing = self.workload is not None and self.workload.missing > 0
         return (
             missing
@@ -77,23 +77,26 @@ class WhyReport(Report, kw_only=True):
         return f"{counted(self.pod_count, 'pod')} {verb} Pending in {self.asked}"
 
     def fix(self, number: int) -> Fix:
-        """One of the numbered fixes. Raises KschedxError if there is none of that number."""
+        """Return the fix with this number. Raises KschedxError if there is none."""
         return numbered(self._in_order, number)
 
     def numbers(self, fixes: Fixes) -> list[int]:
-        """The number of each of these fixes in the whole report."""
+        """Return the number that each of these fixes has within the whole report."""
         ids = list(map(id, self._in_order))
         return [ids.index(id(fix)) + 1 for fix in fixes.items]
 
     @property
     def _in_order(self) -> list[Fix]:
-        """Those of --all-fixes come last, so that it changes no number."""
+        """All fixes in numbered order.
+
+        Those that --all-fixes adds come last, so that the other numbers stay the same.
+        """
         found = (each.fixes for each in self.explanations if each.fixes is not None)
         return sorted((fix for fixes in found for fix in fixes.items), key=lambda fix: fix.extra)
 
     @property
     def summary(self) -> str:
-        """The second line, if pods are missing."""
+        """The line below the headline, which describes missing pods; may be empty."""
         if self.workload is not None:
             return self.workload.message
         lacking = [f"{each.kind} {each.namespace}/{each.name}" for each in self.lacking]
@@ -101,7 +104,7 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def hint(self) -> str:
-        """What to ask next about a list of Pending pods."""
+        """A hint to name one pod, shown below a list of Pending pods; else empty."""
         if not self.asked or self.workload is not None or not self.explanations:
             return ""
         first = self.explanations[0].pods[0].key
@@ -109,7 +112,7 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def recorded(self) -> str:
-        """How the messages compare that the cluster has recorded for these pods; or empty."""
+        """A phrase on whether the recorded scheduler messages match the replay; may be empty."""
         total: Counter[AgreementStatus] = Counter()
         for explanation in self.explanations:
             total.update(explanation.agreements)
@@ -120,7 +123,7 @@ class WhyReport(Report, kw_only=True):
         return f"recorded messages: {several}" if several else ""
 
     def missing_pods(self) -> Iterator[Paragraph]:
-        """Why the workload has fewer pods than it wants."""
+        """Yield paragraphs on why workloads have fewer pods than they want."""
         for each in self.lacking:
             yield "Missing", f"{each.kind} {each.namespace}/{each.name}: {each.message}"
         state = self.workload

@@ -1,1 +1,1 @@
-"""A report as one self-contained page: no network, no framework, readable without JavaScript."""
+"""Renders a report as one self-contained HTML page, which is readable without JavaScript."""

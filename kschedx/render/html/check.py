@@ -1,4 +1,4 @@
-"""A CheckReport as a page."""
+"""Renders a CheckReport as HTML."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _MOST: Final = 500
 
 
 def render_check(report: CheckReport) -> str:
-    """The findings, the worst first, with what to do about them."""
+    """Render the findings, the most severe first, with their fixes."""
     left = len(report.problems) - _MOST
     notes = [("Note", note) for note in report.notes]
     return page(

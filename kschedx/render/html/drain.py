@@ -1,4 +1,4 @@
-"""A DrainReport as a page."""
+"""Renders a DrainReport as HTML."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ _STATES: Final = {
     "not-ready": "starting",
     "volume-in-use": "starting",
 }
-"""What a pod does after an event."""
+"""The state that a pod enters after each kind of event."""
 
 
 def render_drain(report: DrainReport) -> str:
-    """How the nodes get empty, who holds them up, and what becomes of the workloads."""
+    """Render a drain's timeline, the pods that block it, and its effect on workloads."""
     run = report.worst
     assumed = [("Assumed", text) for text in report.assumptions]
     held = [tag("li", line) for line in run.held_by[:_MOST_ROWS]]
@@ -71,7 +71,7 @@ def _events(events: Sequence[DrainEvent]) -> Markup:
 
 
 def _workloads(run: DrainRun) -> Markup:
-    """Ready pods before, at worst and at the end."""
+    """Render a table of each workload's Ready pods before, at the minimum and at the end."""
     columns = ["workload", "before", "lowest", "end", "why"]
     rows = [
         (

@@ -1,4 +1,4 @@
-"""Fixes on a page: what to do, whom to ask, what happens then, and the commands to copy."""
+"""Renders fixes as HTML, each with whom to ask, its effect and its commands."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from kschedx.render.html.page import section
 def fixes_section(
     fixes: Fixes, waiting: str, numbers: Sequence[int] = (), *, level: int = 2
 ) -> Markup:
-    """Whether to wait, the fixes in the order in which to try them, and what not to do."""
+    """Render the advice on waiting, the fixes in the recommended order, and the harmful fixes."""
     stopped = f"stopped after {fixes.replays} replays; other changes may help too"
     return section(
         fixes.message,
@@ -25,7 +25,10 @@ def fixes_section(
 
 
 def fix_list(fixes: Sequence[Fix], more: Sequence[str] = (), numbers: Sequence[int] = ()) -> Markup:
-    """One card for each; `more`: what to add to them. `numbers`: by default from 1 on."""
+    """Render one card for each fix.
+
+    `more` has extra content for each card, and `numbers` replaces the default numbers from 1.
+    """
     if not fixes:
         return Markup()
     cards = (
@@ -56,7 +59,7 @@ def _card(number: int, fix: Fix) -> Markup:
 
 
 def commands(lines: Sequence[str], name: str) -> Markup:
-    """Commands, each on one line, with a button that works only with JavaScript."""
+    """Render commands, one per line, with a Copy button that needs JavaScript."""
     if not lines:
         return Markup()
     button = tag("button", "Copy", type="button", class_="copy", aria_label=name, hidden=True)
@@ -66,7 +69,7 @@ def commands(lines: Sequence[str], name: str) -> Markup:
 def simulated_section(
     fixes: Sequence[Fix], avoid: Sequence[Fix], more: Sequence[str] = ()
 ) -> Markup:
-    """What lets a rollout or a drain complete, and what would, but does harm."""
+    """Render the fixes that let a rollout or drain complete, then the harmful ones."""
     heading = (
         "What would help (each simulated)"
         if fixes
@@ -76,6 +79,6 @@ def simulated_section(
 
 
 def avoided(fixes: Iterable[Fix]) -> Markup:
-    """What would help as well, but does harm."""
+    """Render a list of the fixes that would work but are harmful."""
     items = [tag("li", tag("b", "Don't "), f"{fix.message}: {fix.harm}") for fix in fixes]
     return tag("ul", *items, class_="avoid") if items else Markup()

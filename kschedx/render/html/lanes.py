@@ -1,4 +1,4 @@
-"""A timeline: nodes as lanes, pods as bars. Any simulation that knows its spells can be drawn."""
+"""Draws the timeline of a simulation, with a lane for each node and bars for pods."""
 
 from __future__ import annotations
 
@@ -13,30 +13,30 @@ from kschedx.render.html.markup import Markup, joined, tag
 
 _MOST_LANES: Final = 24
 _MOST_BARS: Final = 12
-"""In one lane."""
+"""Maximum number of rows of bars in one lane."""
 _BAR: Final = 20
 _GAP: Final = 3
 _LABEL: Final = 7.0
-"""Percent of the width that a label of the axis needs."""
+"""Width of an axis label, in percent of the timeline's width."""
 
 
 class Spell(Record):
-    """Pods in one state, in one lane."""
+    """A period in which some pods are in one state on one node."""
 
     lane: str
-    """A node; empty for none."""
+    """The node's name, or "" for pods without a node."""
     pods: tuple[str, ...]
     state: str
-    """running, stopping, starting, pending, other, stuck (a state that never ends)."""
+    """One of running, stopping, starting, pending, other and stuck (a state that never ends)."""
     start: Seconds
     end: Seconds | None = None
-    """None: until the pod's next state, or for good."""
+    """The end of the period. None if it lasts until the pod's next state, or forever."""
     text: str = ""
-    """What happened, in the report's words."""
+    """The report's description of what happened."""
 
 
 class Pods:
-    """Collects what each pod does, one event after the other."""
+    """A collector that turns a sequence of events into the periods of each pod's states."""
 
     def __init__(self, begin: Seconds) -> None:
         self.begin = begin
@@ -44,7 +44,7 @@ class Pods:
         self._now: dict[str, Spell] = {}
 
     def enter(self, pod: str, spell: Spell) -> None:
-        """The pod's next state."""
+        """Record that a pod enters a new state, which ends its previous one."""
         last = self._now.pop(pod, None)
         if last is not None and last.state == spell.state:
             text = "; ".join(filter(None, (last.text, spell.text)))
@@ -57,12 +57,12 @@ class Pods:
             self._ended.append(spell)
 
     def was_running(self, pod: str, node: str, until: Seconds) -> None:
-        """An old pod, of which nothing was known before."""
+        """Record that a pod without earlier events has been running since the start."""
         if pod not in self._now and until > self.begin:
             self.enter(pod, Spell(node, (pod,), "running", self.begin))
 
     def spells(self, stuck: Collection[str]) -> list[Spell]:
-        """All states; the last ones of the pods in `stuck` never end."""
+        """Return all periods. The last period of each pod in `stuck` gets the state "stuck"."""
         last = (
             replace(spell, state="stuck") if pod in stuck else spell
             for pod, spell in self._now.items()
@@ -73,7 +73,7 @@ class Pods:
 def lanes(
     spells: Sequence[Spell], clock: Callable[[Seconds], str], *, legend: bool = True
 ) -> Markup:
-    """A drawing. Time is stretched where much happens."""
+    """Draw the timeline. The time axis is stretched where events are dense."""
     if not spells:
         return Markup()
     moments = sorted({m for spell in spells for m in (spell.start, spell.end) if m is not None})
@@ -101,11 +101,11 @@ _STATES: Final = {
     "other": "another workload",
     "stuck": "never ends",
 }
-"""By their names in the legend."""
+"""The label in the legend for each state of a pod."""
 
 
 class _Scale:
-    """Where a moment is, in percent of the width."""
+    """A mapping from a time to its position, in percent of the timeline's width."""
 
     def __init__(self, moments: Sequence[Seconds]) -> None:
         at, self._places = 0.0, dict[Seconds, float]()
@@ -119,7 +119,7 @@ class _Scale:
 
 
 def _together(spells: Iterable[Spell]) -> list[Spell]:
-    """Pods that do the same at the same time share a bar."""
+    """Merge periods with the same node, state, start and end, so that their pods share a bar."""
     alike: dict[tuple[object, ...], list[Spell]] = {}
     for spell in spells:
         key = spell.lane, spell.state, spell.start, spell.end
@@ -139,7 +139,7 @@ def _together(spells: Iterable[Spell]) -> list[Spell]:
 
 
 def _lane(name: str, spells: Sequence[Spell], scale: _Scale) -> Markup:
-    """Bars that overlap are below each other; the spells of one pod stay in one row."""
+    """Draw one node's lane. Overlapping bars get separate rows, and a pod stays in its row."""
     rows: list[list[Spell]] = []
     for spell in sorted(spells, key=lambda spell: (spell.start, spell.pods)):
         row = next((row for row in rows if _follows(row[-1], spell)), None)
@@ -207,6 +207,6 @@ def _swatch(state: str) -> Markup:
 
 
 def _natural(name: str) -> tuple[str, int, str]:
-    """worker-2 before worker-10."""
+    """Return a sort key that puts worker-2 before worker-10."""
     digits = name[len(name.rstrip("0123456789")) :]
     return name.removesuffix(digits), int(digits or 0), name

@@ -1,4 +1,4 @@
-"""Markup: text that is escaped unless it was made by `tag`."""
+"""Builds HTML safely. All text is escaped unless it is already Markup."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ _Value = str | float | bool
 
 
 class Markup(str):
-    """Safe to write into a page as it is."""
+    """A string of HTML that needs no further escaping."""
 
     __slots__ = ()
 
@@ -18,7 +18,7 @@ _EMPTY = frozenset({"input", "line", "meta", "rect"})
 
 
 def tag(name: str, /, *content: str, **attributes: _Value) -> Markup:
-    """An element. `class_` is the attribute class, `aria_label` is aria-label.
+    """Build an HTML element. `class_` becomes class, and `aria_label` becomes aria-label.
 
     Attributes that are False or empty are left out.
     """
@@ -33,7 +33,7 @@ def tag(name: str, /, *content: str, **attributes: _Value) -> Markup:
 
 
 def joined(content: Iterable[str]) -> Markup:
-    """One after the other; plain text is escaped."""
+    """Concatenate pieces of content, escaping those that are plain text."""
     return Markup("".join(map(_escaped, content)))
 
 

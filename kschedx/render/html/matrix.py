@@ -1,4 +1,4 @@
-"""Nodes and what keeps a pod off them: one column for each cause, equal nodes in one row."""
+"""An HTML table of nodes and the causes that block them. Equal nodes share a row."""
 
 from __future__ import annotations
 
@@ -14,23 +14,26 @@ from kschedx.render.html.markup import Markup, joined, tag
 from kschedx.render.html.page import names, scrollable
 
 _MOST_CAUSES: Final = 8
-"""Columns; the text and JSON have all causes."""
+"""Maximum number of columns. The text and JSON output list more causes."""
 _MOST_GROUPS: Final = 40
-"""Sets of causes, those of most nodes first."""
+"""Maximum number of distinct sets of causes. Sets with the most nodes come first."""
 _MOST_ROWS: Final = 200
-"""Beyond that, nodes with the same causes share a row whatever they lack."""
+"""Number of rows above which nodes with the same causes share a row, even if details differ."""
 _MOST_ALONE: Final = 5
-"""So many nodes of such a group still have a row of their own, the closest first."""
+"""Number of rows in a merged group that stay separate, those closest to fitting first."""
 
 
 class _Row(Record):
     nodes: tuple[str, ...]
     cells: tuple[str | None, ...]
-    """What is missing, by cause; None if the cause does not block the nodes."""
+    """The detail for each cause, or None if that cause does not block these nodes."""
 
 
 def matrix(result: Explanation | AlsoBlocked, *, most_names: int) -> Markup:
-    """Nothing if no node was checked. `most_names`: how many nodes of one row can be unfolded."""
+    """Render the table of nodes and causes, or nothing if no node is blocked.
+
+    `most_names` limits the node names that one row can expand to.
+    """
     causes = result.blockers[:_MOST_CAUSES]
     if not causes:
         return Markup()
@@ -67,7 +70,7 @@ _FEW: Final = 5
 
 
 def _filter() -> Markup:
-    """Works only with JavaScript."""
+    """Render the search field for the table. It stays hidden without JavaScript."""
     field = tag("input", type="search", placeholder="Name or cause", autocomplete="off")
     return tag("p", tag("label", "Show only ", field), class_="filter", hidden=True)
 
@@ -95,7 +98,7 @@ def _blocked(blocker: Blocker, missing: str) -> Markup:
 
 
 def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Iterator[_Row]:
-    """Nodes with the same cells, in the order of the report."""
+    """Yield one row for each set of nodes with equal cells, in the order of the report."""
     details = [
         {node: detail.text for detail in blocker.details for node in detail.nodes}
         for blocker in causes
@@ -132,7 +135,7 @@ def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Itera
 
 
 def _with_closest(row: _Row, causes: Sequence[Blocker]) -> _Row:
-    """Only the closest node of each cause is known."""
+    """Fill an empty cell with the detail of the cause's closest node, if it is in this row."""
     cells = (
         blocker.lines()[0]
         if cell == "" and not blocker.details and blocker.nearest in row.nodes
@@ -147,7 +150,7 @@ def _unfitting(result: Explanation | AlsoBlocked) -> dict[str, None]:
 
 
 def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict[str, str]) -> str:
-    """What this node lacks; empty if the cause says it all, or if that is not known."""
+    """Return what a node lacks for one cause, or "" if there is no further detail."""
     if name in details or node is None:
         return details.get(name, "")
     same = (cause.message for cause in node.causes if cause.subject == blocker.subject)
@@ -155,6 +158,6 @@ def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict
 
 
 def _distance(node: NodeResult | None) -> float:
-    """How much the node lacks, as a part of what the pod needs."""
+    """Return how much the node lacks, as the sum of the missing fractions of the pod's requests."""
     rooms = node.room if node is not None else ()
     return sum(room.short_by / room.need for room in rooms if room.need)

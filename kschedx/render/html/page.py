@@ -1,4 +1,4 @@
-"""The page around every report: its head, its style and script, and parts that reports share."""
+"""The HTML document around every report, and the elements that several reports use."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ from kschedx.reports.report import PodReport, Report
 
 
 def page(report: Report, *content: str, title: str = "", summary: str = "", more: str = "") -> str:
-    """A whole document. `title`: what the report is about; `more`: beside the scheduler's name."""
+    """Render a complete HTML document.
+
+    `title` is the report's subject, and `more` is shown beside the scheduler's name.
+    """
     premise = report.premise if isinstance(report, PodReport) else ""
     tone = tones.of_report(report)
     style, script = _file("page.css"), _file("page.js")
@@ -45,13 +48,13 @@ def page(report: Report, *content: str, title: str = "", summary: str = "", more
 
 
 def section(heading: str, *content: str, level: int = 2) -> Markup:
-    """A part of the page; nothing if it is empty."""
+    """Render a section with a heading, or nothing if the content is empty."""
     inside = joined(content)
     return tag("section", tag(f"h{level}", heading), inside) if inside else Markup()
 
 
 def paragraphs(items: Iterable[Paragraph]) -> Markup:
-    """Headings with their texts beside them; nothing without any."""
+    """Render paragraphs with their headings beside them, or nothing if there are none."""
     rows: list[list[str]] = []
     for heading, text in items:
         if rows and heading in ("", rows[-1][0]):
@@ -72,7 +75,10 @@ def table(
     *,
     numbers: Sequence[str] = (),
 ) -> Markup:
-    """A table with a row header in front, without empty columns; `numbers` are right-aligned."""
+    """Render a table without its empty columns.
+
+    The first column holds row headers, and the columns in `numbers` are right-aligned.
+    """
     rows = list(rows)
     kept = [i for i, _ in enumerate(columns) if i == 0 or any(row[i] for row in rows)]
     columns = [columns[i] for i in kept]
@@ -102,12 +108,12 @@ def table(
 
 
 def scrollable(name: str, content: str) -> Markup:
-    """Wide content that scrolls by itself, also with the keyboard."""
+    """Wrap wide content in a box that scrolls sideways, also by keyboard."""
     return tag("div", content, class_="wide", role="group", aria_label=name, tabindex="0")
 
 
 def names(nodes: Sequence[str], shown: str, most: int) -> Markup:
-    """A few names, and all of them to unfold; `most` limits these."""
+    """Render node names. A long list is collapsed behind `shown` and cut to `most` names."""
     if len(nodes) <= _FEW:
         return Markup(" ".join(tag("span", node, class_="name") for node in nodes))
     rest = len(nodes) - most

@@ -1,4 +1,4 @@
-"""A PodGroupReport or a QueueReport as a page."""
+"""Renders a PodGroupReport or a QueueReport as HTML."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kschedx.reports.queues import QueueRow
 
 
 def render_group(report: PodGroupReport) -> str:
-    """What would help, the group's pods, and its queue."""
+    """Render the fixes, the pods and the queue of a PodGroup."""
     return page(
         report,
         fixes_section(report.fixes, "") if report.fixes is not None else "",
@@ -23,7 +23,7 @@ def render_group(report: PodGroupReport) -> str:
 
 
 def render_queue(report: QueueReport) -> str:
-    """The queue, and the groups that wait in it."""
+    """Render a queue and the PodGroups that wait in it."""
     rows = [(group.name, str(group.priority), group.reason) for group in report.groups]
     columns = ["waits", "priority", "why"]
     return page(
@@ -35,7 +35,7 @@ def render_queue(report: QueueReport) -> str:
 
 
 def _queue(queue: QueueRow) -> Markup:
-    """What each resource of the queue is, as far as the scheduler limits it."""
+    """Render a table of the queue's share, usage, requests and limit for each resource."""
     columns = ["resource", "deserves", "has", "requested", "at most"]
     rows = [
         (

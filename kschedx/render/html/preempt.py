@@ -1,4 +1,4 @@
-"""A PreemptReport as a page."""
+"""Renders a PreemptReport as HTML."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _MOST_VICTIMS: Final = 50
 
 
 def render_preempt(report: PreemptReport) -> str:
-    """The candidates, the figures that decide between them, and what follows."""
+    """Render the candidate nodes, the values that rank them, and the consequences."""
     shown = report.candidates[:_MOST]
     left = len(report.candidates) - len(shown)
     evicts = [

@@ -1,4 +1,4 @@
-"""Any report that has a page."""
+"""Selects the HTML renderer for a report."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from kschedx.reports.why import WhyReport
 
 
 def render_html(report: object) -> str:
-    """The report as one HTML document that needs no other file."""
+    """Render a report as one self-contained HTML document."""
     match report:
         case CheckReport():
             return render_check(report)

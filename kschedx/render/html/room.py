@@ -1,4 +1,4 @@
-"""Where the room of each node goes: one bar for each resource that the pod needs."""
+"""Draws each node's resource usage, with one bar for each resource that the pod requests."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from kschedx.render.html.markup import Markup, joined, tag
 from kschedx.render.html.page import names, section
 
 _FIRST: Final = 12
-"""Nodes that are shown at once."""
+"""Number of rows that are visible before the list is expanded."""
 _MOST: Final = 200
 _HEIGHT: Final = 16
 _Row = tuple[tuple[NodeRoom, ...], tuple[str, ...]]
-"""What a node has, and what else keeps the pod off it."""
+"""A node's resources, and the other causes that keep the pod off it."""
 _COLOURS: Final = ("daemons", "own", "others", "reserved", "free")
-"""Of the shares, in their order."""
+"""The CSS classes of a bar's segments, in the order of `NodeRoom.shares`."""
 
 
 def room_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
-    """The nodes with the least missing first; nodes with equal room share their bars."""
+    """Render the nodes' resource bars, the closest to fitting first. Equal nodes share bars."""
     causes: dict[str, list[str]] = {}
     for blocker in result.blockers if result.nodes else ():
         for name in blocker.nodes if blocker.cause.code != InsufficientResource.code else ():
@@ -59,7 +59,7 @@ def room_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
 
 
 def _distance(row: _Row) -> tuple[int, float]:
-    """Nodes that lack only room come first, those that lack least before the others."""
+    """Return a sort key by the number of other causes, then by how much the node lacks."""
     rooms, others = row
     return len(others), sum(room.short_by / room.need for room in rooms)
 
@@ -84,7 +84,7 @@ def _item(row: _Row, nodes: Sequence[str], widest: dict[str, int]) -> Markup:
 
 
 def _bar(room: NodeRoom, widest: int) -> Markup:
-    """The node's shares, and on top of them what the pod needs, which may not fit."""
+    """Draw a node's usage of one resource, with the pod's request on top of it."""
     parts, at = [], 0
     for colour, (name, amount) in zip(_COLOURS, room.shares.items(), strict=True):
         if amount > 0:

@@ -1,4 +1,4 @@
-"""A RolloutReport or a RolloutList as a page."""
+"""Renders a RolloutReport or a RolloutList as HTML."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _MOST_EVENTS: Final = 400
 
 
 def render_rollout(report: RolloutReport) -> str:
-    """How it goes, what the workload is left with, and how it goes with each fix."""
+    """Render a rollout's timeline, its final state, and the timeline with each fix."""
     run = report.worst
     failed = [tag("li", f"{each.message}: {each.reason}") for each in report.failed_edits]
     drawn = [
@@ -48,7 +48,7 @@ def render_rollout(report: RolloutReport) -> str:
 
 
 def _lanes(run: RolloutRun, *, legend: bool = True) -> Markup:
-    """The pods that something happens to, and the old ones that are left."""
+    """Draw the timeline of the pods that have events, and of the old pods that remain."""
     events = [entry for entry in run.timeline if entry.event in _STATES]
     if not events:
         return Markup()
@@ -80,12 +80,12 @@ _STATES: Final = {
     "not-ready": "starting",
     "volume-in-use": "starting",
 }
-"""What a pod does after an event."""
+"""The state that a pod enters after each kind of event."""
 _STARTED: Final = ("ready", "not-ready", "volume-in-use")
 
 
 def _events(events: Sequence[TimelineEntry]) -> Markup:
-    """The same as a table, to unfold."""
+    """Render the events as a collapsed table."""
     rows = [(f"t+{clock(e.at_seconds)}", e.message, e.detail) for e in events[:_MOST_EVENTS]]
     if not rows:
         return Markup()
@@ -111,7 +111,7 @@ def _policies(policies: Sequence[PolicyOutcome]) -> Markup:
 
 
 def render_rollouts(report: RolloutList) -> str:
-    """One row for each workload."""
+    """Render a table with one row for each workload's rollout."""
     rows = [
         (
             str(rollout.workload),

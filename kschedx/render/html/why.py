@@ -1,4 +1,4 @@
-"""A WhyReport as a page."""
+"""Renders a WhyReport as HTML."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ from kschedx.render.html.room import room_section
 from kschedx.reports.why import WhyReport
 
 _MOST_NAMES: Final = 6_000
-"""Names of nodes on a page, which it shares between groups of pods."""
+"""Maximum number of node names on a page, divided among the groups of pods."""
 _ROWS: Final = 8
-"""Rows with names that a group of pods usually has."""
+"""Typical number of table rows for one group of pods, used to divide the node names."""
 _MOST_GROUPS: Final = 60
-"""Groups of pods with their nodes; of the others there is one line each."""
+"""Maximum number of pod groups that are shown in full. Further groups get one line each."""
 _FEW: Final = 4
-"""Of more groups the nodes are there to unfold."""
+"""Number of pod groups above which each group's nodes are collapsed."""
 
 
 def render_why(report: WhyReport) -> str:
-    """The answer, what would help, and the nodes; for many pods, group by group."""
+    """Render the answer, the fixes and the nodes. Several pods are shown in groups."""
     notes = section("Notes", paragraphs(("Note", note) for note in report.notes))
     if not report.asked:
         explanation = report.explanations[0]
@@ -77,7 +77,7 @@ def _one(report: WhyReport, explanation: Explanation) -> Iterator[str]:
 
 
 def _causes(explanation: Explanation, most_names: int, *, level: int) -> Iterator[str]:
-    """What blocks the nodes, where their room goes, and what explains it."""
+    """Yield the sections on blocked nodes, resource usage, the autoscaler and details."""
     yield section("Node by node", matrix(explanation, most_names=most_names), level=level)
     yield room_section(explanation, level=level)
     next_up = explanation.also_blocked
@@ -91,7 +91,7 @@ def _causes(explanation: Explanation, most_names: int, *, level: int) -> Iterato
 
 
 def _group(report: WhyReport, explanation: Explanation, most_names: int, *, folded: bool) -> Markup:
-    """Pods with the same causes."""
+    """Render the section for a group of pods with the same causes."""
     owners = sorted({pod.owner for pod in explanation.pods if pod.owner})
     names = listed([pod.key for pod in explanation.pods])
     tone = tones.of_situation(explanation.situation)
@@ -111,14 +111,14 @@ def _group(report: WhyReport, explanation: Explanation, most_names: int, *, fold
 
 
 def _folded(explanation: Explanation, causes: str) -> Iterator[str]:
-    """The causes by name, and the rest to unfold."""
+    """Yield a list of the causes, followed by the collapsed details."""
     if not explanation.feasible and explanation.blockers:
         yield tag("p", listed([blocker.subject for blocker in explanation.blockers]))
     yield tag("details", tag("summary", "Node by node"), causes)
 
 
 def _recorded(recorded: RecordedMessage) -> Markup:
-    """The message of the cluster's own scheduler, reason by reason."""
+    """Render the message of the cluster's own scheduler, with one row for each reason."""
     rows = [(each.message, str(each.nodes or ""), each.look_at) for each in recorded.reasons]
     columns = ["reason", "nodes", "look at"]
     return section(
@@ -129,7 +129,7 @@ def _recorded(recorded: RecordedMessage) -> Markup:
 
 
 def _scale_up(scale_up: ScaleUp, level: int) -> Markup:
-    """Whether a new node comes, or why not, by NodePool or node group."""
+    """Render whether the autoscaler adds a node, or why each NodePool or node group does not."""
     rows = [(each.name, each.reason, each.remedy) for each in scale_up.answers]
     columns = [scale_up.groups, "why not", "what would help"]
     return section(
@@ -142,7 +142,7 @@ def _scale_up(scale_up: ScaleUp, level: int) -> Markup:
 
 
 def _node(node: PodOnNode) -> Markup:
-    """What the pod needs and the node has, then rule by rule."""
+    """Render the pod's requests, the node's free resources, and the result of each plugin."""
     amounts = ["needs", "free", "of", "short by"]
     room = [
         (

@@ -1,1 +1,1 @@
-"""Text: one file per answer; they only draw what reports say."""
+"""Renders reports as text for the terminal, with one module for each report."""

@@ -1,4 +1,4 @@
-"""A CheckReport as text."""
+"""Renders a CheckReport as text."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from kschedx.reports.check import CheckReport, Problem
 
 
 def render_check(report: CheckReport, style: Style, *, verbose: bool = False) -> str:
-    """All findings in lines of at most the style's width; only commands may be longer.
+    """Render all findings as text, wrapped to the style's width except for commands.
 
-    Without findings it is one line, however long. `verbose`: with all notes.
+    Without findings, the result is one line of any length. With `verbose`, all notes are included.
     """
     page = Page(style)
     if not report.findings and not verbose:

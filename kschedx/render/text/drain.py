@@ -1,4 +1,4 @@
-"""A DrainReport as text."""
+"""Renders a DrainReport as text."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _MOST_ROWS: Final = 20
 
 
 def render_drain(report: DrainReport, style: Style) -> str:
-    """The report in lines of at most the style's width; only commands may be longer."""
+    """Render the report as text, wrapped to the style's width except for commands."""
     page = Page(style)
     run = report.worst
     page.write(Text(report.title, style="headline"))
@@ -42,7 +42,7 @@ def render_drain(report: DrainReport, style: Style) -> str:
 
 
 def _write_workloads(page: Page, workloads: Sequence[WorkloadReadiness]) -> None:
-    """Ready pods before, at worst and at the end; without those that nothing happens to."""
+    """Write the Ready pods before, at the minimum and at the end, for workloads that lose any."""
     shown = [each for each in workloads if min(each.lowest, each.after) < each.before]
     if not shown:
         return

@@ -1,4 +1,4 @@
-"""Fixes as text: what to do, what happens then, and the commands."""
+"""Renders fixes as text, each with its effect and its commands."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def write_fixes(
     *,
     indent: int = 0,
 ) -> None:
-    """Whether to wait, the fixes in the order in which to try them, and what not to do."""
+    """Write the advice on waiting, the fixes in the recommended order, and the harmful fixes."""
     page.gap()
     heading, waiting = fixes.message, explanation.waiting if explanation is not None else ""
     if explanation is not None and explanation.resolves_itself:
@@ -40,7 +40,7 @@ def write_fixes(
 
 
 def write_simulated(page: Page, fixes: Sequence[Fix], avoid: Sequence[Fix]) -> None:
-    """What lets a rollout or a drain complete, and what would, but does harm."""
+    """Write the fixes that let a rollout or drain complete, then the harmful ones."""
     if fixes or avoid:
         page.gap()
         heading = "(each simulated)" if fixes else "(each simulated): no safe fix found"
@@ -62,9 +62,10 @@ def write_numbered(
     indent: int,
     shorten: bool = False,
 ) -> None:
-    """One fix after the other, with its commands below.
+    """Write a numbered list of fixes, each with its commands below it.
 
-    `numbers`: by default from 1 on. `shorten`: commands that are longer than a line are left to `--fix`.
+    `numbers` replaces the default numbers from 1. With `shorten`, commands longer than a line are
+    omitted, and the reader is referred to `--fix`.
     """
     numbers = numbers or range(1, len(fixes) + 1)
     digits = len(str(max(numbers, default=0)))
@@ -86,7 +87,7 @@ def write_numbered(
 
 
 def render_fix(fix: Fix) -> str:
-    """One fix as a script: what it does as a comment, then its commands, each on one line."""
+    """Render one fix as a shell script, with its description as a comment."""
     by_hand = [step.by_hand for step in fix.steps if step.by_hand]
     comments = [f"# {fix.summary}", *(f"# {line}" for line in by_hand)]
     return "\n".join([*dict.fromkeys(comments), *fix.commands]) + "\n"

@@ -1,4 +1,4 @@
-"""A page of text with a given width, with or without colour."""
+"""Lays out text for the terminal at a given width, with or without colour."""
 
 from __future__ import annotations
 
@@ -30,35 +30,35 @@ THEME: Final = Theme(
     },
     inherit=False,
 )
-"""Colours by meaning; the words never depend on them.
+"""The colours for each meaning. The text is understandable without them.
 
 They are the terminal's own 16 colours, so that light and dark backgrounds both work.
 """
 PIPE_WIDTH: Final = 100
-"""The width if the output is not a terminal."""
+"""The page width if the output is not a terminal."""
 MIN_WIDTH: Final = 60
 NARROW: Final = 80
-"""A narrower page has no wide tables: each row becomes a block of lines."""
+"""The width below which the rows of wide tables are written as blocks of lines."""
 _UNBROKEN: Final = 10_000
-"""Wide enough for any line."""
+"""A page width at which no line is wrapped."""
 _CONTROL: Final = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
 """Control characters, which names and messages may contain."""
 _CONTROL_IN_COLOUR: Final = re.compile(rf"\x1b(?!\[[0-9;]*m)|(?!\x1b){_CONTROL.pattern}")
-"""The same, without the codes for colours."""
+"""Control characters, except for the escape sequences that set colours."""
 _ASCII: Final = str.maketrans({"·": "|", "…": "~", "→": ">"})
 
 
 class Style(Record):
-    """How a page looks."""
+    """The width, colours and character set of text output."""
 
     width: int = PIPE_WIDTH
     colour: bool = False
     ascii_only: bool = False
-    """The terminal cannot show other characters."""
+    """Whether the terminal can only show ASCII characters."""
 
 
 class Page:
-    """Collects what is written and returns it as one text."""
+    """A buffer that lays out text and tables, and returns them as one string."""
 
     def __init__(self, style: Style) -> None:
         self.style = style
@@ -86,11 +86,11 @@ class Page:
         return self.width < NARROW
 
     def fits(self, rows: Table, *, indent: int) -> bool:
-        """Whether the table fits without line breaks."""
+        """Return whether the table fits the page without wrapping."""
         return self._measure(rows).maximum + indent <= self.width
 
     def fits_words(self, rows: Table, *, indent: int) -> bool:
-        """Whether the table fits if lines break between words only."""
+        """Return whether the table fits the page if lines wrap only between words."""
         return self._measure(rows).minimum + indent <= self.width
 
     def _measure(self, rows: Table) -> Measurement:
@@ -101,21 +101,21 @@ class Page:
         self._console.print(Padding(content, (0, 0, 0, indent)) if indent else content)
 
     def write_whole(self, line: Text, *, indent: int) -> None:
-        """One line of any length: a command must not contain line breaks when it is copied."""
+        """Write a line without wrapping it, so that a command can be copied."""
         self._console.print(Text(" " * indent).append_text(line), soft_wrap=True)
 
     def gap(self) -> None:
         self._console.print()
 
     def head(self, report: Report, *, style: str) -> None:
-        """The beginning of every page: the answer, and which scheduler was replayed."""
+        """Write the report's headline and the name of the replayed scheduler."""
         if isinstance(report, PodReport) and report.premise:
             self.write(Text(report.premise, style="headline"))
         self.write(Text(report.message, style=style))
         self.write(Text(report.scheduler_name, style="quiet"))
 
     def paragraphs(self, items: Iterable[Paragraph], *, indent: int = 0) -> None:
-        """Headings with their texts beside them."""
+        """Write paragraphs with their headings beside them."""
         grid = Table.grid(padding=(0, 2, 0, 0))
         grid.add_column(no_wrap=True)
         grid.add_column(overflow="fold")
@@ -127,14 +127,14 @@ class Page:
             self.write(grid, indent=indent)
 
     def block(self, items: Iterable[Paragraph]) -> None:
-        """An empty line and the paragraphs, if there are any."""
+        """Write an empty line and the paragraphs, unless there are none."""
         paragraphs = list(items)
         if paragraphs:
             self.gap()
             self.paragraphs(paragraphs)
 
     def timeline(self, events: Sequence[tuple[str, str, str]], *, most: int) -> None:
-        """When, what and a detail of each event; of more than `most` only the first and the last."""
+        """Write events as (time, message, detail). Beyond `most`, omit those in the middle."""
         if not events:
             return
         grid = Table.grid(padding=(0, 2, 0, 0))
@@ -152,7 +152,7 @@ class Page:
         self.write(grid, indent=2)
 
     def text(self) -> str:
-        """All lines, without trailing spaces and control characters."""
+        """Return the page's text, without trailing spaces and control characters."""
         lines = (line.rstrip() for line in self._file.getvalue().split("\n"))
         control = _CONTROL_IN_COLOUR if self.style.colour else _CONTROL
         text = control.sub("?", "\n".join(lines))
@@ -160,7 +160,7 @@ class Page:
 
 
 def table(columns: Sequence[str], *, right: Sequence[str] = ()) -> Table:
-    """A table without borders; the columns in `right` are right-aligned."""
+    """Create a table without borders. The columns in `right` are right-aligned."""
     rows = Table(
         box=None,
         pad_edge=False,

@@ -1,4 +1,4 @@
-"""A PodGroupReport or a QueueReport as text."""
+"""Renders a PodGroupReport or a QueueReport as text."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _MOST_ROWS: Final = 8
 
 
 def render_group(report: PodGroupReport, style: Style) -> str:
-    """The report in lines of at most the style's width; only commands may be longer."""
+    """Render the report as text, wrapped to the style's width except for commands."""
     page = Page(style)
     page.head(report, style=tones.of_report(report))
     if report.queue is not None:
@@ -33,7 +33,7 @@ def render_group(report: PodGroupReport, style: Style) -> str:
 
 
 def render_queue(report: QueueReport, style: Style) -> str:
-    """The report in lines of at most the style's width."""
+    """Render the report as text, wrapped to the style's width."""
     page = Page(style)
     page.head(report, style=tones.of_report(report))
     _write_queue(page, report.queue)
@@ -62,7 +62,7 @@ def _write_queue(page: Page, queue: QueueRow) -> None:
 
 
 def _write_members(page: Page, group: GroupExplanation) -> None:
-    """The pods that do not run yet, those without a place first."""
+    """Write the group's pods that do not run yet, those without a node first."""
     members = list(group.members())
     if not members:
         return

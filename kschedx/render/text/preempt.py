@@ -1,4 +1,4 @@
-"""A PreemptReport as text: the dry run in the order in which the scheduler plays it."""
+"""Renders a PreemptReport as text, in the order of the scheduler's steps."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _CRITERIA: Final = ("PDB violations", "top priority", "sum, each + 2^31", "pods"
 
 
 def render_preempt(report: PreemptReport, style: Style) -> str:
-    """The report in lines of at most the style's width."""
+    """Render the report as text, wrapped to the style's width."""
     page = Page(style)
     page.head(report, style=tones.of_report(report))
     page.block(report.dry_run())
@@ -54,7 +54,7 @@ def _victims(victims: tuple[Victim, ...]) -> str:
 
 
 def _write_comparison(page: Page, report: PreemptReport) -> None:
-    """The figures that decide between the candidates."""
+    """Write the table of the values by which the scheduler ranks the candidate nodes."""
     page.gap()
     page.write(Text(COMPARISON, style="heading"))
     figures = table(["node", *_CRITERIA], right=_CRITERIA)

@@ -1,4 +1,4 @@
-"""A QueuesReport as text: one row for each queue, with a line for each resource."""
+"""Renders a QueuesReport as text, with one row for each queue."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _JOBS = ("running", "waiting", "pending")
 
 
 def render_queues(report: QueuesReport, style: Style) -> str:
-    """The report in lines of at most the style's width."""
+    """Render the report as text, wrapped to the style's width."""
     page = Page(style)
     page.head(report, style="headline")
     if report.queues:
@@ -34,14 +34,14 @@ def render_queues(report: QueuesReport, style: Style) -> str:
 
 
 def write_queue(page: Page, queue: QueueRow, *, indent: int) -> None:
-    """The resources of one queue."""
+    """Write the table of one queue's resources."""
     rows = table(["resource", *_AMOUNTS], right=_AMOUNTS)
     rows.add_row(*_amounts(queue))
     page.write(rows, indent=indent)
 
 
 def _write_blocks(page: Page, report: QueuesReport) -> None:
-    """A narrow page has a line for each queue, and its resources below."""
+    """Write each queue as a line with its resources below it, for narrow terminals."""
     for number, queue in enumerate(report.queues):
         if number:
             page.gap()
@@ -58,7 +58,7 @@ def _name(queue: QueueRow) -> str:
 
 
 def _amounts(queue: QueueRow) -> tuple[str, ...]:
-    """Resource names and their amounts, each a column with a line for each resource."""
+    """Return the table cells for a queue's resources. Each cell has one line per resource."""
     lines = [
         (
             name,

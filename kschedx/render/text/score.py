@@ -1,4 +1,4 @@
-"""A ScoreReport as text: who wins, and what each node's total is made of."""
+"""Renders a ScoreReport as text, with the winner and each node's score by plugin."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kschedx.reports.score import ScoreReport
 
 
 def render_score(report: ScoreReport, style: Style) -> str:
-    """The report in lines of at most the style's width."""
+    """Render the report as text, wrapped to the style's width."""
     page = Page(style)
     page.head(report, style="right" if report.decided else "wrong")
     if report.nodes:
@@ -36,7 +36,7 @@ def _write_nodes(page: Page, report: ScoreReport) -> None:
 
 
 def _parts(score: NodeScore, plugins: Iterable[str], report: ScoreReport) -> str:
-    """Weighted scores; the plugin's own figure beside it where normalising changed it."""
+    """Format a node's weighted scores, with the raw score where normalization changed it."""
     parts = []
     for plugin in plugins:
         points, raw = score.weighted[plugin], score.raw[plugin]

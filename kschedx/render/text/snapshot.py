@@ -1,4 +1,4 @@
-"""A SnapshotReport as text."""
+"""Renders a SnapshotReport as text."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from kschedx.reports.snapshot import SnapshotReport
 
 
 def render_snapshot(report: SnapshotReport, style: Style) -> str:
-    """The report in lines of at most the style's width."""
+    """Render the report as text, wrapped to the style's width."""
     page = Page(style)
     page.write(Text(report.message, style="headline"))
     page.block(report.paragraphs())

@@ -1,4 +1,4 @@
-"""A RolloutReport or RolloutList as text."""
+"""Renders a RolloutReport or a RolloutList as text."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _MOST_EVENTS: Final = 40
 
 
 def render_upgrade(report: RolloutReport | RolloutList, style: Style) -> str:
-    """The report in lines of at most the style's width; only commands may be longer."""
+    """Render the report as text, wrapped to the style's width except for commands."""
     page = Page(style)
     if isinstance(report, RolloutList):
         _write_list(page, report)

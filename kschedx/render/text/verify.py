@@ -1,4 +1,4 @@
-"""A VerifyReport as text: the rate first, then what differs, then what has drifted."""
+"""Renders a VerifyReport as text, with the rate of agreement, the differences and the drift."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _MOST_ROWS: Final = 20
 
 
 def render_verify(report: VerifyReport, style: Style) -> str:
-    """The report in lines of at most the style's width."""
+    """Render the report as text, wrapped to the style's width."""
     page = Page(style)
     page.head(report, style="wrong" if report.finding else "right")
     differences = [(one.pod.key, one.difference) for one in report.disagreements]

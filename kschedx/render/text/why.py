@@ -1,4 +1,4 @@
-"""A WhyReport as text: the answer first, then the causes, then how much is missing where."""
+"""Renders a WhyReport as text, with the answer first, then the causes and their details."""
 
 from __future__ import annotations
 
@@ -23,15 +23,18 @@ from kschedx.reports.why import WhyReport
 
 _MOST_COMBINATIONS: Final = 5
 _MOST_CAUSES: Final = 50
-"""A pod can ask for thousands of ports that are in use. JSON lists all causes."""
+"""Maximum number of causes shown.
+
+A pod can have thousands, one per host port. JSON has them all.
+"""
 _MOST_SCALE_UP_LINES: Final = 12
-"""JSON lists all NodePools and node groups."""
+"""Maximum length of the autoscaler section in lines. JSON lists all NodePools and node groups."""
 _MOST_IN_SHORT: Final = 3
-"""So many causes are named for one group of pods."""
+"""Maximum number of causes shown for one group of pods."""
 
 
 def render_why(report: WhyReport, style: Style) -> str:
-    """The report in lines of at most the style's width; only commands may be longer."""
+    """Render the report as text, wrapped to the style's width except for commands."""
     page = Page(style)
     if report.asked:
         _write_many(page, report)
@@ -94,7 +97,7 @@ def _write_causes(page: Page, explanation: Explanation) -> None:
 
 
 def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
-    """Whether a new node comes, with as many NodePools or node groups as a short section can have."""
+    """Write the autoscaler section, with as many NodePools or node groups as fit its line limit."""
     count = min(len(scale_up.answers), _MOST_SCALE_UP_LINES)
     while count > 1:
         trial = Page(page.style)
@@ -106,7 +109,7 @@ def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
 
 
 def _write_groups(page: Page, scale_up: ScaleUp, count: int) -> None:
-    """The answer, and why the first `count` groups add no node."""
+    """Write the autoscaler's verdict, and why the first `count` node groups add no node."""
     page.block([("Autoscaler", scale_up.message)])
     shown = scale_up.answers[:count]
     if shown:
@@ -140,7 +143,7 @@ def _write_many(page: Page, report: WhyReport) -> None:
 
 
 def _write_group(page: Page, explanation: Explanation) -> None:
-    """Pods with the same causes, in short."""
+    """Write a short section for a group of pods with the same causes."""
     owners = sorted({pod.owner for pod in explanation.pods if pod.owner})
     names = listed([pod.key for pod in explanation.pods])
     page.write(Text(f"{names} ({listed(owners)})" if owners else names, style="heading"))
@@ -167,7 +170,7 @@ def _write_group(page: Page, explanation: Explanation) -> None:
 
 
 def _write_in_short(page: Page, blockers: Sequence[Blocker]) -> None:
-    """The first causes, with one detail each."""
+    """Write the most important causes, with one line of detail each."""
     wide = table(["nodes", "blocked by", "detail"], right=["nodes"])
     narrow = table(["nodes", "blocked by"], right=["nodes"])
     for blocker in blockers[:_MOST_IN_SHORT]:
@@ -183,7 +186,7 @@ def _write_in_short(page: Page, blockers: Sequence[Blocker]) -> None:
 
 
 def _write_recorded(page: Page, recorded: RecordedMessage, *, indent: int = 0) -> None:
-    """The message of the cluster's own scheduler, one reason in each row."""
+    """Write the message of the cluster's own scheduler, with one row for each reason."""
     page.write(Text(recorded.title, style="heading"), indent=indent)
     wide = table(["nodes", "reason", "look at"], right=["nodes"])
     narrow = table(["nodes", "reason"], right=["nodes"])
@@ -200,7 +203,7 @@ def _write_recorded(page: Page, recorded: RecordedMessage, *, indent: int = 0) -
 
 
 def _write_blockers(page: Page, result: Explanation | AlsoBlocked) -> None:
-    """All causes, then the nodes that several of them block."""
+    """Write the table of causes, then the nodes that are blocked by several causes."""
     several = bool(result.combinations)
     blockers = result.blockers[:_MOST_CAUSES]
     numbers = ["nodes", "only this"] if several else ["nodes"]
@@ -228,7 +231,7 @@ def _counts(blocker: Blocker, *, several: bool) -> list[str]:
 
 
 def _details_below(blockers: Sequence[Blocker], numbers: Sequence[str], *, several: bool) -> Table:
-    """Details below the cause instead of beside it."""
+    """Return a table of causes with the details below each cause instead of beside it."""
     causes = table([*numbers, "blocked by"], right=numbers)
     for blocker in blockers:
         cause = Text("\n").join(
@@ -265,7 +268,7 @@ def _write_combinations(page: Page, combinations: Sequence[Combination]) -> None
 
 
 def _write_nodes(page: Page, result: Explanation | AlsoBlocked) -> None:
-    """One row per node."""
+    """Write a table with the result for each node."""
     scored = any(node.score is not None for node in result.nodes)
     rows = table(["node", "score", "result"] if scored else ["node", "result"], right=["score"])
     rows.columns[0].no_wrap = not page.narrow
@@ -280,7 +283,7 @@ def _write_nodes(page: Page, result: Explanation | AlsoBlocked) -> None:
 
 
 def _write_node(page: Page, node: PodOnNode) -> None:
-    """What the pod needs and the node has, then rule by rule."""
+    """Write the pod's requests, the node's free resources, and the result of each plugin."""
     page.gap()
     style = "waits" if node.error else "right" if node.fits else "wrong"
     page.write(Text(node.message, style=style))
