@@ -38,7 +38,7 @@ def test_an_unknown_row_is_named() -> None:
     assert answer.stderr == "there is no row warp-drive; --list names them all\n"
 
 
-def test_names_are_unique() -> None:
+def test_row_names_are_unique() -> None:
     assert len({row.name for row in ROWS}) == len(ROWS)
 
 
@@ -51,7 +51,7 @@ def test_growth_is_compared_with_a_straight_line() -> None:
     assert len(plot(results).splitlines()) == 4
 
 
-def test_what_was_not_measured_says_why() -> None:
+def test_unmeasured_row_shows_the_reason() -> None:
     (row,) = (row for row in ROWS if row.name == "why-large")
     without_judge = table({row: Measured(Used(1, 1, 100), "needs oracle")})
 

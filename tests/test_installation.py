@@ -20,7 +20,7 @@ BY_NAME = re.compile(
 @pytest.mark.parametrize(
     ("file", "wanted"), [("requirements.txt", RUN), ("requirements-dev.txt", DEV)]
 )
-def test_the_lock_fits_the_project(file: str, wanted: list[str]) -> None:
+def test_lock_files_satisfy_the_requirements_and_have_hashes(file: str, wanted: list[str]) -> None:
     """`make lock` updates it."""
     parts = (ROOT / file).read_text().replace("\\\n", " ").splitlines()
     locked = [line.split() for line in parts if not line.startswith("#")]
@@ -31,7 +31,7 @@ def test_the_lock_fits_the_project(file: str, wanted: list[str]) -> None:
         assert versions[requirement.name.lower()] in requirement.specifier, requirement
 
 
-def test_nothing_is_installed_by_name() -> None:
+def test_docs_never_install_kschedx_by_an_unregistered_name() -> None:
     texts = [*ROOT.glob("*.md"), *ROOT.glob("*.yml"), *ROOT.glob("docs/**/*.md")]
 
     assert {path.name: BY_NAME.findall(path.read_text()) for path in texts} == {

@@ -86,7 +86,7 @@ def snake_case(name: str) -> str:
 
 
 @pytest.mark.slow
-def test_every_module_says_what_it_is() -> None:
+def test_every_module_has_a_docstring() -> None:
     assert [place(path) for path in modules(PACKAGE) if not module_docstring(path)] == []
 
 
@@ -119,7 +119,7 @@ def test_files_are_short() -> None:
     assert [name for name in LONGER if name not in too_long] == []  # no exception outlives its need
 
 
-def test_names_say_what_a_module_is() -> None:
+def test_no_module_has_a_generic_name() -> None:
     named = [*modules(PACKAGE), *modules(ROOT / "tests"), *modules(ROOT / "benchmarks")]
 
     assert [
@@ -153,7 +153,7 @@ def test_codes_are_kebab_case() -> None:
 
 
 @pytest.mark.slow
-def test_one_cause_has_one_code() -> None:
+def test_cause_codes_are_unique() -> None:
     uses = Counter(code for code, _ in reason_codes())
 
     assert [found for found in reason_codes() if uses[found[0]] > 1] == []

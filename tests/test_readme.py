@@ -17,7 +17,9 @@ LINK = re.compile(r"\]\((?!https?:)([^)#]+)(?:#([^)]+))?\)")
 
 
 @pytest.mark.parametrize(("command", "text"), [(COMMAND, README), (DEVICES_COMMAND, DEVICES)])
-def test_the_screen_is_real(command: str, text: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_documented_screen_equals_the_real_output(
+    command: str, text: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(command.split()) == 0
     assert f"```console\n$ kschedx {command}\n{capsys.readouterr().out}```" in text
 
@@ -49,7 +51,7 @@ def test_every_plugin_is_named() -> None:
     assert [p.name for p in PLUGINS if named.get(p.name, p.name) not in page] == []
 
 
-def test_every_link_leads_somewhere() -> None:
+def test_no_link_in_the_docs_is_dead() -> None:
     dead = []
     for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]:
         for file, heading in LINK.findall(page.read_text()):
@@ -62,7 +64,7 @@ def test_every_link_leads_somewhere() -> None:
     assert dead == []
 
 
-def test_the_start_page_names_everything() -> None:
+def test_start_page_links_to_every_page() -> None:
     start = (ROOT / "docs" / "README.md").read_text()
     files = {path.name for path in (ROOT / "docs").iterdir()} - {"README.md", "page.png"}
 

@@ -59,7 +59,7 @@ def python() -> str:
     return str(Path(sys.base_prefix) / "bin" / "python3")
 
 
-def test_the_same_bytes_twice(dist: Path, tmp_path: Path) -> None:
+def test_build_is_reproducible(dist: Path, tmp_path: Path) -> None:
     again = packages(tmp_path)
     wheels = [*again[:1], *sorted(WHEELS.glob(f"{HERE}-*/*.whl"))]
     again.append(single_file(tmp_path, HERE, wheels))
@@ -138,7 +138,7 @@ def test_the_single_file_can_talk_to_a_cluster(dist: Path, home: Path, tmp_path:
     assert (code, errors.partition(":")[0]) == (3, "error[api-unreachable]")
 
 
-def test_krew_installs_it(dist: Path, home: Path, tmp_path: Path) -> None:
+def test_krew_archive_installs_and_runs(dist: Path, home: Path, tmp_path: Path) -> None:
     """`kubectl krew install --manifest=schedx.yaml --archive=...`, written after krew's source.
 
     Upstream: krew internal/index/validation/validate.go and internal/installation/install.go.

@@ -80,7 +80,7 @@ def of_revision(name: str, number: int, node: str = "") -> Object:
     )
 
 
-def test_a_rollout_that_stops_gets_another_strategy() -> None:
+def test_deadlocked_rollout_gets_a_fix_with_another_strategy() -> None:
     rolling = {"maxSurge": 1, "maxUnavailable": 0}
     explanation = explained(
         *deployment(rolling, 1),
@@ -128,7 +128,7 @@ def stuck(case: str) -> Explanation:
     return why(held, question, setup_of(release)).explanations[0]
 
 
-def test_a_pod_of_a_revision_that_was_left_is_to_be_deleted() -> None:
+def test_fix_deletes_the_pod_of_an_abandoned_revision() -> None:
     """Its template is mended already: another change of it would not reach the pod."""
     explanation = stuck("statefulset-stuck-on-a-bad-revision")
 
@@ -151,7 +151,7 @@ def test_a_pod_of_a_revision_that_was_left_is_to_be_deleted() -> None:
     assert first.steps[0].command == "kubectl delete pod -n default db-0"
 
 
-def test_a_paused_deployment_is_not_changed() -> None:
+def test_no_fix_changes_a_paused_deployment() -> None:
     """The change would not reach the pod."""
     top, _, newest = deployment({"maxSurge": 1, "maxUnavailable": 0}, 1)
     assert isinstance(top, Deployment)

@@ -80,7 +80,7 @@ WORDS = (
 
 @pytest.mark.slow
 @pytest.mark.parametrize("family", FAMILIES)
-def test_generated_clusters(family: str) -> None:
+def test_redaction_of_generated_clusters_keeps_verdicts_and_leaves_no_name(family: str) -> None:
     for case in cases(family, FAMILIES[family], "redact", EACH):
         texts = [json.dumps(item).encode() for item in case["objects"]]
         config = case.get("config")
@@ -97,7 +97,7 @@ def test_generated_clusters(family: str) -> None:
         }
 
 
-def test_same_snapshot_same_bytes() -> None:
+def test_same_snapshot_is_saved_as_the_same_bytes() -> None:
     (case,) = cases("mix", FAMILIES["mix"], "same", 1)
     texts = [json.dumps(item).encode() for item in case["objects"]]
     made = {

@@ -38,7 +38,7 @@ FOUND = {
 
 
 @pytest.mark.parametrize(("target", "namespace", "key"), FOUND.values(), ids=FOUND.keys())
-def test_found(target: str, namespace: str | None, key: str) -> None:
+def test_target_is_found_by_name(target: str, namespace: str | None, key: str) -> None:
     item = find_target(HELD, target, namespace)
 
     assert f"{item.namespace}/{item.name}" == key
@@ -111,14 +111,16 @@ NOT_FOUND = {
 
 
 @pytest.mark.parametrize(("target", "namespace", "error"), NOT_FOUND.values(), ids=NOT_FOUND.keys())
-def test_not_found(target: str, namespace: str | None, error: tuple[str, str, str]) -> None:
+def test_missing_or_ambiguous_target_is_an_error_with_a_hint(
+    target: str, namespace: str | None, error: tuple[str, str, str]
+) -> None:
     with pytest.raises(KschedxError) as raised:
         find_target(HELD, target, namespace)
 
     assert (raised.value.code, raised.value.message, raised.value.hint) == error
 
 
-def test_an_empty_snapshot() -> None:
+def test_hint_for_an_empty_snapshot_says_how_to_save_pods() -> None:
     with pytest.raises(KschedxError) as raised:
         find_target(Snapshot(), "p", None)
 
@@ -127,7 +129,7 @@ def test_an_empty_snapshot() -> None:
     )
 
 
-def test_a_kind_that_the_files_lack() -> None:
+def test_hint_for_a_missing_kind_says_how_to_add_it() -> None:
     with pytest.raises(KschedxError) as raised:
         find_target(Snapshot(), "deploy/web", None)
 
@@ -137,7 +139,7 @@ def test_a_kind_that_the_files_lack() -> None:
     )
 
 
-def test_a_node() -> None:
+def test_node_is_found_by_name_or_similar_names_are_suggested() -> None:
     assert find_node(HELD, "worker-1").name == "worker-1"
     with pytest.raises(KschedxError) as raised:
         find_node(HELD, "worker1")
@@ -169,7 +171,7 @@ def test_a_namespace_can_have_the_name_of_a_kind(word: str) -> None:
     assert find_pod_named(held, f"{word}/db-0", None).key == f"{word}/db-0"
 
 
-def test_if_both_exist_it_is_the_kind_unless_only_a_pod_will_do() -> None:
+def test_kind_wins_over_a_namespace_of_the_same_name_unless_a_pod_is_required() -> None:
     held = HELD.with_objects([pod("api", namespace="sts")])
 
     assert isinstance(find_target(held, "sts/api", None), StatefulSet)

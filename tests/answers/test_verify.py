@@ -55,7 +55,9 @@ PENDING: dict[str, tuple[Pod, AgreementStatus]] = {
 
 
 @pytest.mark.parametrize(("waiting", "status"), PENDING.values(), ids=PENDING.keys())
-def test_pending(waiting: Pod, status: AgreementStatus) -> None:
+def test_pending_pods_are_counted_by_agreement_status(
+    waiting: Pod, status: AgreementStatus
+) -> None:
     report = verified(node(), waiting)
 
     assert report.pending == {status: 1}
@@ -64,7 +66,7 @@ def test_pending(waiting: Pod, status: AgreementStatus) -> None:
     assert report.message.startswith("Same message" if compared else "No Pending pod has")
 
 
-def test_the_first_difference_is_told() -> None:
+def test_first_difference_from_the_recorded_message_is_reported() -> None:
     report = verified(node(), pod(requests=BIG, status=said("0/2 nodes are available: 2 x.")))
 
     (one,) = report.disagreements
@@ -121,7 +123,9 @@ PLACED: dict[str, tuple[list[Object], tuple[int, list[str], list[str]]]] = {
 
 
 @pytest.mark.parametrize(("objects", "expected"), PLACED.values(), ids=PLACED.keys())
-def test_placed(objects: list[Object], expected: tuple[int, list[str], list[str]]) -> None:
+def test_placed_pods_are_counted_and_checked_for_drift(
+    objects: list[Object], expected: tuple[int, list[str], list[str]]
+) -> None:
     report = verified(*objects)
 
     assert (
@@ -132,7 +136,7 @@ def test_placed(objects: list[Object], expected: tuple[int, list[str], list[str]
     assert not report.finding
 
 
-def test_one_namespace_only() -> None:
+def test_namespace_option_limits_the_verified_pods() -> None:
     report = verified(node(), pod(node="n1"), pod(node="n1", namespace="b"), namespace="b")
 
     assert report.placed == 1
@@ -146,7 +150,7 @@ def test_progress_is_reported() -> None:
     assert steps == [("Pending pods", 1, 1), ("placed pods", 1, 1)]
 
 
-def test_the_version_is_the_snapshots() -> None:
+def test_scheduler_version_comes_from_the_snapshot() -> None:
     stated = replace(snapshot(node()), version="v1.34.2")
 
     report = verify(stated, set_up(stated=stated.version))

@@ -173,7 +173,9 @@ SITUATIONS: dict[str, tuple[tuple[Object, ...], Situation, str]] = {
 @pytest.mark.parametrize(
     ("objects", "situation", "headline"), SITUATIONS.values(), ids=SITUATIONS.keys()
 )
-def test_situations(objects: tuple[Object, ...], situation: Situation, headline: str) -> None:
+def test_pod_gets_the_expected_situation_and_headline(
+    objects: tuple[Object, ...], situation: Situation, headline: str
+) -> None:
     explanation = explained(*objects)
 
     assert explanation.situation is situation
@@ -183,7 +185,7 @@ def test_situations(objects: tuple[Object, ...], situation: Situation, headline:
         assert explanation.message == headline
 
 
-def test_every_situation_is_shown() -> None:
+def test_every_situation_has_a_test_case() -> None:
     shown = {situation for _, situation, _ in SITUATIONS.values()}
 
     elsewhere = {
@@ -202,7 +204,7 @@ def test_several_pods_do_not_fit_the_only_node() -> None:
     assert replace(one, pods=one.pods * 2).predicate_for_all == "they do not fit the only node"
 
 
-def test_what_was_not_read_is_not_judged() -> None:
+def test_pod_is_not_checked_if_needed_objects_were_not_read() -> None:
     explanation = explained(ROOMY, claiming(), complete=False)
 
     assert explanation.situation is Situation.NOT_CHECKED
@@ -212,13 +214,13 @@ def test_what_was_not_read_is_not_judged() -> None:
     )
 
 
-def test_a_node_is_named_once_whatever_number_of_rules_lacks_the_same() -> None:
+def test_node_is_listed_once_if_several_rules_lack_the_same_objects() -> None:
     blockers = explained(ROOMY, claiming(), complete=False).blockers
 
     assert [detail.nodes for blocker in blockers for detail in blocker.details] == [("n1",)] * 2
 
 
-def test_a_pod_that_is_never_tried_is_explained_as_if_it_were() -> None:
+def test_pod_that_is_never_tried_also_gets_a_hypothetical_explanation() -> None:
     gated = pod("p", requests={"cpu": "5"}, spec={"schedulingGates": [{"name": "g"}]})
     elsewhere = pod("p", spec={"schedulerName": "mine"})
 
@@ -226,7 +228,7 @@ def test_a_pod_that_is_never_tried_is_explained_as_if_it_were() -> None:
     assert explained(ROOMY, elsewhere).otherwise.predicate == "the scheduler would choose n1"  # type: ignore[union-attr]
 
 
-def test_a_node_stands_under_every_cause_that_blocks_it() -> None:
+def test_node_is_listed_under_every_cause_that_blocks_it() -> None:
     explanation = explained(
         node("n1", taints=[{"key": "gpu", "effect": "NoSchedule"}]),
         node("n2", taints=[{"key": "gpu", "effect": "NoSchedule"}]),
@@ -271,7 +273,7 @@ def test_a_cordon_and_its_taint_are_one_cause() -> None:
     assert explanation.combinations == ()
 
 
-def test_enough_in_total_but_not_on_one_node() -> None:
+def test_fragmentation_is_reported_if_only_the_sum_of_nodes_has_enough() -> None:
     explanation = explained(
         node("n1"),
         node("n2"),
@@ -302,7 +304,7 @@ def test_preemption_names_its_victims() -> None:
     ]
 
 
-def test_what_victims_leave_may_not_be_enough() -> None:
+def test_nominated_pod_may_not_fit_after_its_victims_leave() -> None:
     low = pod("low", requests={"cpu": "1"}, node="n1", priority=-1, metadata=DELETED)
     high = pod("high", requests={"cpu": "3"}, node="n1", priority=5)
     explanation = explained(
@@ -314,7 +316,7 @@ def test_what_victims_leave_may_not_be_enough() -> None:
     assert [cause.message for cause in explanation.nomination.then] == ["needs 2 cpu, 1 of 4 free"]
 
 
-def test_a_nominated_node_that_is_gone() -> None:
+def test_nomination_for_a_deleted_node_is_ignored() -> None:
     explanation = explained(
         ROOMY, FULL, pod("p", requests={"cpu": "1"}, status={"nominatedNodeName": "x"})
     )
@@ -324,7 +326,7 @@ def test_a_nominated_node_that_is_gone() -> None:
     assert not explanation.nomination.node_known
 
 
-def test_drift() -> None:
+def test_drift_is_reported_if_a_placed_pod_no_longer_fits_its_node() -> None:
     cordoned = node("n1", taints=[{"key": "new", "effect": "NoSchedule"}])
     explanation = explained(cordoned, pod("p", requests={"cpu": "3"}, node="n1"))
 
@@ -335,14 +337,14 @@ def test_drift() -> None:
     assert ask(cordoned, pod("p", node="n1")).finding
 
 
-def test_a_pod_does_not_drift_from_itself() -> None:
+def test_placed_pod_does_not_count_against_itself_for_drift() -> None:
     explanation = explained(ROOMY, pod("p", requests={"cpu": "3"}, node="n1"))
 
     assert explanation.placement is not None
     assert explanation.placement.drift == ()
 
 
-def test_room_reserved_for_a_nominated_pod_is_no_drift() -> None:
+def test_capacity_reserved_for_a_nominated_pod_causes_no_drift() -> None:
     nominated = pod("q", priority=9, requests={"cpu": "3"}, status={"nominatedNodeName": "n1"})
     explanation = explained(ROOMY, pod("p", requests={"cpu": "3"}, node="n1"), nominated)
 
@@ -350,14 +352,14 @@ def test_room_reserved_for_a_nominated_pod_is_no_drift() -> None:
     assert explanation.placement.drift == ()
 
 
-def test_a_node_that_the_snapshot_does_not_hold() -> None:
+def test_node_of_a_placed_pod_may_be_missing_from_the_snapshot() -> None:
     explanation = explained(ROOMY, pod("p", node="gone"))
 
     assert explanation.placement is not None
     assert not explanation.placement.node_known
 
 
-def test_what_the_kubelet_waits_for() -> None:
+def test_waiting_containers_of_a_placed_pod_are_reported() -> None:
     explanation = explained(ROOMY, pod("p", node="n1", status={"phase": "Pending", **WAITING}))
 
     assert explanation.placement is not None
@@ -366,7 +368,7 @@ def test_what_the_kubelet_waits_for() -> None:
     )
 
 
-def test_a_pod_pinned_to_one_node_leaves_the_others_out() -> None:
+def test_explanation_of_a_pinned_pod_omits_the_other_nodes() -> None:
     pinned = {
         "affinity": {
             "nodeAffinity": {
@@ -393,7 +395,7 @@ def test_a_pod_pinned_to_one_node_leaves_the_others_out() -> None:
     ]
 
 
-def test_what_could_not_be_checked_takes_nothing_from_what_is_certain() -> None:
+def test_unchecked_rule_does_not_hide_a_certain_cause() -> None:
     explanation = explained(ROOMY, FULL, claiming(requests={"cpu": "1"}), complete=False)
 
     assert [(b.subject, b.alone, b.checked) for b in explanation.blockers] == [
@@ -432,7 +434,7 @@ def test_all_pending_pods_grouped_worst_first() -> None:
     assert report.explanations[1].pod.name == "a-1"
 
 
-def test_pods_that_no_rule_tells_apart_are_tried_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_equivalent_pods_are_tried_once(monkeypatch: pytest.MonkeyPatch) -> None:
     tried = []
     original = Replay.explain
 
@@ -472,7 +474,9 @@ def test_pods_that_no_rule_tells_apart_are_tried_once(monkeypatch: pytest.Monkey
         ({"selector": from_labels({"app": "a"})}, ["default/a"]),
     ],
 )
-def test_narrowed(question: dict[str, Any], names: list[str]) -> None:
+def test_question_can_narrow_the_list_of_pending_pods(
+    question: dict[str, Any], names: list[str]
+) -> None:
     report = ask(
         pod("a", labels={"app": "a"}), pod("b", namespace="other"), target=None, **question
     )
@@ -480,7 +484,7 @@ def test_narrowed(question: dict[str, Any], names: list[str]) -> None:
     assert [pod.key for explanation in report.explanations for pod in explanation.pods] == names
 
 
-def test_no_pod_is_pending() -> None:
+def test_report_is_empty_if_no_pod_is_pending() -> None:
     report = ask(ROOMY, pod("p", node="n1"), target=None)
 
     assert report.explanations == ()
@@ -499,7 +503,7 @@ def test_a_snapshot_without_pods_is_not_taken_for_a_healthy_cluster() -> None:
     )
 
 
-def test_single_nodes() -> None:
+def test_report_can_list_the_result_for_each_node() -> None:
     explanation = explained(
         ROOMY, node("n2"), FULL, pod("p", requests={"cpu": "1"}), with_nodes=True
     )
@@ -525,7 +529,7 @@ def test_facts_are_plain_values() -> None:
     }
 
 
-def test_an_unknown_version_is_assumed() -> None:
+def test_version_is_marked_as_assumed_if_the_snapshot_has_none() -> None:
     report = why(
         Snapshot().with_objects([ROOMY, pod("p")]),
         WhyQuestion("p"),

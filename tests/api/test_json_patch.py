@@ -58,7 +58,7 @@ PATCHES: dict[str, tuple[dict[str, Any], dict[str, Any], list[dict[str, Any]]]] 
 
 
 @pytest.mark.parametrize(("before", "after", "patch"), PATCHES.values(), ids=PATCHES.keys())
-def test_json_patch(
+def test_json_patch_lists_the_operations_from_old_to_new(
     before: dict[str, Any], after: dict[str, Any], patch: list[dict[str, Any]]
 ) -> None:
     old, new = msgspec.convert(before, PodSpec), msgspec.convert(after, PodSpec)

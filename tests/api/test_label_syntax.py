@@ -48,7 +48,7 @@ KEYS = {
 
 
 @pytest.mark.parametrize("name", KEYS)
-def test_keys(name: str) -> None:
+def test_invalid_label_key_gets_the_upstream_error(name: str) -> None:
     key, complaint = KEYS[name]
 
     assert key_complaint(key) == complaint
@@ -69,7 +69,7 @@ VALUES = {
 
 
 @pytest.mark.parametrize("name", VALUES)
-def test_values(name: str) -> None:
+def test_invalid_label_value_gets_the_upstream_error(name: str) -> None:
     value, complaint = VALUES[name]
 
     assert value_complaint(value) == complaint
@@ -85,7 +85,7 @@ QUOTED = {
 
 
 @pytest.mark.parametrize("name", QUOTED)
-def test_quoted_as_go_does(name: str) -> None:
+def test_text_is_quoted_as_in_go(name: str) -> None:
     text, expected = QUOTED[name]
 
     assert quoted(text) == expected
@@ -99,19 +99,19 @@ INVALID = {
 
 
 @pytest.mark.parametrize("name", INVALID)
-def test_invalid_values(name: str) -> None:
+def test_field_error_quotes_the_invalid_value(name: str) -> None:
     bad, expected = INVALID[name]
 
     assert invalid("key", bad, "bad") == expected
 
 
-def test_several_errors() -> None:
+def test_several_errors_are_joined_without_duplicates() -> None:
     assert joined(["a"]) == "a"
     assert joined(["a", "b", "a"]) == "[a, b]"
     assert joined(["a", "a"]) == "a"
 
 
-def test_messages_of_older_versions() -> None:
+def test_label_errors_use_the_wording_of_the_version() -> None:
     slashes, long = key_complaint("a/b/c"), key_complaint("n" * 64)
 
     assert (wording(slashes, 35), wording(long, 35)) == (slashes, long)

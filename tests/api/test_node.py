@@ -14,5 +14,5 @@ from kschedx.api.node import reported_name
         ("", ":latest"),
     ],
 )
-def test_images_as_nodes_report_them(image: str, expected: str) -> None:
+def test_image_name_is_normalized_as_nodes_report_it(image: str, expected: str) -> None:
     assert reported_name(image) == expected

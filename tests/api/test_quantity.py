@@ -23,7 +23,7 @@ SHOWN: dict[str, tuple[str, str, str]] = {
 
 
 @pytest.mark.parametrize(("resource", "quantity", "text"), SHOWN.values(), ids=SHOWN.keys())
-def test_shown(resource: str, quantity: str, text: str) -> None:
+def test_quantity_is_shown_in_a_short_form(resource: str, quantity: str, text: str) -> None:
     assert show(resource, amount(resource, quantity)) == text
 
 
@@ -73,6 +73,8 @@ def test_a_small_difference_is_exact(resource: str, missing: int, of: int, text:
         ("0Gi", "0"),
     ],
 )
-def test_stored_text(quantity: str | float, stored: str) -> None:
+def test_canonical_quantity_equals_what_the_api_server_stores(
+    quantity: str | float, stored: str
+) -> None:
     """As an API server of 1.35.4 returned them."""
     assert canonical(quantity) == stored

@@ -15,14 +15,14 @@ def test_a_release_has_its_patch_number(text: str, version: str) -> None:
     assert parse_release(text).version == version
 
 
-def test_an_unknown_gate() -> None:
+def test_unknown_feature_gate_is_a_usage_error() -> None:
     with pytest.raises(KschedxError, match="unknown feature gate 'Nope'") as raised:
         parse_release("1.35", {"Nope": True})
 
     assert raised.value.exit_code == 2
 
 
-def test_a_misspelt_gate() -> None:
+def test_misspelt_feature_gate_gets_suggestions() -> None:
     with pytest.raises(KschedxError) as raised:
         parse_release("1.35", {"SchedulerQueueingHint": True})
 
@@ -48,7 +48,7 @@ def test_an_unknown_version_is_replayed_as_the_nearest(
 
 
 @pytest.mark.parametrize("text", ["1.17.3", "2.0", "latest", ""])
-def test_other_versions_are_refused(text: str) -> None:
+def test_invalid_or_too_old_version_is_an_error(text: str) -> None:
     with pytest.raises(KschedxError, match=r"is not 1\.18 or newer"):
         parse_release(text)
 
@@ -98,7 +98,9 @@ def test_gates_are_refused_as_the_scheduler_refuses_them(
         ("1.32", "VolumeCapacityPriority", True),
     ],
 )
-def test_settings_that_are_not_replayed(version: str, gate: str, on: bool) -> None:
+def test_gate_setting_that_is_not_modelled_is_a_usage_error(
+    version: str, gate: str, on: bool
+) -> None:
     with pytest.raises(KschedxError, match="is not replayed") as raised:
         parse_release(version, {gate: on})
 

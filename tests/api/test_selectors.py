@@ -32,14 +32,14 @@ MATCHES = {
 
 
 @pytest.mark.parametrize(("text", "matches"), MATCHES.items(), ids=MATCHES.keys())
-def test_matches(text: str, matches: bool) -> None:
+def test_selector_text_matches_labels(text: str, matches: bool) -> None:
     assert parse_selector_text(text).matches(WEB) is matches
 
 
 @pytest.mark.parametrize(
     "text", ["app in", "app in (", "app=web,", "=web", "a=b=c", "app > 3", "a b", "a=b c", "-=x"]
 )
-def test_refused(text: str) -> None:
+def test_invalid_selector_text_is_a_usage_error(text: str) -> None:
     with pytest.raises(KschedxError) as raised:
         parse_selector_text(text)
 

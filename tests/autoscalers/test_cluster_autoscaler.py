@@ -124,7 +124,7 @@ CASES: dict[str, tuple[Sequence[Node], AutoscalerStatus | None, Mapping[str, Any
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_answers(case: str) -> None:
+def test_answer_says_whether_and_why_a_node_group_grows(case: str) -> None:
     nodes, reported, spec, expected = CASES[case]
 
     found = answer(nodes, reported, spec, "1")
@@ -132,14 +132,14 @@ def test_answers(case: str) -> None:
     assert expected in (found.message, *(own.reason for own in found.answers))
 
 
-def test_a_pod_larger_than_the_nodes() -> None:
+def test_no_node_is_added_for_a_pod_larger_than_the_nodes() -> None:
     found = answer([worker()], status(group()), {}, "5")
 
     assert found.adds is False
     assert found.answers[0].remedy == ""
 
 
-def test_groups_of_labels_and_of_the_autoscaler_are_the_same() -> None:
+def test_groups_from_node_labels_and_from_the_status_are_merged() -> None:
     held = cluster(worker("n2"), worker("n1"), node("n3"), node("n4"))
 
     groups = node_groups(held, status(group(), group("eks-gpu-1")))

@@ -17,7 +17,7 @@ OFFERED = {
 
 
 @pytest.mark.parametrize("text", OFFERED)
-def test_a_label_that_the_node_pool_cannot_provide(text: str) -> None:
+def test_reason_names_the_label_that_the_node_pool_cannot_provide(text: str) -> None:
     reason = clash({"k": OFFERED[text]}, {"k": exactly("k", "x")})
 
     assert reason is not None

@@ -122,7 +122,7 @@ EXPECTED: Final[dict[str, Expected]] = {
 }
 
 
-def test_every_case_is_expected() -> None:
+def test_every_case_folder_has_an_expected_result() -> None:
     assert {path.parent.name for path in CASES.glob("*/cluster.yaml")} == EXPECTED.keys()
 
 
@@ -144,7 +144,7 @@ def test_a_redacted_snapshot_never_gives_another_answer(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", EXPECTED)
-def test_names_the_cause(case: str) -> None:
+def test_why_names_the_reason_that_no_node_is_added(case: str) -> None:
     held = load([str(CASES / case / "cluster.yaml")], complete=True, release=Release(35))
     report = why(held, WhyQuestion("shop/api-1", with_fixes=True), set_up(Request()))
     lines = render_why(report, Style(80)).splitlines()

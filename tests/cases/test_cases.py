@@ -33,7 +33,7 @@ def asked(case: str, minor: int = 35) -> WhyReport:
 
 
 @pytest.mark.parametrize("case", TRIED)
-def test_equals_the_real_scheduler(case: str) -> None:
+def test_replay_of_the_incident_equals_the_real_scheduler(case: str) -> None:
     line = oracle_line(case, EXPECTED[case].pod, EXPECTED[case].gates)
     recorded = json.loads(recorded_file(case).read_text(encoding="utf-8"))
 
@@ -41,7 +41,9 @@ def test_equals_the_real_scheduler(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", EXPECTED)
-def test_says_what_is_the_matter(case: str, golden: Callable[[str, str], None]) -> None:
+def test_why_names_the_cause_and_the_fix_of_the_incident(
+    case: str, golden: Callable[[str, str], None]
+) -> None:
     expected, report = EXPECTED[case], asked(case)
     text = render_why(report, Style(100))
     first = " ".join(text.splitlines()[:3])
@@ -79,7 +81,9 @@ def _messages(item: Any) -> Iterator[str]:
         yield from _messages(each)
 
 
-def test_larger_than_any_node_until_1_33(golden: Callable[[str, str], None]) -> None:
+def test_preemption_is_tried_on_too_small_nodes_until_1_33(
+    golden: Callable[[str, str], None],
+) -> None:
     """The older scheduler tried preemption on nodes that could never hold the pod."""
     report = asked("r04-larger-than-any-node", 33)
     text = render_why(report, Style(100))
@@ -90,7 +94,9 @@ def test_larger_than_any_node_until_1_33(golden: Callable[[str, str], None]) -> 
     golden("../cases/r04-larger-than-any-node/why-1.33.txt", text)
 
 
-def test_why_a_budget_outranks_a_priority(golden: Callable[[str, str], None]) -> None:
+def test_preempt_explains_that_budgets_decide_before_priorities(
+    golden: Callable[[str, str], None],
+) -> None:
     """The ladder of candidates, and the rung that decides."""
     case = "e01-budget-before-priority"
     release = Release(35)

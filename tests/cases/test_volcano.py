@@ -147,12 +147,14 @@ def asked(case: str) -> PodGroupReport:
     return report
 
 
-def test_every_case_is_expected() -> None:
+def test_every_case_folder_has_an_expected_result() -> None:
     assert {path.parent.name for path in CASES.glob("*/cluster.yaml")} == EXPECTED.keys()
 
 
 @pytest.mark.parametrize("case", EXPECTED)
-def test_names_the_cause(case: str, golden: Callable[[str, str], None]) -> None:
+def test_why_names_the_reason_that_the_gang_waits(
+    case: str, golden: Callable[[str, str], None]
+) -> None:
     expected, report = EXPECTED[case], asked(case)
     text = render_group(report, Style(100))
     fixes = report.fixes
@@ -169,7 +171,7 @@ def test_names_the_cause(case: str, golden: Callable[[str, str], None]) -> None:
 
 
 @pytest.mark.parametrize("case", [case for case, expected in EXPECTED.items() if expected.fixes])
-def test_commands_do_what_they_are_printed_for(case: str) -> None:
+def test_printed_commands_of_each_fix_work(case: str) -> None:
     report = asked(case)
     objects = list(yaml.safe_load_all((CASES / case / "cluster.yaml").read_text()))
     assert report.fixes is not None

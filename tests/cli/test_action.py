@@ -74,7 +74,7 @@ def test_the_settings_of_the_checkout_are_ignored(checkout: Path) -> None:
     assert "web.yaml:" in page
 
 
-def test_patterns_are_expanded(checkout: Path) -> None:
+def test_glob_patterns_of_manifests_are_expanded(checkout: Path) -> None:
     (checkout / "with space.yaml").write_text(workload("Deployment", "other", 1, "9"))
 
     code, output = act(checkout, manifests="w*.yaml", base="we?.yaml")
@@ -90,7 +90,7 @@ def test_a_check_that_cannot_run_leaves_no_empty_reports(checkout: Path) -> None
     assert [*checkout.glob("*.sarif"), *checkout.parent.glob("*.html")] == []
 
 
-def test_neither_uploads_nor_its_python_disturb_the_workflow() -> None:
+def test_action_keeps_the_python_of_the_workflow_and_tolerates_failed_uploads() -> None:
     python, _, _, first, second = read_value(str(ACTION))["runs"]["steps"]
 
     assert python["with"]["update-environment"] is False

@@ -19,7 +19,9 @@ RECORDED = {
 
 
 @pytest.mark.parametrize("name", RECORDED)
-def test_what_happens_is_foreseen(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_simulation_and_check_predict_the_recorded_result_of_apply(
+    name: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     outcome, change = RECORDED[name]
     manifest, cluster = FIXTURES / f"{name}-manifest.yaml", FIXTURES / f"{name}.json"
     arguments = ["-f", str(cluster), "--complete", "-q", "-o", "json"]
@@ -69,7 +71,7 @@ def test_a_new_environment_variable_is_a_rollout(
         ("requests: {cpu: '3'}, limits: {cpu: '4'}", ["template changed"]),
     ],
 )
-def test_another_limit_is_a_change(
+def test_changed_resource_limit_is_reported_as_a_change(
     limits: str, change: list[str], capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     manifest = tmp_path / "web.yaml"
@@ -79,7 +81,7 @@ def test_another_limit_is_a_change(
     assert report["change"] == change
 
 
-def test_the_rollout_of_a_change_that_the_server_refuses(
+def test_change_that_the_api_server_rejects_is_an_input_error(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     manifest = tmp_path / "web.yaml"

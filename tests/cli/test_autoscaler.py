@@ -164,7 +164,7 @@ ROLLOUTS = {
 
 
 @pytest.mark.parametrize("case", ROLLOUTS)
-def test_a_rollout_that_lacks_room_waits_for_a_node(
+def test_rollout_without_free_capacity_waits_for_a_new_node(
     case: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     objects, options, status, seconds, limit = ROLLOUTS[case]
@@ -193,7 +193,7 @@ CHECKS = {
 
 
 @pytest.mark.parametrize("case", CHECKS)
-def test_check_counts_on_new_nodes(
+def test_check_considers_nodes_that_the_autoscaler_would_add(
     case: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     objects, options, why = CHECKS[case]
@@ -208,7 +208,7 @@ def test_check_counts_on_new_nodes(
 
 
 @pytest.mark.parametrize(("most", "at_risk"), [(4, False), (3, True)])
-def test_the_next_rollout_counts_on_one_more_node(
+def test_next_rollout_is_at_risk_unless_one_more_node_can_be_added(
     most: int, at_risk: bool, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     """The only pod gets a new node; the next rollout needs another one."""
@@ -253,7 +253,7 @@ FILES = {
 
 
 @pytest.mark.parametrize("case", FILES)
-def test_a_wrong_file_of_instance_types(
+def test_invalid_file_of_instance_types_is_an_input_error(
     case: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     text, message = FILES[case]
@@ -269,7 +269,7 @@ def test_a_wrong_file_of_instance_types(
     assert "Traceback" not in errors
 
 
-def test_without_node_pools_a_note_tells(
+def test_note_says_that_node_pools_were_not_read(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     """As `kubectl get pods,nodes` saves a cluster with Karpenter."""
@@ -282,7 +282,7 @@ def test_without_node_pools_a_note_tells(
     assert not capsys.readouterr().err
 
 
-def test_karpenter_may_know_a_claim_that_was_not_read(
+def test_scale_up_is_unknown_if_a_claim_was_not_read(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
@@ -314,7 +314,7 @@ TWO = {
 
 
 @pytest.mark.parametrize("case", TWO)
-def test_karpenter_beside_cluster_autoscaler(
+def test_karpenter_and_cluster_autoscaler_are_both_considered(
     case: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     objects, status, why = TWO[case]
@@ -364,7 +364,7 @@ def test_zones_are_not_guessed_from_the_nodes(
     assert "EC2NodeClass default was not read" in report["explanations"][0]["message"]
 
 
-def test_waiting_helps_even_without_a_fix(
+def test_why_says_that_waiting_helps_even_without_a_fix(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     file = tmp_path / "cluster.json"

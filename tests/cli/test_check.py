@@ -97,7 +97,7 @@ def test_junit_validates(
     assert ElementTree.fromstring(out).get("failures") == failures
 
 
-def test_json_keeps_its_schema(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_matches_its_schema(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
     _, out, _ = ask(capsys, "broken.yaml", "-o", "json")
 
     assert checked(out)["failed"] is True
@@ -147,14 +147,16 @@ warning  blocks-drain  PodDisruptionBudget prod/y  y.yaml:4:1
 """
 
 
-def test_text(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_text_output_lists_the_findings(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (here / "y.yaml").write_text(FINE + budget("y", "y", minAvailable=1))
 
     assert ask(capsys, "y.yaml") == (0, TEXT, "")
 
 
 @pytest.mark.slow
-def test_exit_codes(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_exit_code_follows_the_findings_and_fail_on(
+    here: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     (here / "y.yaml").write_text(FINE + budget("y", "y", minAvailable=1))
     (here / "t.yaml").write_text("a: {{ .Values.x }}\n")
 

@@ -127,7 +127,7 @@ def test_a_kustomization_is_refused_with_the_command_that_renders_it(
     )
 
 
-def test_several_overlays_and_plain_manifests_side_by_side(
+def test_plain_manifests_are_checked_beside_unrendered_overlays(
     here: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """What can be checked is checked; the rest fails with the command to run."""
@@ -192,7 +192,7 @@ def test_several_overlays_and_plain_manifests_side_by_side(
         ),
     ],
 )
-def test_patches_and_templates_replace_nothing(
+def test_patches_and_templates_are_an_input_error(
     file: str, problem: str, here: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write({"deploy/deployment.yaml": NOWHERE, "deploy/web.yaml": file})
@@ -325,7 +325,7 @@ def test_hooks_run_before_or_after_the_rest_and_not_beside_it(
         ({"argocd.argoproj.io/hook": "Skip", "helm.sh/hook": "post-upgrade"}, ""),
     ],
 )
-def test_a_hook_gets_the_room_of_its_moment(
+def test_hook_is_checked_against_the_capacity_of_its_phase(
     annotations: dict[str, str], problem: str, here: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     job = workload("Job", "migrate", None, "3", metadata={"annotations": annotations})
@@ -337,7 +337,7 @@ def test_a_hook_gets_the_room_of_its_moment(
 
 
 @pytest.mark.parametrize("policy", ["", "before-hook-creation", "hook-succeeded"])
-def test_a_hook_that_an_earlier_run_left_behind(
+def test_leftover_hook_is_a_problem_only_if_its_delete_policy_keeps_it(
     policy: str, here: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Helm deletes it first, unless another delete policy is set."""
@@ -370,7 +370,7 @@ def as_pre_commit(files: list[str]) -> int:
 
 
 @pytest.mark.parametrize("other", OTHER_FILES)
-def test_the_pre_commit_hook_skips_what_is_no_manifest(here: Path, other: str) -> None:
+def test_pre_commit_hook_skips_files_that_are_not_manifests(here: Path, other: str) -> None:
     write({**OTHER_FILES, "web.yaml": NOWHERE})
 
     assert (as_pre_commit([other]), as_pre_commit([other, "web.yaml"])) == (0, 1)
@@ -394,7 +394,7 @@ def test_a_patch_hides_no_other_object_of_its_file(here: Path) -> None:
     assert as_pre_commit(["both.yaml"]) == 1
 
 
-def test_findings_of_a_pipe_point_to_a_file_of_the_repository(
+def test_findings_from_stdin_point_to_a_file_of_the_repository(
     here: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(f"{FINE}{NOWHERE}".encode())))

@@ -57,7 +57,7 @@ def patient(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("words", "expected"), OFFERED.values(), ids=OFFERED.keys())
-def test_offered(
+def test_completion_offers_the_expected_names(
     words: str,
     expected: list[str],
     capsys: pytest.CaptureFixture[str],
@@ -66,7 +66,7 @@ def test_offered(
     assert offered(words, capsys, monkeypatch) == expected
 
 
-def test_contexts(
+def test_completion_offers_kubeconfig_contexts(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     path = tmp_path / "kubeconfig"
@@ -77,7 +77,9 @@ def test_contexts(
     assert offered(words, capsys, monkeypatch) == ["prod-1", "prod-2"]
 
 
-def test_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_completion_offers_files_and_examples(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "snapshots").mkdir()
     (tmp_path / "snapshot.json").touch()
     (tmp_path / ".hidden").touch()
@@ -102,7 +104,7 @@ def test_completion_has_a_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     assert time.monotonic() - began < 4
 
 
-def test_kubectl_asks_its_plugin(
+def test_kubectl_plugin_completion_prints_names_and_a_directive(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     words = ["kubectl_complete-schedx", "why", "-f", "example:pending", "prod/a"]

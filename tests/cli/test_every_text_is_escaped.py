@@ -74,7 +74,7 @@ def assert_harmless(printed: str, errors: str, output: str) -> None:
 
 @costly_law(examples=3, random_examples=60)
 @given(seed=st.integers(0, 2**32))
-def test_no_output_contains_hostile_text_as_it_is(
+def test_no_output_contains_unescaped_hostile_text(
     seed: int, tmp_path: Path, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     draw = random.Random(seed)

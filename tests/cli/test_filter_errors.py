@@ -41,7 +41,7 @@ def failures(file: str, pod: str, node: str, views: Iterable[str] = VIEWS) -> li
 
 
 @pytest.mark.slow
-def test_a_selector_that_fails_once_the_victims_are_gone() -> None:
+def test_selector_error_during_preemption_is_no_internal_error() -> None:
     file = str(HOSTILE / "nodes-table-selector-error.yaml")
 
     assert failures(file, "default/second", "n1") == []
@@ -61,7 +61,9 @@ WHERE: dict[str, Callable[[NodeView, str], bool]] = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("example", "where"), list(itertools.product(EXAMPLES, WHERE)))
-def test_a_filter_that_fails(example: Any, where: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_filter_error_is_no_internal_error(
+    example: Any, where: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     plugin, file, pod, name = example
     works = plugin.filter
 

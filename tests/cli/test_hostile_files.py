@@ -48,7 +48,7 @@ PRINTED = re.compile(r"^\W*((?:kubectl|kschedx) .*?)\"?,?$", re.MULTILINE)
 
 
 @pytest.mark.parametrize(("command", "output"), CASES)
-def test_text_stays_text(
+def test_hostile_text_is_escaped_in_every_output(
     command: str,
     output: str,
     tmp_path: Path,

@@ -58,7 +58,7 @@ def test_a_small_gzip_file_cannot_fill_the_memory(tmp_path: Path) -> None:
     assert done.returncode == 3
 
 
-def test_a_wrong_size_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_max_size_is_a_usage_error(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["why", "-f", "example:pending", "--max-size", "much"]) == 2
     assert capsys.readouterr().err.startswith("error[not-a-size]: 'much' is not a size\n")
 
@@ -79,7 +79,7 @@ def test_special_files_do_not_hang(tmp_path: Path, capsys: pytest.CaptureFixture
 
 
 @pytest.mark.parametrize("command", ["why", "check"])
-def test_a_file_name_that_is_not_utf_8(
+def test_file_name_that_is_not_utf_8_is_escaped_in_the_error(
     command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     name = os.fsdecode(os.fsencode(tmp_path) + b"/caf\xe9.yaml")
@@ -141,7 +141,7 @@ def cluster_with(spec: Raw, path: Path) -> str:
 
 
 @pytest.mark.parametrize("spec", ODD_SPECS.values(), ids=ODD_SPECS)
-def test_a_number_of_any_length_stops_no_answer(
+def test_very_long_number_does_not_prevent_an_answer(
     spec: Raw, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     cluster = cluster_with(spec, tmp_path / "cluster.json")
@@ -152,7 +152,7 @@ def test_a_number_of_any_length_stops_no_answer(
 
 
 @pytest.mark.parametrize(("spec", "problem"), REFUSED_SPECS.values(), ids=REFUSED_SPECS)
-def test_what_the_api_cannot_hold_is_named(
+def test_value_that_the_api_cannot_store_is_named_in_the_error(
     spec: Raw, problem: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     cluster = cluster_with(spec, tmp_path / "cluster.json")
@@ -162,7 +162,9 @@ def test_what_the_api_cannot_hold_is_named(
     assert message.endswith(f"{cluster}, line 1: Pod default/odd: {problem}")
 
 
-def test_long_numbers_in_yaml(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_very_long_number_in_yaml_is_a_type_error(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     path = tmp_path / "pod.yaml"
     for number in (NINES, f"0x{'f' * 5000}", f"-0b{'1' * 5000}"):
         path.write_text(f"kind: Pod\nmetadata: {{name: p}}\nspec: {{priority: {number}}}")
@@ -230,7 +232,9 @@ def test_a_quota_stops_two_billion_pods(tmp_path: Path, capsys: pytest.CaptureFi
     assert finding["message"].startswith("2147483644 of 2147483647 pods cannot be created: ")
 
 
-def test_more_pods_than_are_simulated(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_check_reports_a_lower_bound_for_more_pods_than_it_simulates(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     path, cluster = manifest("Deployment", tmp_path / "s.json"), tmp_path / "cluster.json"
     cluster.write_text(json.dumps({"items": [node(f"n{number}") for number in range(10)]}))
 
@@ -241,7 +245,9 @@ def test_more_pods_than_are_simulated(tmp_path: Path, capsys: pytest.CaptureFixt
     )
 
 
-def test_a_rollout_of_two_billion_pods(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_rollout_of_two_billion_pods_gets_an_answer(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     cluster = tmp_path / "cluster.json"
     cluster.write_text(json.dumps({"items": [node("n1"), *deployment("web", "1", "n1")]}))
 
@@ -290,7 +296,9 @@ LARGE: dict[str, list[Raw]] = {
 
 
 @pytest.mark.parametrize("items", LARGE.values(), ids=LARGE)
-def test_what_a_tenant_writes_does_not_stall_an_answer(items: list[Raw], tmp_path: Path) -> None:
+def test_costly_objects_of_a_tenant_do_not_stall_an_answer(
+    items: list[Raw], tmp_path: Path
+) -> None:
     cluster = tmp_path / "cluster.json"
     cluster.write_text(json.dumps({"items": [node("n1"), *items]}))
 
@@ -300,7 +308,7 @@ def test_what_a_tenant_writes_does_not_stall_an_answer(items: list[Raw], tmp_pat
 
 
 @pytest.mark.parametrize("command", ["simulate-upgrade --all", "check {} -o json", "verify"])
-def test_owners_in_a_circle(command: str, tmp_path: Path) -> None:
+def test_cyclic_owner_references_do_not_hang(command: str, tmp_path: Path) -> None:
     cluster = tmp_path / "cluster.json"
     cluster.write_text(json.dumps({"items": [node("n1"), *LARGE["owners in a circle"]]}))
 

@@ -107,7 +107,7 @@ def test_a_printed_command_holds_names_as_single_words(
         assert not {"$(touch", "`id`", "<script>"} & set(words)
 
 
-def test_a_shell_is_offered_nothing_that_it_would_evaluate(cluster: str) -> None:
+def test_completion_offers_no_name_that_a_shell_would_evaluate(cluster: str) -> None:
     class Context:
         params: ClassVar[dict[str, Any]] = {"filenames": [cluster], "namespace": "default"}
 

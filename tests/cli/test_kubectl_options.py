@@ -28,7 +28,7 @@ LINES = {
 
 
 @pytest.mark.parametrize(("written", "read"), LINES.items())
-def test_the_command_comes_first(written: str, read: str) -> None:
+def test_command_is_moved_before_the_global_options(written: str, read: str) -> None:
     assert as_typer_reads(written.split(), COMMANDS) == read.split()
 
 
@@ -40,6 +40,6 @@ def test_every_command_takes_global_options_before_it(
     assert capsys.readouterr().out.startswith(f"Usage: kschedx {command} ")
 
 
-def test_a_file_has_no_user(capsys: pytest.CaptureFixture[str]) -> None:
+def test_credential_option_cannot_be_used_with_a_file(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["why", "-f", "example:pending", "--token", "s3cret"]) == 2
     assert capsys.readouterr().err == "error[options-contradict]: --token cannot be used with -f\n"

@@ -20,7 +20,7 @@ def why(folder: Path, *options: str, evictions: bool = False) -> None:
 
 
 @pytest.mark.parametrize("options", ["", "-o json", "-o html", "--fix 2", "--fix 2 -o yaml"])
-def test_every_format_warns(
+def test_every_format_warns_that_the_rollout_was_not_fully_simulated(
     options: str,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -34,7 +34,7 @@ def test_every_format_warns(
 
 
 @pytest.mark.parametrize(("looks", "evictions"), [(50_000, False), (500, True)])
-def test_short_rollouts_and_those_with_evictions_are_played_to_the_end(
+def test_short_rollouts_and_rollouts_with_evictions_are_simulated_to_the_end(
     looks: int,
     evictions: bool,
     tmp_path: Path,
@@ -52,7 +52,7 @@ def test_short_rollouts_and_those_with_evictions_are_played_to_the_end(
 
 
 @pytest.mark.slow
-def test_a_fix_that_loses_room_to_other_pods_is_not_shown(
+def test_fix_is_not_shown_if_other_pods_take_the_freed_capacity(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """A smaller pod fits the small node, but waiting pods take the nodes of the others."""

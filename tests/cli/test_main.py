@@ -52,7 +52,7 @@ ENDS: dict[str, tuple[BaseException, int, str]] = {
 
 
 @pytest.mark.parametrize(("error", "code", "stderr"), ENDS.values(), ids=ENDS.keys())
-def test_ends(
+def test_exception_sets_the_exit_code_and_the_error_message(
     app: typer.Typer,
     capsys: pytest.CaptureFixture[str],
     error: BaseException,
@@ -124,7 +124,7 @@ USAGE = {
 
 
 @pytest.mark.parametrize(("arguments", "stderr"), USAGE.values(), ids=USAGE.keys())
-def test_wrong_usage(
+def test_wrong_usage_exits_with_2_and_a_message(
     app: typer.Typer, capsys: pytest.CaptureFixture[str], arguments: list[str], stderr: str
 ) -> None:
     fail_with(app, ValueError())
@@ -133,13 +133,13 @@ def test_wrong_usage(
     assert capsys.readouterr() == ("", stderr)
 
 
-def test_version(capsys: pytest.CaptureFixture[str]) -> None:
+def test_version_option_prints_the_version(capsys: pytest.CaptureFixture[str]) -> None:
     assert command_line.run(["--version"]) == 0
     assert capsys.readouterr() == (f"kschedx {__version__}\n", "")
 
 
 @pytest.mark.parametrize("arguments", [[], ["--help"], ["-h"]])
-def test_help(capsys: pytest.CaptureFixture[str], arguments: list[str]) -> None:
+def test_help_prints_the_usage(capsys: pytest.CaptureFixture[str], arguments: list[str]) -> None:
     assert command_line.run(arguments) == 0
     stdout, stderr = capsys.readouterr()
     assert "Usage: kschedx [OPTIONS] COMMAND [ARGS]..." in stdout
@@ -205,7 +205,7 @@ def test_a_closed_pipe_ends_quietly(arguments: list[str]) -> None:
 
 
 @pytest.mark.slow
-def test_a_standard_output_that_is_closed_from_the_start() -> None:
+def test_closed_standard_output_is_not_an_error() -> None:
     command = 'exec "$0" -m kschedx why prod/api-7 -f example:pending --no-fixes >&-'
     process = subprocess.run(
         ["/bin/sh", "-c", command, sys.executable], stderr=subprocess.PIPE, text=True, check=False

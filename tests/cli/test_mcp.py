@@ -182,7 +182,7 @@ stringData: {token: s3cret}
 """
 
 
-def test_a_client_starts_it_and_its_tools_only_read() -> None:
+def test_client_starts_the_server_and_all_tools_are_read_only() -> None:
     async def ask() -> tuple[list[Any], tuple[bool, str]]:
         arguments = ["-m", "kschedx", "mcp", "-f", "example:pending"]
         async with Client(StdioServerParameters(command=sys.executable, args=arguments)) as client:
@@ -198,7 +198,7 @@ def test_a_client_starts_it_and_its_tools_only_read() -> None:
     assert json.loads(text)["answer"] == "5 pods are Pending in all namespaces"
 
 
-def test_without_the_sdk(
+def test_missing_sdk_is_an_error_with_an_install_hint(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(mcp, "find_spec", lambda name: None)
@@ -211,6 +211,6 @@ def test_without_the_sdk(
     )
 
 
-def test_standard_input_belongs_to_the_client(capsys: pytest.CaptureFixture[str]) -> None:
+def test_snapshot_cannot_be_read_from_standard_input(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["mcp", "-f", "-"]) == 2
     assert "standard input cannot be read again" in capsys.readouterr().err

@@ -73,7 +73,7 @@ def saved(content: dict[str, Any], folder: Path, *options: str) -> str:
     return file.read_text()
 
 
-def test_a_snapshot_contains_the_texts_of_these_fields(
+def test_fields_with_text_in_a_snapshot_equal_the_golden_list(
     tmp_path: Path, golden: Callable[[str, str], None]
 ) -> None:
     """Review each line that is new here: may it be in a file that is sent to others?"""
@@ -114,7 +114,9 @@ SHAPES = st.sampled_from(
 
 @costly_law(examples=20, random_examples=500)
 @given(before=SHAPES, after=SHAPES, digits=st.booleans(), seed=st.integers(0, 2**32))
-def test_no_secret_leaves(before: str, after: str, digits: bool, seed: int, tmp_path: Path) -> None:
+def test_snapshot_of_a_connected_cluster_has_only_allowed_texts(
+    before: str, after: str, digits: bool, seed: int, tmp_path: Path
+) -> None:
     """In clusters whose objects refer to each other, and whose pods the scheduler looks at."""
     draw = random.Random(seed)
     secrets = Secrets(before, after, digits=digits)

@@ -14,7 +14,7 @@ CLUSTER = Path(__file__).parents[1] / "fixtures" / "incidents" / "O10.json"
 ASK = ["why", "default/shop-6c9f8d7b5c-941b8", "-f", str(CLUSTER), "--complete", "-q"]
 
 
-def test_commands(capsys: pytest.CaptureFixture[str]) -> None:
+def test_fix_option_prints_the_commands(capsys: pytest.CaptureFixture[str]) -> None:
     assert run([*ASK, "--fix", "1"]) == 0
     comment, command = capsys.readouterr().out.splitlines()
 
@@ -22,7 +22,7 @@ def test_commands(capsys: pytest.CaptureFixture[str]) -> None:
     assert command.startswith("kubectl patch deployment/shop -n default --type=json -p ")
 
 
-def test_patches_for_a_kustomization(capsys: pytest.CaptureFixture[str]) -> None:
+def test_fix_option_prints_kustomize_patches_as_yaml(capsys: pytest.CaptureFixture[str]) -> None:
     assert run([*ASK, "--fix", "1", "-o", "yaml"]) == 0
     lines = capsys.readouterr().out.splitlines()
 
@@ -36,7 +36,9 @@ def test_patches_for_a_kustomization(capsys: pytest.CaptureFixture[str]) -> None
     assert lines[5].startswith('  patch: \'[{"op":"test"')
 
 
-def test_no_patch(capsys: pytest.CaptureFixture[str]) -> None:
+def test_yaml_output_is_an_error_if_the_fix_changes_no_workload(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     """The second fix adds a node."""
     assert run([*ASK, "--fix", "2", "-o", "yaml"]) != 0
     assert "this fix changes no workload" in capsys.readouterr().err
@@ -60,7 +62,7 @@ def listed(capsys: pytest.CaptureFixture[str], *arguments: str) -> dict[int, str
 
 @pytest.mark.slow
 @pytest.mark.parametrize("target", ["ml/dashboard-4vtcbqj5s-gpgc8", "rs/dashboard-4vtcbqj5s"])
-def test_a_number_means_one_fix_in_every_view(
+def test_fix_has_the_same_number_in_every_view(
     target: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The ReplicaSet has a second pod with other causes, so its answer has two lists."""

@@ -25,7 +25,7 @@ def paint(wall: str, *, paint: Paint, quick: bool = False) -> str:
     return f"{wall}: {paint}, quick={quick}"
 
 
-def test_typer_sees_each_option() -> None:
+def test_option_group_is_expanded_into_parameters_for_typer() -> None:
     signature = inspect.signature(paint)
 
     assert list(signature.parameters) == ["wall", "colour", "coats", "quick"]
@@ -34,7 +34,7 @@ def test_typer_sees_each_option() -> None:
     assert paint.__doc__ == "Paint a wall."
 
 
-def test_the_command_gets_one_value() -> None:
+def test_command_receives_an_option_group_as_one_value() -> None:
     painted = paint(wall="west", colour="blue", coats=2, quick=True)
 
     assert painted == "west: Paint(colour='blue', coats=2), quick=True"

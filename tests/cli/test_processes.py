@@ -32,14 +32,14 @@ def test_results_have_the_order_of_the_parts() -> None:
     assert spread(doubled, PARTS, no_progress) == one_by_one(doubled, PARTS, no_progress)
 
 
-def test_more_than_one_process_works() -> None:
+def test_parts_run_in_several_processes() -> None:
     found = spread(lambda part, on_progress: os.getpid(), PARTS, no_progress)
 
     assert len(set(found)) == 3
     assert found[0] == HERE
 
 
-def test_what_a_copy_does_not_finish_is_done_here() -> None:
+def test_parent_repeats_the_part_of_a_failed_worker() -> None:
     def fails_elsewhere(part: range, on_progress: OnProgress) -> list[int]:
         if os.getpid() != HERE:
             raise MemoryError
@@ -48,7 +48,7 @@ def test_what_a_copy_does_not_finish_is_done_here() -> None:
     assert spread(fails_elsewhere, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
 
 
-def test_a_copy_that_is_killed_has_no_results() -> None:
+def test_parent_repeats_the_part_of_a_killed_worker() -> None:
     def is_killed(part: range, on_progress: OnProgress) -> list[int]:
         if os.getpid() != HERE:
             os.kill(os.getpid(), signal.SIGKILL)
@@ -63,19 +63,19 @@ def test_results_of_any_length_arrive() -> None:
     assert spread(doubled, parts, no_progress) == one_by_one(doubled, parts, no_progress)
 
 
-def test_no_process_can_be_started(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_parent_does_all_work_if_no_process_can_be_started(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "fork", Mock(side_effect=BlockingIOError))
 
     assert spread(doubled, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
 
 
-def test_no_file_can_be_written(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_parent_does_all_work_if_no_file_can_be_written(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tempfile, "TemporaryFile", Mock(side_effect=FileNotFoundError))
 
     assert spread(doubled, PARTS, no_progress) == [[0, 2, 4], [], [10, 12], [0]]
 
 
-def test_progress_counts_what_the_copies_do() -> None:
+def test_progress_includes_the_work_of_workers() -> None:
     shown: list[tuple[int, int]] = []
 
     def tells(part: range, on_progress: OnProgress) -> None:
@@ -86,7 +86,7 @@ def test_progress_counts_what_the_copies_do() -> None:
     assert shown == [(0, 4), (3, 4)]
 
 
-def test_copies_end_with_a_process_that_is_killed() -> None:
+def test_workers_end_if_the_parent_is_killed() -> None:
     program = """
 import os, signal, time
 from kschedx.cli import processes
@@ -106,7 +106,7 @@ processes.spread(work, ["here", "in a copy"], print)
     assert ended.returncode == -signal.SIGKILL  # and no copy holds its output any more
 
 
-def test_an_interrupt_ends_the_copies_too() -> None:
+def test_interrupt_also_ends_the_workers() -> None:
     def waits_elsewhere(part: range, on_progress: OnProgress) -> None:
         if os.getpid() == HERE:
             raise KeyboardInterrupt

@@ -24,23 +24,23 @@ def shown(stream: io.StringIO, seconds: float, *, quiet: bool = False) -> str:
     return stream.getvalue()
 
 
-def test_a_pipe_sees_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_progress_bar_without_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(progress, "QUIET_SECONDS", 0.0)
 
     assert shown(io.StringIO(), 0.3) == ""
 
 
-def test_quiet_shows_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_progress_bar_with_quiet(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(progress, "QUIET_SECONDS", 0.0)
 
     assert shown(Terminal(), 0.3, quiet=True) == ""
 
 
-def test_a_short_wait_shows_nothing() -> None:
+def test_no_progress_bar_for_a_short_wait() -> None:
     assert shown(Terminal(), 0.0) == ""
 
 
-def test_a_long_wait_shows_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_progress_bar_shows_the_count_during_a_long_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     """Earlier steps of the command count, too."""
     monkeypatch.setattr(progress, "_BEGAN", time.monotonic() - progress.QUIET_SECONDS)
     monkeypatch.setattr(progress, "_FLICKER_SECONDS", 0.0)
@@ -68,7 +68,7 @@ def terminal_without_delay(monkeypatch: pytest.MonkeyPatch) -> Terminal:
         ("snapshot /dev/null -f example:pending", "saving"),
     ],
 )
-def test_commands_say_what_they_do(
+def test_progress_bar_names_the_current_step(
     command: str, doing: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     terminal = terminal_without_delay(monkeypatch)
@@ -89,7 +89,9 @@ def test_commands_say_what_they_do(
         "check - --kubeconfig missing",
     ],
 )
-def test_the_bar_starts_when_a_pipe_ends(command: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_progress_bar_starts_after_piped_input_ends(
+    command: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Until then it could draw over a password prompt."""
     terminal = terminal_without_delay(monkeypatch)
     while_open: set[str] = set()

@@ -30,7 +30,7 @@ def saved(path: Path, *, without: tuple[str, ...] = ()) -> str:
     return str(file)
 
 
-def test_queues(capsys: pytest.CaptureFixture[str]) -> None:
+def test_queues_command_lists_each_queue(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["queues", "-f", str(CASES / "queue-has-its-share" / "cluster.yaml")]) == 0
 
     assert capsys.readouterr().out.splitlines() == [
@@ -68,14 +68,14 @@ ANSWERS = {
 
 
 @pytest.mark.parametrize(("command", "expected"), ANSWERS.values(), ids=ANSWERS)
-def test_answers(
+def test_commands_answer_for_a_cluster_with_volcano(
     command: str, expected: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run([*command.split(), "-f", saved(tmp_path)]) == 0
     assert expected in capsys.readouterr().out
 
 
-def test_groups_that_were_not_read_may_exist(
+def test_unread_pod_groups_are_not_taken_for_missing(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = saved(tmp_path, without=("PodGroup", "Queue"))
@@ -88,7 +88,7 @@ def test_groups_that_were_not_read_may_exist(
     assert "no PodGroup and Queue objects" in capsys.readouterr().err
 
 
-def test_without_nodes_no_queue_is_to_blame(
+def test_no_queue_is_blamed_if_nodes_were_not_read(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = saved(tmp_path, without=("Node",))
@@ -127,7 +127,7 @@ def test_an_assumed_configuration_is_named(
     assert "ConfigMap volcano-scheduler-configmap was" in capsys.readouterr().out
 
 
-def test_a_redacted_gang_waits_for_the_same(
+def test_redacted_gang_waits_for_the_same_reason(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     redacted = str(tmp_path / "public.json")
@@ -143,7 +143,7 @@ def test_a_redacted_gang_waits_for_the_same(
 
 
 @pytest.mark.parametrize("scheduler", ["kube", "legacy"])
-def test_kube_scheduler_knows_no_queues_but_fixes(
+def test_kube_scheduler_has_no_queues_but_offers_fixes(
     scheduler: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["queues", "-f", "example:gang", "--scheduler", scheduler]) == 2

@@ -26,12 +26,12 @@ WRONG = {
 
 
 @pytest.mark.parametrize(("texts", "expected"), GATES.values(), ids=GATES)
-def test_gates(texts: tuple[str, ...], expected: dict[str, bool]) -> None:
+def test_feature_gate_options_are_parsed(texts: tuple[str, ...], expected: dict[str, bool]) -> None:
     assert parse_gates(texts) == expected
 
 
 @pytest.mark.parametrize(("text", "part"), WRONG.values(), ids=WRONG)
-def test_the_error_names_the_invalid_part(text: str, part: str) -> None:
+def test_feature_gate_error_names_the_invalid_part(text: str, part: str) -> None:
     with pytest.raises(KschedxError) as error:
         parse_gates([text])
 
@@ -83,7 +83,9 @@ COMMANDS = {
 
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("option", CLUSTER_OPTIONS)
-def test_files_or_a_cluster(capsys: pytest.CaptureFixture[str], command: str, option: str) -> None:
+def test_cluster_options_cannot_be_used_with_files(
+    capsys: pytest.CaptureFixture[str], command: str, option: str
+) -> None:
     arguments = (command, *COMMANDS[command], "-f", "example:pending", option, "5")
 
     assert run(arguments) == 2
@@ -93,6 +95,6 @@ def test_files_or_a_cluster(capsys: pytest.CaptureFixture[str], command: str, op
     )
 
 
-def test_standard_input_twice(capsys: pytest.CaptureFixture[str]) -> None:
+def test_standard_input_cannot_be_read_twice(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["why", "-f", "-", "--with", "-"]) == 2
     assert capsys.readouterr().err.startswith("error[stdin-twice]: ")

@@ -148,7 +148,7 @@ def accepted(near: int, line: str, folder: Path) -> list[str]:
 
 
 @pytest.mark.parametrize("shell", START)
-def test_a_tab_runs_nothing(shell: str, folder: Path) -> None:
+def test_tab_completion_does_not_execute_hostile_names(shell: str, folder: Path) -> None:
     """One shell for all lines, since each TAB takes as long as it does for a user."""
     if shutil.which(shell) is None:
         pytest.skip(f"{shell} is not installed")

@@ -103,7 +103,7 @@ def ask(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> Any:
         ),
     ],
 )
-def test_a_node_that_does_not_get_empty_exits_with_1(
+def test_drain_that_does_not_empty_the_node_exits_with_1(
     ask: Any, example: str, arguments: list[str], status: int, outcome: str
 ) -> None:
     got, out, _ = ask(example, *arguments, "--no-fixes", "-o", "json")
@@ -142,7 +142,7 @@ def test_wrong_options_get_one_sentence(ask: Any, arguments: list[str], sentence
     assert "Traceback" not in error
 
 
-def test_the_answer_speaks_of_workloads_and_proposes_what_was_simulated(ask: Any) -> None:
+def test_report_names_workloads_and_proposes_simulated_fixes(ask: Any) -> None:
     _, out, _ = ask("strict", "simulate-drain", "n1")
 
     assert "STUCK at n1: default/web-old-0 and default/web-old-1 stay" in out
@@ -166,7 +166,7 @@ def test_another_order_of_the_nodes_is_proposed_if_it_works(ask: Any) -> None:
     assert "take the nodes in this order: n2, n1" in out
 
 
-def test_nodes_that_offer_less_after_the_upgrade(ask: Any) -> None:
+def test_upgrade_to_smaller_nodes_reports_the_workloads_that_lose_pods(ask: Any) -> None:
     upgrade = ["simulate-upgrade", "--nodes", "kubernetes.io/hostname=n2", "--no-fixes"]
 
     assert "COMPLETES in 2m31s\n" in ask("full", *upgrade)[1]
@@ -249,18 +249,18 @@ def test_new_nodes_of_an_upgrade_have_the_devices_of_the_old_ones(
     assert after == {"Deployment ml/llm": 2, "Pod ml/notebook": 0}
 
 
-def test_an_empty_selector_selects_no_other_nodes(ask: Any) -> None:
+def test_empty_selector_adds_no_nodes_to_the_drain(ask: Any) -> None:
     """As from a shell variable that is not set."""
     assert ask("roomy", "simulate-drain", "n1", "-l", "")[1].startswith("Drain of n1\n")
 
 
-def test_several_nodes_are_cordoned() -> None:
+def test_restart_fix_names_all_cordoned_nodes() -> None:
     assert RestartElsewhere("prod/web", ("n1", "n2")).message == (
         "restart Deployment prod/web while n1 and n2 are cordoned"
     )
 
 
-def test_workloads_that_do_not_survive_nodes_removed_by_force_come_first(ask: Any) -> None:
+def test_headline_names_broken_workloads_before_nodes_removed_by_force(ask: Any) -> None:
     """The new node has another name, and the pods run on the old one only."""
     _, out, _ = ask("lost", "simulate-upgrade", "--nodes", "disk=local", "--like", "gke")
 

@@ -22,7 +22,7 @@ def _report(capsys: pytest.CaptureFixture[str], *arguments: str) -> dict[str, An
     return dict(json.loads(out))
 
 
-def test_a_deadlock_exits_with_1_and_names_step_thief_and_cycle(
+def test_deadlock_exits_with_1_and_names_the_step_the_competing_pod_and_the_cycle(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     status, out, _ = _ask(capsys, "sts/db", "--no-fixes")
@@ -40,7 +40,7 @@ def test_a_rollout_that_completes_exits_with_0(capsys: pytest.CaptureFixture[str
     assert "COMPLETES" in out
 
 
-def test_nothing_is_known_of_a_queue_in_another_order(
+def test_custom_queue_sort_plugin_is_not_checked(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     path = tmp_path / "scheduler.yaml"
@@ -74,13 +74,17 @@ CHANGES = {
 
 
 @pytest.mark.parametrize("case", CHANGES)
-def test_change_options(case: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_options_describe_the_simulated_change(
+    case: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     arguments, change = CHANGES[case]
 
     assert _report(capsys, "sts/db", "--no-fixes", *arguments)["change"] == change
 
 
-def test_a_manifest_as_the_change(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_change_can_be_read_from_a_manifest(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     manifest = {
         "apiVersion": "apps/v1",
         "kind": "StatefulSet",
@@ -103,7 +107,9 @@ def test_a_manifest_as_the_change(tmp_path: Path, capsys: pytest.CaptureFixture[
     assert "image postgres:17.1 -> postgres:18" in report["change"]
 
 
-def test_never_ready_tests_a_rollback(capsys: pytest.CaptureFixture[str]) -> None:
+def test_never_ready_option_reports_whether_a_rollback_helps(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     ordered = _report(
         capsys, "sts/db", "--never-ready", "--no-fixes", "--without", "pod/batch/report-x"
     )
@@ -113,7 +119,7 @@ def test_never_ready_tests_a_rollback(capsys: pytest.CaptureFixture[str]) -> Non
     assert (surging["outcome"], surging["worst"]["undo"]["helps"]) == ("deadlock", True)
 
 
-def test_fixes_are_compared(capsys: pytest.CaptureFixture[str]) -> None:
+def test_report_compares_policies_and_lists_fixes(capsys: pytest.CaptureFixture[str]) -> None:
     report = _report(capsys, "sts/db")
 
     assert {each["policy"]: each["outcome"] for each in report["policies"]} == {
@@ -129,7 +135,7 @@ def test_fixes_are_compared(capsys: pytest.CaptureFixture[str]) -> None:
     assert [failed["codes"] for failed in report["failedEdits"]] == [["set-partition"]]
 
 
-def test_the_kubelets_delays_are_options(capsys: pytest.CaptureFixture[str]) -> None:
+def test_kubelet_delays_can_be_set_by_options(capsys: pytest.CaptureFixture[str]) -> None:
     report = _report(
         capsys, "deploy/web", "--no-fixes", "--stop-seconds", "2.5", "--start-seconds", "1"
     )
@@ -137,7 +143,7 @@ def test_the_kubelets_delays_are_options(capsys: pytest.CaptureFixture[str]) -> 
     assert max(e["atSeconds"] for e in report["worst"]["timeline"]) == 4.5
 
 
-def test_every_workload_worst_first(capsys: pytest.CaptureFixture[str]) -> None:
+def test_all_option_lists_the_worst_workload_first(capsys: pytest.CaptureFixture[str]) -> None:
     status, out, _ = _ask(capsys, "--all", "-o", "json")
     report = json.loads(out)
 
@@ -156,7 +162,7 @@ def test_each_command_is_on_one_line(capsys: pytest.CaptureFixture[str]) -> None
     assert [line.count("'") for line in commands] == [0, 2]
 
 
-def test_times_are_written_out(capsys: pytest.CaptureFixture[str]) -> None:
+def test_times_are_printed_without_exponents(capsys: pytest.CaptureFixture[str]) -> None:
     times = ["--stop-seconds", "10000000", "--start-seconds", "0.5"]
 
     _, out, _ = _ask(capsys, "sts/db", "--no-fixes", *times)
@@ -165,14 +171,14 @@ def test_times_are_written_out(capsys: pytest.CaptureFixture[str]) -> None:
     assert "new pods are Ready 0.5s after they get a node" in " ".join(out.split())
 
 
-def test_all_states_common_assumptions_once(capsys: pytest.CaptureFixture[str]) -> None:
+def test_all_option_states_common_assumptions_once(capsys: pytest.CaptureFixture[str]) -> None:
     _, out, _ = _ask(capsys, "--all", "--never-ready")
 
     assert "add one node like worker-1 (4 cpu, 16Gi): none" in out
     assert "pods of the new revision never become Ready" in out
 
 
-def test_a_single_order_does_not_reach_the_limit(
+def test_report_of_a_single_order_says_that_more_are_possible(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     _, out, _ = _ask(capsys, "sts/db", "--no-fixes", "--order", "worst")
@@ -195,7 +201,9 @@ WRONG = {
 
 
 @pytest.mark.parametrize("case", WRONG)
-def test_errors(case: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_arguments_give_an_error_code_and_no_output(
+    case: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     arguments, status, code = WRONG[case]
 
     ended, out, err = _ask(capsys, *arguments)

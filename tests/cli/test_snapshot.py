@@ -31,7 +31,9 @@ def nowhere(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
 
 
-def test_text(tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_snapshot_prints_a_summary_as_text(
+    tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
 
     assert run(["snapshot", "s.json", "-f", "example:pending", "--complete"]) == 0
@@ -44,7 +46,9 @@ def test_text(tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.parametrize("redact", [(), ("--redact",)])
-def test_json(tmp_path: Path, capsys: Captured, redact: tuple[str, ...]) -> None:
+def test_snapshot_prints_a_summary_as_json(
+    tmp_path: Path, capsys: Captured, redact: tuple[str, ...]
+) -> None:
     file = str(tmp_path / "s.json.gz")
 
     assert run(["snapshot", file, "-f", "example:volumes", "-o", "json", *redact]) == 0
@@ -54,7 +58,7 @@ def test_json(tmp_path: Path, capsys: Captured, redact: tuple[str, ...]) -> None
     assert report["sizeBytes"] == Path(file).stat().st_size
 
 
-def test_the_answer_from_the_file_is_the_same(tmp_path: Path, capsys: Captured) -> None:
+def test_saved_snapshot_gives_the_same_answer(tmp_path: Path, capsys: Captured) -> None:
     file = str(tmp_path / "s.json")
     run(["snapshot", file, "-f", "example:spread"])
     capsys.readouterr()
@@ -66,7 +70,7 @@ def test_the_answer_from_the_file_is_the_same(tmp_path: Path, capsys: Captured) 
 
 
 @pytest.mark.slow
-def test_standard_output() -> None:
+def test_snapshot_can_be_written_to_standard_output() -> None:
     ended = subprocess.run(
         [sys.executable, "-m", "kschedx", "snapshot", "-", "-f", "example:spread"],
         capture_output=True,
@@ -77,7 +81,7 @@ def test_standard_output() -> None:
     assert json.loads(ended.stdout)["kind"] == "List"
 
 
-def test_no_cluster(tmp_path: Path, capsys: Captured) -> None:
+def test_snapshot_without_a_kubeconfig_is_an_error(tmp_path: Path, capsys: Captured) -> None:
     assert run(["snapshot", str(tmp_path / "s.json")]) == 3
     assert capsys.readouterr() == (
         "",
@@ -94,7 +98,7 @@ Drift: none, 22 pods checked
 """
 
 
-def test_verify(capsys: Captured) -> None:
+def test_verify_prints_the_agreement_as_text(capsys: Captured) -> None:
     assert run(["verify", "-f", "example:pending"]) == 0
     assert capsys.readouterr() == (VERIFIED, "")
 
@@ -130,7 +134,7 @@ def disagreeing(folder: Path) -> str:
     return str(file)
 
 
-def test_a_difference_exits_with_1(tmp_path: Path, capsys: Captured) -> None:
+def test_verify_exits_with_1_on_a_difference(tmp_path: Path, capsys: Captured) -> None:
     assert run(["verify", "-f", disagreeing(tmp_path), "--complete"]) == 1
     stdout, _ = capsys.readouterr()
     lines = [line.split() for line in stdout.splitlines()]
@@ -139,7 +143,7 @@ def test_a_difference_exits_with_1(tmp_path: Path, capsys: Captured) -> None:
     assert "Drift: 1 of 1 pod no longer fits its node" in stdout
 
 
-def test_verify_json(tmp_path: Path, capsys: Captured) -> None:
+def test_verify_reports_differences_and_drift_as_json(tmp_path: Path, capsys: Captured) -> None:
     run(["verify", "-f", disagreeing(tmp_path), "--complete", "-o", "json"])
     report = json.loads(capsys.readouterr().out)
 
@@ -163,12 +167,12 @@ DURATIONS = {
 
 
 @pytest.mark.parametrize(("text", "seconds"), DURATIONS.items())
-def test_durations(text: str, seconds: float | None) -> None:
+def test_durations_are_parsed_to_seconds(text: str, seconds: float | None) -> None:
     assert parse_duration(text) == seconds
 
 
 @pytest.mark.parametrize("text", ["", "soon", "-1s", "1d"])
-def test_invalid_durations(capsys: Captured, text: str) -> None:
+def test_invalid_duration_is_a_usage_error(capsys: Captured, text: str) -> None:
     kubeconfig = ("--kubeconfig", "/dev/null")
     assert run(["why", *kubeconfig, f"--request-timeout={text}"]) == 2
     assert "is not a duration" in capsys.readouterr().err
@@ -212,7 +216,7 @@ def test_no_secret_gets_into_the_file(
 
 
 @pytest.mark.parametrize("redact", [(), ("--redact",)])
-def test_no_annotation_gets_into_the_file_with_an_old_template(
+def test_annotations_in_a_controller_revision_are_not_saved(
     tmp_path: Path, capsys: Captured, redact: tuple[str, ...]
 ) -> None:
     """A ControllerRevision contains the template of a StatefulSet as raw data."""
@@ -259,7 +263,9 @@ def test_a_snapshot_without_pods_or_nodes_is_an_error(
     assert run(["snapshot", str(tmp_path / "again.json"), "-f", str(file)]) == 0
 
 
-def test_a_real_name_is_not_in_a_redacted_snapshot(tmp_path: Path, capsys: Captured) -> None:
+def test_hint_for_an_unknown_name_says_that_the_snapshot_is_redacted(
+    tmp_path: Path, capsys: Captured
+) -> None:
     file = str(tmp_path / "s.json")
     run(["snapshot", file, "-f", "example:pending", "--redact"])
 

@@ -23,7 +23,7 @@ sys.exit(status)
 @pytest.mark.parametrize(
     "arguments", [["--help"], ["--version"], [], ["--no-such-option"], ["why", "--help"]]
 )
-def test_nothing_heavy_is_loaded(arguments: list[str]) -> None:
+def test_help_and_completion_import_no_heavy_library(arguments: list[str]) -> None:
     loaded = loaded_by(arguments)
 
     assert "typer" in loaded

@@ -53,7 +53,7 @@ def waiting(**changes: object) -> PendingWorkload:
 
 
 @pytest.mark.slow
-def test_it_follows_a_file_until_it_is_stopped(tmp_path: Path) -> None:
+def test_watch_follows_a_file_until_it_is_stopped(tmp_path: Path) -> None:
     file = tmp_path / "cluster.yaml"
     file.write_text(CLUSTER.replace("CPUS", "2"))
     command = [sys.executable, "-m", "kschedx", "watch", "-f", str(file), "--port=0"]
@@ -83,7 +83,7 @@ def test_it_follows_a_file_until_it_is_stopped(tmp_path: Path) -> None:
     assert "Traceback" not in rest[1]
 
 
-def test_the_port_is_in_use(capsys: pytest.CaptureFixture[str]) -> None:
+def test_failure_to_listen_is_an_error(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["watch", "-f", "example:pending", "--address", "192.0.2.1"]) == 3
     assert capsys.readouterr().err.startswith("error[cannot-listen]: cannot listen on 192.0.2.1")
 
@@ -91,7 +91,9 @@ def test_the_port_is_in_use(capsys: pytest.CaptureFixture[str]) -> None:
 @pytest.mark.parametrize(
     ("request_cpu", "host_cpu", "helps"), [("3", "4", 1), ("5", "4", 0)], ids=["full", "too small"]
 )
-def test_whether_a_new_node_helps(request_cpu: str, host_cpu: str, helps: int) -> None:
+def test_watch_reports_whether_a_new_node_helps(
+    request_cpu: str, host_cpu: str, helps: int
+) -> None:
     owner = {"kind": "ReplicaSet", "name": "web-5d9f", "controller": True}
     created = "2026-01-01T00:00:00Z"
     cluster = snapshot(
@@ -111,7 +113,7 @@ def test_whether_a_new_node_helps(request_cpu: str, host_cpu: str, helps: int) -
     assert found.seconds == 600
 
 
-def test_a_node_helps_if_all_nodes_are_cordoned_but_not_for_another_disk() -> None:
+def test_new_node_helps_beside_cordoned_nodes_unless_its_labels_would_not_match() -> None:
     cluster = snapshot(
         node(unschedulable=True, labels={"disk": "hdd"}),
         pod("any"),
@@ -126,14 +128,14 @@ def test_a_node_helps_if_all_nodes_are_cordoned_but_not_for_another_disk() -> No
     ]
 
 
-def test_what_is_not_known_has_no_metric() -> None:
+def test_unknown_value_has_no_metric() -> None:
     text = render_metrics(WatchReport((waiting(new_node_helps=None),)), read_at=1, errors=0)
 
     assert "kschedx_pending_pods{" in text
     assert "kschedx_pending_pods_new_node_helps{" not in text
 
 
-def test_a_line_for_each_change() -> None:
+def test_watch_prints_one_line_for_each_change() -> None:
     before = WatchReport((waiting(), waiting(namespace="dev")))
     after = WatchReport((waiting(seconds=660), waiting(namespace="team", new_node_helps=1)))
 
@@ -168,7 +170,7 @@ def test_the_pod_monitor_keeps_the_namespace_of_the_pending_pods() -> None:
     assert endpoint["honorLabels"] is True
 
 
-def test_an_alert_is_about_missing_metrics() -> None:
+def test_one_alert_fires_if_metrics_are_absent() -> None:
     rules = read_value(str(ALERTS))["groups"][0]["rules"]
 
     assert "absent(kschedx_last_read_timestamp_seconds)" in [rule["expr"] for rule in rules]

@@ -33,7 +33,7 @@ def outcomes(report: dict[str, Any]) -> dict[str, str]:
 
 
 @pytest.mark.slow
-def test_openshift(ask: Ask) -> None:
+def test_real_openshift_dump_is_explained_and_verified(ask: Ask) -> None:
     file = "real/openshift-4.18.json.gz"
     report = ask(file, "verify")
 
@@ -52,7 +52,7 @@ def test_openshift(ask: Ask) -> None:
     assert rollouts == {"oauth-openshift": "completes"}
 
 
-def test_troubleshoot(ask: Ask) -> None:
+def test_real_troubleshoot_bundle_is_explained_and_verified(ask: Ask) -> None:
     file = "real/troubleshoot-1.31.tar.gz"
 
     assert ask(file, "why")["podCount"] == 0
@@ -61,7 +61,7 @@ def test_troubleshoot(ask: Ask) -> None:
 
 
 @pytest.mark.slow
-def test_harvester(ask: Ask) -> None:
+def test_real_harvester_bundle_is_explained_and_verified(ask: Ask) -> None:
     file = "real/harvester-1.21.zip"
     report = ask(file, "verify")
 
@@ -82,7 +82,7 @@ def test_harvester(ask: Ask) -> None:
 
 
 @pytest.mark.parametrize("name", ["no-pvc", "partial-pvc"])
-def test_claims_that_were_not_read(ask: Ask, name: str) -> None:
+def test_rollout_is_not_checked_if_claims_were_not_read(ask: Ask, name: str) -> None:
     file, lacks = f"reading/{name}.json", "no PersistentVolumeClaim objects of namespace mon"
 
     rollouts = ask(file, "simulate-upgrade", "--all")["rollouts"]
@@ -101,7 +101,9 @@ def test_claims_that_were_not_read(ask: Ask, name: str) -> None:
 @pytest.mark.parametrize(
     ("name", "placed"), [("small", 8), ("two", 6), ("argocd-ha-installed", 11)]
 )
-def test_small_clusters(ask: Ask, name: str, placed: int) -> None:
+def test_small_real_clusters_have_no_pending_pods_and_no_drift(
+    ask: Ask, name: str, placed: int
+) -> None:
     file = f"reading/{name}.json"
 
     assert ask(file, "why")["podCount"] == 0
@@ -171,7 +173,7 @@ def test_without_nodes_the_recorded_message_is_explained(
     [("simulate-upgrade", "--all"), ("preempt", "shop/web"), ("score", "shop/web"), ("check", "-")],
     ids=lambda arguments: arguments[0],
 )
-def test_no_nodes_in_a_file_does_not_mean_that_there_are_none(
+def test_file_without_nodes_is_not_taken_for_a_cluster_without_nodes(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, arguments: tuple[str, ...]
 ) -> None:
     file = without_nodes(tmp_path, in_event=False)

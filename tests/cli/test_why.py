@@ -26,7 +26,9 @@ ENDS: dict[str, tuple[tuple[str, ...], int]] = {
 
 
 @pytest.mark.parametrize(("arguments", "code"), ENDS.values(), ids=ENDS.keys())
-def test_ends(capsys: pytest.CaptureFixture[str], arguments: tuple[str, ...], code: int) -> None:
+def test_answer_goes_to_stdout_with_the_expected_exit_code(
+    capsys: pytest.CaptureFixture[str], arguments: tuple[str, ...], code: int
+) -> None:
     assert run(arguments) == code
     stdout, stderr = capsys.readouterr()
     assert stdout
@@ -118,7 +120,7 @@ REFUSED: dict[str, tuple[tuple[str, ...], int, str]] = {
 
 
 @pytest.mark.parametrize(("arguments", "code", "stderr"), REFUSED.values(), ids=REFUSED.keys())
-def test_refused(
+def test_invalid_arguments_give_an_error_message_and_no_output(
     capsys: pytest.CaptureFixture[str], arguments: tuple[str, ...], code: int, stderr: str
 ) -> None:
     assert run(arguments) == code
@@ -135,7 +137,9 @@ def test_json_agrees_with_text(capsys: pytest.CaptureFixture[str]) -> None:
     assert document["explanations"][0]["message"] == headline
 
 
-def test_what_if_a_node_is_added(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+def test_pod_fits_after_a_node_is_added_by_with(
+    capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
     larger = {
         "apiVersion": "v1",
         "kind": "Node",
@@ -192,20 +196,24 @@ def test_the_closest_node_for_a_request_for_all_devices_has_some(
     assert "gpu-1: needs all devices of class gpu.nvidia.com, but the node has 4" in preempt
 
 
-def test_what_if_a_pod_is_removed(capsys: pytest.CaptureFixture[str]) -> None:
+def test_pod_fits_after_another_pod_is_removed_by_without(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     assert run((*API_7, "--without", "pod/prod/low")) == 0
     assert capsys.readouterr().out.startswith(
         "prod/api-7 is Pending but would fit: the scheduler would choose worker-2\n"
     )
 
 
-def test_another_version(capsys: pytest.CaptureFixture[str]) -> None:
+def test_version_option_changes_the_scheduler_message(capsys: pytest.CaptureFixture[str]) -> None:
     run((*API_7, "--k8s-version", "1.33"))
 
     assert "had untolerated taint {dedicated: gpu}" in " ".join(capsys.readouterr().out.split())
 
 
-def test_a_scheduler_configuration(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+def test_scheduler_configuration_changes_the_answer(
+    capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
     configuration = tmp_path / "config.yaml"
     configuration.write_text(
         "apiVersion: kubescheduler.config.k8s.io/v1\n"
@@ -244,7 +252,7 @@ def test_verbose_reports_the_input(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.slow
-def test_same_input_same_bytes() -> None:
+def test_same_input_gives_the_same_bytes() -> None:
     def output(seed: str, columns: str) -> bytes:
         environment = {**os.environ, "PYTHONHASHSEED": seed, "COLUMNS": columns}
         command = [sys.executable, "-m", "kschedx", "why", "-f", "example:spread"]
@@ -297,7 +305,9 @@ def test_a_terminal_gets_colour_and_its_own_width() -> None:
     [(("--no-color",), {}), ((), {"NO_COLOR": "1"}), ((), {"TERM": "dumb"})],
     ids=["--no-color", "NO_COLOR", "a terminal that has none"],
 )
-def test_no_colour(arguments: tuple[str, ...], environment: dict[str, str]) -> None:
+def test_colour_can_be_turned_off_on_a_terminal(
+    arguments: tuple[str, ...], environment: dict[str, str]
+) -> None:
     assert "\x1b" not in on_terminal(*API_7, *arguments, columns=100, **environment)
 
 
@@ -309,7 +319,7 @@ ONCE_WRONG: dict[str, tuple[str, ...]] = {
 
 
 @pytest.mark.parametrize(("name", "says"), ONCE_WRONG.items())
-def test_a_patch_release_counts(
+def test_answer_depends_on_the_patch_release(
     capsys: pytest.CaptureFixture[str], name: str, says: tuple[str, ...]
 ) -> None:
     assert run(["why", "-f", str(FOUND / name)]) == 0

@@ -85,12 +85,14 @@ SPECS: dict[str, tuple[dict[str, Any], dict[str, int]]] = {
 
 
 @pytest.mark.parametrize(("spec", "expected"), SPECS.values(), ids=SPECS.keys())
-def test_requests(spec: dict[str, Any], expected: dict[str, int]) -> None:
+def test_pod_requests_are_summed_from_the_spec(
+    spec: dict[str, Any], expected: dict[str, int]
+) -> None:
     assert view(spec).asked == expected
     assert view(spec).requests == expected
 
 
-def test_pod_level_is_gated_off_until_1_33() -> None:
+def test_pod_level_resources_are_ignored_until_1_33() -> None:
     spec = {"containers": [container(cpu="1")], "resources": {"requests": {"cpu": "3"}}}
 
     assert view(spec, minor=33).asked == {"cpu": 1000}
@@ -175,7 +177,7 @@ RESIZES: dict[str, tuple[dict[str, Any], dict[str, Any], dict[int, int]]] = {
 
 
 @pytest.mark.parametrize(("spec", "status", "expected"), RESIZES.values(), ids=RESIZES.keys())
-def test_resize_in_place(
+def test_in_place_resize_counts_the_requests_in_the_status(
     spec: dict[str, Any], status: dict[str, Any], expected: dict[int, int]
 ) -> None:
     found = {minor: view(spec, status, minor).requests.get("cpu", 0) for minor in expected}
@@ -215,7 +217,9 @@ NONZERO: dict[str, tuple[dict[str, Any], dict[int, tuple[int, int]]]] = {
 
 
 @pytest.mark.parametrize(("spec", "expected"), NONZERO.values(), ids=NONZERO.keys())
-def test_what_scoring_counts(spec: dict[str, Any], expected: dict[int, tuple[int, int]]) -> None:
+def test_nonzero_requests_for_scoring_depend_on_the_version(
+    spec: dict[str, Any], expected: dict[int, tuple[int, int]]
+) -> None:
     assert {minor: view(spec, minor=minor).nonzero for minor in expected} == expected
 
 
@@ -241,7 +245,7 @@ def test_what_scoring_counts(spec: dict[str, Any], expected: dict[int, tuple[int
         (f"{'a' * 244}.b/gpu", False, False, False),
     ],
 )
-def test_names_that_the_scheduler_counts(
+def test_resource_names_are_classified_as_the_scheduler_does(
     resource: str, *, extended: bool, scalar: bool, counted: bool
 ) -> None:
     assert (is_extended(resource), is_scalar(resource), counts(resource)) == (
@@ -251,7 +255,7 @@ def test_names_that_the_scheduler_counts(
     )
 
 
-def test_equal_requests_count_by_the_role_of_their_container() -> None:
+def test_cached_sums_distinguish_containers_init_containers_and_sidecars() -> None:
     """Sums are remembered, so each of these needs a key of its own."""
     main = {"name": "main", "resources": {"requests": {"cpu": "1"}}}
     step = {**main, "name": "other"}

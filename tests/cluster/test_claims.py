@@ -64,7 +64,7 @@ def by_definition(
     zone=st.sampled_from(["a", "b", ""]),
     taken=st.sets(st.sampled_from(["v0", "v1", "v2"])),
 )
-def test_the_volume_that_one_pass_over_all_would_choose(
+def test_match_finder_chooses_the_same_volume_as_a_linear_search(
     among: list[PersistentVolume], size: str, zone: str, taken: set[str]
 ) -> None:
     wanted = claim("c", size=size)
@@ -76,14 +76,14 @@ def test_the_volume_that_one_pass_over_all_would_choose(
     )
 
 
-def test_before_1_34_attributes_classes_are_passed_over() -> None:
+def test_volume_attributes_classes_are_ignored_before_1_34() -> None:
     gold = volume("v", spec={"volumeAttributesClassName": "gold"})
 
     assert MatchFinder([gold], 33).matches(claim("c")).on({}, ()) is not None
     assert MatchFinder([gold], 34).matches(claim("c")).on({}, ()) is None
 
 
-def test_of_equal_volumes_the_first_by_name_is_taken() -> None:
+def test_first_volume_by_name_is_chosen_among_equal_ones() -> None:
     match = MatchFinder([volume("w"), volume("v")], 35).matches(claim("c")).on({}, ())
 
     assert match is not None

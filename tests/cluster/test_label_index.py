@@ -12,7 +12,7 @@ LABELS = st.dictionaries(KEYS, VALUES)
 
 
 @given(pins=st.lists(PINS, max_size=12), labels=LABELS)
-def test_near_finds_what_looking_at_all_items_finds(
+def test_index_finds_the_same_items_as_a_linear_search(
     pins: list[tuple[str, frozenset[str]] | None], labels: dict[str, str]
 ) -> None:
     index = LabelIndex(enumerate(pins))
@@ -30,7 +30,7 @@ def test_the_narrowest_pin_has_the_fewest_values() -> None:
 
 
 @given(exact=LABELS, key=KEYS, operator=st.sampled_from(["In", "NotIn"]), labels=LABELS)
-def test_the_pin_of_a_selector_hides_no_match(
+def test_index_finds_every_selector_that_matches(
     exact: dict[str, str], key: str, operator: str, labels: dict[str, str]
 ) -> None:
     selector = parse(LabelSelector(exact, (LabelSelectorRequirement(key, operator, ("a", "b")),)))

@@ -26,7 +26,7 @@ def below(kind: str, name: str) -> ObjectMeta:
         ("ReplicaSet", {}, [ReplicaSet(metadata=below("ReplicaSet", "a"))], "ReplicaSet a"),
     ],
 )
-def test_the_topmost_controller_decides(
+def test_pod_belongs_to_its_topmost_controller(
     kind: str, labels: dict[str, str], others: list[Object], source: str
 ) -> None:
     owner = {"kind": kind, "name": "web-5d9f", "controller": True}

@@ -176,14 +176,14 @@ REFUSALS: dict[str, tuple[Raw, tuple[Object, ...], list[str]]] = {
 
 
 @pytest.mark.parametrize("case", REFUSALS)
-def test_refusals(case: str) -> None:
+def test_admission_rejects_a_pod_with_the_expected_reason(case: str) -> None:
     spec, objects, expected = REFUSALS[case]
     admission = Admission(snapshot(*objects), RELEASE)
 
     assert [refusal.message for refusal in refusals(pod(spec=spec), admission)] == expected
 
 
-def test_an_unread_class_is_not_missing() -> None:
+def test_unread_class_is_not_taken_for_missing() -> None:
     admission = Admission(snapshot(complete=False), RELEASE)
     spec = {**one(), "priorityClassName": "gold", "runtimeClassName": "vm"}
 
@@ -332,7 +332,7 @@ QUOTAS: dict[str, tuple[Raw, ResourceQuota, list[str]]] = {
 
 
 @pytest.mark.parametrize("case", QUOTAS)
-def test_quotas(case: str) -> None:
+def test_resource_quota_rejects_a_pod_that_exceeds_it(case: str) -> None:
     spec, team, expected = QUOTAS[case]
     new, existing = pod_view("new", spec=spec), pod_view("old", spec=spec)
 
@@ -343,7 +343,7 @@ def test_quotas(case: str) -> None:
     ]
 
 
-def test_a_simulation_counts_the_pods_that_exist_in_it() -> None:
+def test_quota_usage_in_a_simulation_counts_the_simulated_pods() -> None:
     team = quota({"pods": "2"}, {"pods": "2"})
     new, other = pod_view("new"), pod_view("old")
 
@@ -351,7 +351,7 @@ def test_a_simulation_counts_the_pods_that_exist_in_it() -> None:
     assert list(quota_refusals(new, [team], [other, other]))
 
 
-def test_a_quota_of_another_namespace() -> None:
+def test_quota_of_another_namespace_is_ignored() -> None:
     new = pod_view("new", namespace="other")
 
     assert not list(quota_refusals(new, [quota({"pods": "0"})], []))

@@ -35,7 +35,7 @@ REPLICAS: dict[str, tuple[Object, int]] = {
 
 
 @pytest.mark.parametrize("case", REPLICAS)
-def test_replicas(case: str) -> None:
+def test_workload_has_the_expected_replica_count(case: str) -> None:
     item, expected = REPLICAS[case]
 
     assert replicas_of(item) == expected
@@ -52,7 +52,9 @@ def test_replicas(case: str) -> None:
         ({"parallelism": 3, "suspend": True}, 0, 0),
     ],
 )
-def test_pods_of_a_job(spec: dict[str, Any], succeeded: int, expected: int) -> None:
+def test_job_wants_pods_by_parallelism_and_completions(
+    spec: dict[str, Any], succeeded: int, expected: int
+) -> None:
     assert pods_of_job(made(Job, **spec), succeeded) == expected
 
 
@@ -73,7 +75,7 @@ def test_pods_of_a_job(spec: dict[str, Any], succeeded: int, expected: int) -> N
         (5, {"maxSurge": "many", "maxUnavailable": 2}, 0, 2),
     ],
 )
-def test_limits_of_a_deployment(
+def test_deployment_has_the_expected_surge_and_unavailable_limits(
     replicas: int, rolling: dict[str, Any] | None, surge: int, unavailable: int
 ) -> None:
     strategy = {"type": "RollingUpdate", "rollingUpdate": rolling}
@@ -82,7 +84,7 @@ def test_limits_of_a_deployment(
     assert deployment_limits(item) == RolloutLimits(surge, unavailable)
 
 
-def test_recreate_has_no_limits() -> None:
+def test_recreate_strategy_has_zero_surge_and_unavailable() -> None:
     item = made(Deployment, replicas=8, strategy={"type": "Recreate"})
 
     assert deployment_limits(item) == RolloutLimits(0, 0)
@@ -100,7 +102,7 @@ def test_recreate_has_no_limits() -> None:
         ({"maxSurge": 0, "maxUnavailable": 0}, 0, 1),
     ],
 )
-def test_limits_of_a_daemon_set_on_three_nodes(
+def test_daemon_set_has_the_expected_surge_and_unavailable_limits(
     rolling: dict[str, Any] | None, surge: int, unavailable: int
 ) -> None:
     item = made(DaemonSet, updateStrategy={"type": "RollingUpdate", "rollingUpdate": rolling})
@@ -111,7 +113,9 @@ def test_limits_of_a_daemon_set_on_three_nodes(
 @pytest.mark.parametrize(
     ("value", "expected"), [(None, 1), (2, 2), ("50%", 2), ("10%", 1), ("0%", 1)]
 )
-def test_unavailable_pods_of_a_stateful_set_of_five(value: int | str | None, expected: int) -> None:
+def test_stateful_set_has_the_expected_max_unavailable(
+    value: int | str | None, expected: int
+) -> None:
     strategy = {"rollingUpdate": {"maxUnavailable": value}}
 
     assert (
@@ -135,7 +139,7 @@ def test_unavailable_pods_of_a_stateful_set_of_five(value: int | str | None, exp
         ({}, 5, 5, 0),
     ],
 )
-def test_evictions_that_a_budget_allows(
+def test_budget_allows_the_expected_number_of_evictions(
     rule: dict[str, Any], healthy: int, expected: int, allowed: int
 ) -> None:
     assert health(PodDisruptionBudgetSpec(**rule), healthy, expected).allowed == allowed

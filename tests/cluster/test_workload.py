@@ -82,7 +82,9 @@ PODS_OF: dict[str, tuple[Workload, tuple[Object, ...], list[str]]] = {
 
 
 @pytest.mark.parametrize(("workload", "others", "names"), PODS_OF.values(), ids=PODS_OF.keys())
-def test_pods_of(workload: Workload, others: tuple[Object, ...], names: list[str]) -> None:
+def test_pods_of_a_workload_are_found(
+    workload: Workload, others: tuple[Object, ...], names: list[str]
+) -> None:
     held = snapshot(workload, *others)
 
     assert [found.name for found in pods_of(held, workload)] == names
@@ -108,7 +110,7 @@ WANTED: dict[str, tuple[Workload, int]] = {
 
 
 @pytest.mark.parametrize(("workload", "wanted"), WANTED.values(), ids=WANTED.keys())
-def test_wanted(workload: Workload, wanted: int) -> None:
+def test_workload_wants_the_expected_number_of_pods(workload: Workload, wanted: int) -> None:
     assert state_of(snapshot(workload), workload, RELEASE).wanted == wanted
 
 
@@ -250,19 +252,19 @@ OBSTACLES: dict[str, tuple[Workload, tuple[Object, ...], list[tuple[str, str]]]]
 
 
 @pytest.mark.parametrize(("workload", "others", "found"), OBSTACLES.values(), ids=OBSTACLES.keys())
-def test_why_pods_were_not_created(
+def test_obstacles_explain_why_pods_were_not_created(
     workload: Workload, others: tuple[Object, ...], found: list[tuple[str, str]]
 ) -> None:
     assert [(o.code, o.message) for o in obstacles(workload, *others)] == found
 
 
-def test_an_unread_priority_class_is_not_missing() -> None:
+def test_unread_priority_class_is_not_taken_for_missing() -> None:
     workload = make(StatefulSet, "db", {"template": {"spec": {"priorityClassName": "gold"}}})
 
     assert obstacles(workload, complete=False) == ()
 
 
-def test_the_pods_of_all_workloads_in_one_pass() -> None:
+def test_pods_grouped_in_one_pass_equal_the_pods_of_each_workload() -> None:
     """As for each workload alone, also if the ReplicaSet was not read."""
     web, api = make(Deployment, "web"), make(Deployment, "api")
     labels = {"pod-template-hash": "5d9f"}

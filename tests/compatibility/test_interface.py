@@ -23,12 +23,14 @@ def promised() -> set[str]:
 
 
 @pytest.mark.slow
-def test_every_promise_is_kept(today: set[str]) -> None:
+def test_every_released_name_still_exists(today: set[str]) -> None:
     assert sorted(promised() - today - possible_codes()) == []
 
 
 @pytest.mark.slow
-def test_what_is_new_is_promised_too(today: set[str], request: pytest.FixtureRequest) -> None:
+def test_every_current_name_is_in_the_list_of_released_names(
+    today: set[str], request: pytest.FixtureRequest
+) -> None:
     """`make generated` adds it, and never removes a line."""
     if request.config.getoption("--update-goldens"):
         lines = {*ADDED.read_text().splitlines(), *(today - promised())}

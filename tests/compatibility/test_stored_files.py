@@ -57,7 +57,7 @@ def as_rules_read_it(item: Any) -> Any:
 
 
 @pytest.mark.parametrize("name", SNAPSHOTS)
-def test_a_snapshot_opens_whole(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_old_snapshot_is_read_without_loss(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     plain, pending = SNAPSHOTS[name]
     text = (FOLDER / plain).read_bytes()
     items = json.loads(gzip.decompress(text) if plain.endswith(".gz") else text)["items"]
@@ -74,7 +74,7 @@ def test_a_snapshot_opens_whole(name: str, capsys: pytest.CaptureFixture[str]) -
     assert json.loads(capsys.readouterr().out)["podCount"] == pending
 
 
-def test_the_owners_of_fields_are_understood(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_field_owners_of_an_old_snapshot_are_read(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only they show that the Deployment was applied server-side, which refuses its change."""
     monkeypatch.chdir(FOLDER / "1954b455")
 
@@ -89,7 +89,7 @@ def test_the_owners_of_fields_are_understood(monkeypatch: pytest.MonkeyPatch) ->
         (["--config", "settings.yaml"], 0, 1),
     ],
 )
-def test_a_baseline_and_settings_open(
+def test_old_baseline_and_settings_are_read(
     options: list[str],
     code: int,
     accepted: int,

@@ -64,7 +64,7 @@ def test_2_one_pod_that_kubectl_refuses_keeps_all_others_on_the_node(name: str, 
     assert played(name).world.cluster.nodes["n1"].node.spec.unschedulable
 
 
-def test_2_finished_static_and_daemonset_pods_are_not_in_the_way() -> None:
+def test_2_finished_static_and_daemonset_pods_do_not_block_a_drain() -> None:
     assert played("finished-pod").succeeds
     assert played("static-and-daemonset-pods-stay").succeeds
     left = played("static-and-daemonset-pods-stay").world.cluster.nodes["n1"].pods
@@ -84,14 +84,14 @@ def test_3_a_refused_eviction_is_tried_again_and_an_error_is_not() -> None:
     assert node.ended - node.began < 5
 
 
-def test_4_a_drain_waits_until_pods_are_gone_not_until_their_successors_run() -> None:
+def test_4_a_drain_waits_until_pods_are_gone_not_until_their_replacements_run() -> None:
     maintenance = played("no-room-no-budget")
 
     assert maintenance.succeeds
     assert codes("no-room-no-budget", "unschedulable") > 0
 
 
-def test_5_a_finalizer_holds_a_drain_and_disable_eviction_asks_no_budget() -> None:
+def test_5_a_finalizer_blocks_a_drain_and_disable_eviction_ignores_budgets() -> None:
     assert stays("finalizer") == {"terminating"}
     assert played("disable-eviction").succeeds
     assert codes("disable-eviction", "eviction-refused") == 0
@@ -120,7 +120,7 @@ def test_7_two_budgets_and_budgets_that_cannot_be_counted_allow_nothing() -> Non
     assert played(with_daemon_set).drained[0].ended > 100  # despite --timeout=32s
 
 
-def test_8_pods_without_a_controller_leave_until_only_so_many_are_left() -> None:
+def test_8_pods_without_a_controller_are_evicted_down_to_min_available() -> None:
     (node,) = played("bare-pods-count-budget").drained
 
     assert (node.evicted, len(node.blocked)) == (1, 1)
@@ -134,7 +134,7 @@ def test_9_unready_pods_count_against_the_budget_and_are_guarded_by_it() -> None
 @pytest.mark.parametrize(
     "name", ["pending-replica-uses-up-the-budget", "stuck-rollout-uses-up-the-budget"]
 )
-def test_10_what_is_missing_before_the_drain_has_spent_the_budget(name: str) -> None:
+def test_10_pods_that_are_missing_before_the_drain_use_up_the_budget(name: str) -> None:
     assert stays(name) == {"budget"}
     assert codes(name, "deleted") == 0
 
@@ -145,19 +145,19 @@ def test_11_the_api_server_itself_tries_again_after_a_conflict() -> None:
     assert codes("bare-replicaset", "eviction-refused") == 0
 
 
-def test_12_a_cordoned_node_counts_as_an_empty_place_for_topology_spread() -> None:
+def test_12_a_cordoned_node_counts_as_an_empty_domain_for_topology_spread() -> None:
     assert stays("spread-counts-cordoned-nodes") == {"budget"}
     assert played("spread-honours-taints").succeeds
 
 
-def test_13_without_room_one_pod_can_wait_for_its_node_but_not_two() -> None:
+def test_13_without_spare_capacity_one_pod_can_wait_for_its_node_but_not_two() -> None:
     assert played("anti-affinity-as-many-as-nodes").succeeds
     assert played("no-room-budget").stopped_at == "n1"
     assert played("anti-affinity-as-many-as-nodes-surge").succeeds
     assert codes("anti-affinity-as-many-as-nodes-surge", "unschedulable") == 0
 
 
-def test_14_disks_of_a_node_are_lost_on_nodes_with_new_names() -> None:
+def test_14_local_volumes_are_lost_if_nodes_get_new_names() -> None:
     assert readiness("local-volumes-in-place", "StatefulSet default/db")[2] == 3
     lost = "local-volumes-new-names-no-budget"
     assert played(lost).succeeds
@@ -165,7 +165,7 @@ def test_14_disks_of_a_node_are_lost_on_nodes_with_new_names() -> None:
     assert sum(not live.node for live in played(lost).world.pods.values()) == 1
 
 
-def test_15_important_pods_push_others_out_against_their_budget() -> None:
+def test_15_high_priority_pods_preempt_others_despite_their_budget() -> None:
     assert played("priority-preempts").succeeds
     assert codes("priority-preempts", "preempts") == 1
     assert readiness("priority-preempts", "Deployment default/batch") == (1, 0, 0)
@@ -178,7 +178,7 @@ def test_16_a_pod_that_tolerates_every_taint_comes_back() -> None:
     assert [pod.rpartition("-")[0].rpartition("-")[0] for pod in run.came_back] == ["default/odd"]
 
 
-def test_17_who_was_evicted_a_moment_ago_gets_the_room_before_who_waits_for_long() -> None:
+def test_17_a_just_evicted_pod_is_scheduled_before_a_long_pending_pod() -> None:
     pods = played("waiting-pod-takes-the-room").world.pods
 
     assert not pods["default/hungry"].node

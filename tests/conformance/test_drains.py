@@ -20,12 +20,12 @@ def records(name: str) -> list[Mapping[str, Any]]:
 
 
 @pytest.mark.parametrize("record", records("drains-1.35.jsonl.gz"), ids=lambda record: record["id"])
-def test_a_recorded_drain_ends_alike(record: Mapping[str, Any]) -> None:
+def test_simulated_drain_ends_as_recorded(record: Mapping[str, Any]) -> None:
     assert differences(record, simulate(record, "1.35")) == []
 
 
 @pytest.mark.parametrize(
     "record", records("drains-more-1.34.jsonl.gz"), ids=lambda record: record["id"]
 )
-def test_a_drain_recorded_on_1_34_ends_alike(record: Mapping[str, Any]) -> None:
+def test_simulated_drain_ends_as_recorded_on_1_34(record: Mapping[str, Any]) -> None:
     assert differences(record, simulate(record, "1.34")) == []

@@ -19,7 +19,7 @@ RECORDS = [
 
 
 @pytest.mark.parametrize("record", RECORDS)
-def test_the_verdict_is_the_real_schedulers(record: dict[str, Any]) -> None:
+def test_replayed_verdict_equals_the_real_scheduler(record: dict[str, Any]) -> None:
     got = replay_line(json.dumps(record["case"]).encode(), record["version"])
 
     assert not got.get("error")  # two refusals would count as equal
@@ -34,7 +34,7 @@ def test_the_verdict_is_the_real_schedulers(record: dict[str, Any]) -> None:
         ("filter-fails-on-another-node", "score", "would get b, its nominated node"),
     ],
 )
-def test_answers_where_a_filter_fails(
+def test_commands_report_a_filter_error(
     case_id: str, command: str, text: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     records: list[Any] = [each.values[0] for each in RECORDS]

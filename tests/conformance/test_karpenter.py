@@ -22,7 +22,7 @@ def recorded(family: str) -> list[Object]:
     return lines(str(VECTORS / f"{family}.verdicts.jsonl.gz"))
 
 
-def test_all_families_the_rules_and_what_was_found_are_recorded() -> None:
+def test_every_family_has_its_number_of_recorded_cases() -> None:
     counts = {family: len(recorded(family)) for family in RECORDED}
 
     assert counts == {**dict.fromkeys(FAMILIES, 40), "rules": 42, "found": 4}

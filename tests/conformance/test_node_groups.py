@@ -8,7 +8,7 @@ from tests.judges.kube_scheduler.compare import lines
 RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance" / "node-groups-1.35.jsonl.gz"
 
 
-def test_answers_equal_the_schedulers() -> None:
+def test_fit_on_a_new_node_equals_the_real_scheduler() -> None:
     cases = lines(str(RECORDED))
 
     differ = [own["id"] for own in cases if (answer(own).node is not None) != own["fits"]]

@@ -32,7 +32,7 @@ def _records(name: str) -> list[Mapping[str, Any]]:
     ],
     ids=lambda value: value if isinstance(value, str) else value["id"],
 )
-def test_a_random_rollout_ends_as_in_one_of_the_orders(
+def test_recorded_rollout_matches_one_simulated_order(
     version: str, record: Mapping[str, Any]
 ) -> None:
     orders = ends(record, version, {}, MOST_ORDERS)
@@ -40,7 +40,7 @@ def test_a_random_rollout_ends_as_in_one_of_the_orders(
     assert [] in (differences(record, end) for end in orders)
 
 
-def test_all_but_these_end_as_in_the_reported_order() -> None:
+def test_recorded_rollouts_match_the_reported_order_except_the_listed_ones() -> None:
     records = _records("rollouts-mixed-1.35.jsonl.gz")
 
     others = {r["id"] for r in records if differences(r, simulate(r, "1.35", {}))}

@@ -24,14 +24,14 @@ def _records(name: str) -> list[Mapping[str, Any]]:
     [*_records("rollouts-1.35.jsonl.gz"), *_records("rollouts-more-1.35.jsonl.gz")],
     ids=lambda record: record["id"],
 )
-def test_a_recorded_rollout_ends_alike(record: Mapping[str, Any]) -> None:
+def test_simulated_rollout_ends_as_recorded(record: Mapping[str, Any]) -> None:
     assert differences(record, simulate(record, "1.35", {})) == []
 
 
 @pytest.mark.parametrize(
     "record", _records("rollouts-gated-1.35.jsonl.gz"), ids=lambda record: record["id"]
 )
-def test_a_rollout_recorded_with_max_unavailable_ends_alike(record: Mapping[str, Any]) -> None:
+def test_simulated_rollout_ends_as_recorded_with_max_unavailable(record: Mapping[str, Any]) -> None:
     gates = {"MaxUnavailableStatefulSet": True}
 
     assert differences(record, simulate(record, "1.35", gates)) == []
@@ -40,5 +40,5 @@ def test_a_rollout_recorded_with_max_unavailable_ends_alike(record: Mapping[str,
 @pytest.mark.parametrize(
     "record", _records("rollouts-gated-1.37.jsonl.gz"), ids=lambda record: record["id"]
 )
-def test_a_rollout_recorded_on_1_37_ends_alike(record: Mapping[str, Any]) -> None:
+def test_simulated_rollout_ends_as_recorded_on_1_37(record: Mapping[str, Any]) -> None:
     assert differences(record, simulate(record, "1.37", {})) == []

@@ -31,7 +31,7 @@ SHOWN_CASES: Final = 3
 SHOWN_DIFFERENCES: Final = 4
 
 
-def test_each_version_judges_all_its_families() -> None:
+def test_each_version_has_recorded_verdicts_for_all_its_families() -> None:
     versions = Counter(
         (version, "devices" if family.startswith("devices") else "others")
         for version, family in RECORDED

@@ -45,7 +45,7 @@ def test_replayed_sessions_equal_the_recorded(family: str) -> None:
 @pytest.mark.parametrize(
     "fact", lines("facts"), ids=lambda fact: f"{fact['id'].partition('/')[0]}: {fact['statement']}"
 )
-def test_it_is_a_fact_that(fact: Object) -> None:
+def test_replay_shows_the_recorded_behaviour(fact: Object) -> None:
     [cycle] = replay(fact)["cycles"]
     found = {**cycle, "bind_count": len(cycle["binds"])}
 

@@ -97,7 +97,9 @@ RULE = {True: set(), False: {"unschedulable"}, None: {"not-checked"}}
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("cluster", "spec", "adds"), ANSWERS.values(), ids=ANSWERS)
-def test_answers(cluster: list[Raw], spec: Raw, adds: bool | None, asker: Asker) -> None:
+def test_why_and_check_say_whether_karpenter_adds_a_node(
+    cluster: list[Raw], spec: Raw, adds: bool | None, asker: Asker
+) -> None:
     asked = [*cluster, pending(spec)]
 
     assert asker.why(asked)["scaleUp"]["adds"] is adds
@@ -119,7 +121,7 @@ def test_auto_mode_has_no_tiny_nodes(asker: Asker) -> None:
     assert [name for name in types if name.endswith(("nano", "micro", "small", "m6g.medium"))] == []
 
 
-def test_node_pools_that_were_not_read(asker: Asker) -> None:
+def test_scale_up_is_unknown_if_node_pools_were_not_read(asker: Asker) -> None:
     file = asker.write("cluster.json", [*made("m5.xlarge"), pending(pod_spec())])
     manifest = asker.write("web.json", [deployment(pod_spec())])
 
@@ -129,7 +131,7 @@ def test_node_pools_that_were_not_read(asker: Asker) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("cluster", [ON_AWS, AUTO_MODE, ON_AZURE, [node_pool(AUTO, GENERAL)]])
-def test_a_spread_over_zones_that_are_not_known(cluster: list[Raw], asker: Asker) -> None:
+def test_spread_over_unknown_zones_is_not_checked(cluster: list[Raw], asker: Asker) -> None:
     """Nodes came for it without end, or without a zone."""
     spread = {"maxSkew": 1, "minDomains": 3, "topologyKey": ZONE}
     spread |= {

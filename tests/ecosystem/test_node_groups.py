@@ -84,7 +84,9 @@ MASTER = full_node("master", {"node-role.kubernetes.io/control-plane": ""})
 
 @pytest.mark.parametrize(("name", "node"), MATCHED.values(), ids=MATCHED)
 @pytest.mark.parametrize("most", [1, 2])
-def test_a_group_finds_its_nodes(name: str, node: list[Raw], most: int, asker: Asker) -> None:
+def test_nodes_are_matched_to_their_node_group(
+    name: str, node: list[Raw], most: int, asker: Asker
+) -> None:
     # Beside a node in no group, only the size cannot tell.
     stray = [] if name.startswith("prod-workers") else full_node("stray")
     cluster = [*one_group(name, most, node), *MASTER, *stray]
@@ -172,7 +174,9 @@ RULE = {True: set(), False: {"unschedulable"}, None: {"not-checked"}}
 
 
 @pytest.mark.parametrize(("cluster", "spec", "adds"), ANSWERS.values(), ids=ANSWERS)
-def test_answers(cluster: list[Raw], spec: Raw, adds: bool | None, asker: Asker) -> None:
+def test_why_and_check_say_whether_cluster_autoscaler_adds_a_node(
+    cluster: list[Raw], spec: Raw, adds: bool | None, asker: Asker
+) -> None:
     asked = [*cluster, pending(spec)]
 
     assert asker.why(asked)["scaleUp"]["adds"] is adds
@@ -229,7 +233,9 @@ def running_web(node: str) -> list[Raw]:
 
 
 @pytest.mark.parametrize(("node", "outcome"), [("n1", "deadlock"), ("gk3-prod-a", "not-checked")])
-def test_a_rollout_that_needs_a_node_which_may_come(node: str, outcome: str, asker: Asker) -> None:
+def test_rollout_outcome_depends_on_whether_a_node_can_be_added(
+    node: str, outcome: str, asker: Asker
+) -> None:
     changed = deployment(pod_spec("3100m"))
 
     assert asker.ask(running_web(node), "simulate-upgrade", "deploy/web")["outcome"] == outcome
@@ -238,7 +244,7 @@ def test_a_rollout_that_needs_a_node_which_may_come(node: str, outcome: str, ask
     }
 
 
-def test_a_drain_that_needs_a_node_which_may_come(asker: Asker) -> None:
+def test_drain_outcome_depends_on_whether_a_node_can_be_added(asker: Asker) -> None:
     for node, outcome in (("n1", "completes"), ("gk3-prod-a", "not-checked")):
         assert asker.ask(running_web(node), "simulate-drain", node)["outcome"] == outcome
 
@@ -249,14 +255,16 @@ WORKERS = {"eks.amazonaws.com/nodegroup": "workers"}
 @pytest.mark.parametrize(
     ("taint", "rules"), [("node.cilium.io/agent-not-ready", set()), ("spot-itn", {"not-checked"})]
 )
-def test_one_node_does_not_decide_for_its_group(taint: str, rules: set[str], asker: Asker) -> None:
+def test_one_unusual_node_does_not_define_its_group(
+    taint: str, rules: set[str], asker: Asker
+) -> None:
     tainted = full_node("n1", WORKERS, taints=[{"key": taint, "effect": "NoSchedule"}])
     cluster = [*tainted, *full_node("n2", WORKERS), status((f"eks-workers-{UUID}", 2, 9))]
 
     assert asker.check(cluster, deployment(pod_spec())) == rules
 
 
-def test_a_group_with_nodes_of_several_sizes(asker: Asker) -> None:
+def test_group_with_nodes_of_several_sizes_is_not_checked(asker: Asker) -> None:
     large = full_node("n2", WORKERS, unschedulable=False)
     large[0]["status"]["allocatable"] = {"cpu": "7", "pods": "110"}
     cluster = [*full_node("n1", WORKERS), *large, status((f"eks-workers-{UUID}", 2, 9))]
@@ -264,7 +272,7 @@ def test_a_group_with_nodes_of_several_sizes(asker: Asker) -> None:
     assert asker.check(cluster, deployment(pod_spec("5"))) == {"not-checked"}
 
 
-def test_the_label_of_a_managed_group_is_not_looked_for_in_other_names(asker: Asker) -> None:
+def test_managed_group_label_is_not_matched_against_other_group_names(asker: Asker) -> None:
     groups = status((f"eks-workers-{UUID}", 1, 1), ("acme-workers-2026", 1, 9))
     cluster = [*full_node("n1", WORKERS), *full_node("n2"), groups]
 

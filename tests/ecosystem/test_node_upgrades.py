@@ -24,7 +24,7 @@ def test_the_surge_of_aks_is_a_percentage(count: int, surge: str | None, expecte
 
 
 @pytest.mark.parametrize(("surge", "code"), [("33%", 0), ("2", 0), ("-1", 2), ("many", 2)])
-def test_how_a_surge_is_written(surge: str, code: int, asker: Asker) -> None:
+def test_surge_option_accepts_only_valid_forms(surge: str, code: int, asker: Asker) -> None:
     file = asker.write("cluster.json", full_node("n1", {"pool": "a"})[:1])
     upgrade = ["simulate-upgrade", "--nodes", "pool=a", "--like", "aks", "-f", file, "--complete"]
 

@@ -30,7 +30,9 @@ SITUATIONS = {
 @pytest.mark.parametrize(
     ("name", "cpu", "message", "expected"), SITUATIONS.values(), ids=SITUATIONS
 )
-def test_situations(name: str, cpu: str, message: str | None, expected: str, asker: Asker) -> None:
+def test_situation_depends_on_the_scheduler_name(
+    name: str, cpu: str, message: str | None, expected: str, asker: Asker
+) -> None:
     cluster = [*ON_GKE, pending(pod_spec(cpu, schedulerName=name), message)]
 
     assert asker.why(cluster)["situation"] == expected
@@ -38,7 +40,7 @@ def test_situations(name: str, cpu: str, message: str | None, expected: str, ask
 
 
 @pytest.mark.parametrize("name", [GKE, "secret-packer"])
-def test_every_command_replays_it(name: str, asker: Asker) -> None:
+def test_every_command_replays_a_scheduler_based_on_kube_scheduler(name: str, asker: Asker) -> None:
     urgent = pod_spec(schedulerName=name, priority=10)
     cluster = [*ON_GKE, pending(pod_spec(schedulerName=name), NO_ROOM)]
 
@@ -52,13 +54,13 @@ def test_every_command_replays_it(name: str, asker: Asker) -> None:
     assert "secret" not in (asker.folder / "snapshot.json").read_text()
 
 
-def test_its_scores_are_not_known(asker: Asker) -> None:
+def test_scores_of_a_provider_scheduler_are_unknown(asker: Asker) -> None:
     cluster = [*ON_GKE, *full_node("n2"), pending(pod_spec("1", schedulerName=GKE))]
 
     assert "undecided" in asker.ask(cluster, "score", "p")["message"]
 
 
-def test_the_name_of_gke_elsewhere_promises_nothing(asker: Asker) -> None:
+def test_gke_scheduler_name_is_not_checked_outside_gke(asker: Asker) -> None:
     found = asker.why([*full_node("n1"), pending(pod_spec("1", schedulerName=GKE), None)])
 
     assert found["situation"] == "not-checked"
@@ -82,7 +84,7 @@ def test_resources_that_an_extender_counts_are_no_cause(asker: Asker) -> None:
     assert asker.why([*ON_GKE, pending(spec)])["blockers"] == []
 
 
-def test_a_scheduler_of_its_own_is_quoted_with_the_queue(asker: Asker) -> None:
+def test_message_and_queue_of_a_third_party_scheduler_are_quoted(asker: Asker) -> None:
     pod = pending(pod_spec(schedulerName="yunikorn"), "no quota.", labels={"queue": "root.ml"})
 
     assert asker.why([*ON_GKE, pod])["message"] == (
@@ -91,7 +93,9 @@ def test_a_scheduler_of_its_own_is_quoted_with_the_queue(asker: Asker) -> None:
     )
 
 
-def test_a_daemon_set_on_autopilot_lacks_room(capsys: pytest.CaptureFixture[str]) -> None:
+def test_daemon_set_on_autopilot_is_explained_by_missing_capacity(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     file = Path(__file__).parents[1] / "fixtures" / "clouds" / "autopilot-daemonset.yaml"
 
     assert run(["why", "monitoring/agent-pbfpf", "--complete", "-f", str(file)]) == 0

@@ -431,7 +431,9 @@ CASES = [
 @pytest.mark.parametrize(
     ("cause", "sentence", "subject", "detail"), CASES, ids=[cause.code for cause, *_ in CASES]
 )
-def test_words(cause: Cause, sentence: str, subject: str, detail: str) -> None:
+def test_cause_has_the_expected_sentence_subject_and_detail(
+    cause: Cause, sentence: str, subject: str, detail: str
+) -> None:
     assert (cause.sentence(), cause.subject(), cause.detail()) == (sentence, subject, detail)
 
 
@@ -454,7 +456,7 @@ EVICTIONS_HELP = {
 }
 
 
-def test_outcomes() -> None:
+def test_each_cause_has_the_expected_outcome() -> None:
     """InsufficientResource knows for itself."""
     expected = {
         kind: Outcome.UNSCHEDULABLE if kind in EVICTIONS_HELP else Outcome.UNRESOLVABLE
@@ -466,7 +468,7 @@ def test_outcomes() -> None:
     assert outcomes == expected | OTHERS
 
 
-def test_how_much_is_short() -> None:
+def test_cause_reports_the_missing_amount() -> None:
     assert InsufficientResource("cpu", 9000, 9000, 12000).short_by() == 6000
     assert TooManyPods(110, 110).short_by() == 1
     assert VolumeLimitReached("d", 25, 3, 1, 25).short_by() == 1

@@ -48,7 +48,7 @@ ANSWERS = {
 
 
 @pytest.mark.parametrize(("command", "status", "expected"), ANSWERS.values(), ids=ANSWERS)
-def test_it_answers(
+def test_command_answers_with_the_toy_scheduler(
     command: str, status: int, expected: str, hall: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run([*command.split(), "-q", "-f", hall]) == status
@@ -84,7 +84,7 @@ REFUSALS = {
 
 
 @pytest.mark.parametrize(("command", "expected"), REFUSALS.values(), ids=REFUSALS)
-def test_it_says_that_it_cannot(
+def test_command_is_a_usage_error_if_the_scheduler_lacks_the_ability(
     command: str, expected: str, hall: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run([*command.format(hall=hall).split(), "-q", "-f", hall]) == 2
@@ -93,8 +93,6 @@ def test_it_says_that_it_cannot(
     assert (out, err.splitlines(keepends=True)[0]) == ("", expected)
 
 
-def test_no_other_scheduler_answers_for_an_unknown_one(
-    hall: str, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_unknown_scheduler_is_a_usage_error(hall: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["why", "huge", "--scheduler", "yunikorn", "-f", hall]) == 2
     assert "no scheduler 'yunikorn'" in capsys.readouterr().err

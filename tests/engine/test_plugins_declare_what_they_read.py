@@ -49,7 +49,9 @@ def setup(monkeypatch: pytest.MonkeyPatch) -> Setup:
 
 
 @pytest.mark.parametrize("thief", ["a", "b"])
-def test_pods_that_differ_in_a_label_alone(setup: Setup, thief: str) -> None:
+def test_why_and_simulation_distinguish_pods_that_differ_only_in_a_label(
+    setup: Setup, thief: str
+) -> None:
     """Only the pod of row a can take the room that db-0 leaves, whichever is tried first."""
     rows = {"early": "b" if thief == "a" else "a", "late": thief}
     snapshot = cluster(

@@ -20,7 +20,7 @@ def written(path: Path, *items: Raw | list[Raw]) -> str:
 
 
 @pytest.mark.parametrize("command", ["simulate-upgrade sts/db", "simulate-upgrade --all"])
-def test_a_rollout_of_such_pods_is_not_checked(
+def test_rollout_of_pods_of_another_scheduler_is_not_checked(
     command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = written(tmp_path / "c.json", node("n1"), stateful_set("db", "1", "n1", "", **VOLCANO))
@@ -29,7 +29,7 @@ def test_a_rollout_of_such_pods_is_not_checked(
     assert '"outcome": "not-checked"' in capsys.readouterr().out
 
 
-def test_a_drain_is_not_blocked_by_what_nobody_asked(
+def test_drain_reports_no_problem_for_pods_of_another_scheduler(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     set_of_two = stateful_set("db", "1", "n1", "n1", **VOLCANO)
@@ -68,7 +68,7 @@ def test_an_evicted_pod_is_placed_by_its_own_scheduler(
 
 
 @pytest.mark.usefixtures("toy")
-def test_redaction_keeps_the_name_that_calls_for_a_scheduler(
+def test_redaction_keeps_a_known_scheduler_name(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = written(tmp_path / "c.json", node("n1"), pod("p", "1", schedulerName=SEATED))

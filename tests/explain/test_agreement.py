@@ -58,7 +58,9 @@ TEXTS: dict[str, tuple[str, FitErrorText | None]] = {
 
 
 @pytest.mark.parametrize(("message", "parts"), TEXTS.values(), ids=TEXTS.keys())
-def test_parse_fit_error(message: str, parts: FitErrorText | None) -> None:
+def test_fit_error_message_is_parsed_into_its_parts(
+    message: str, parts: FitErrorText | None
+) -> None:
     assert parse_fit_error(message) == parts
 
 
@@ -183,7 +185,7 @@ COMPARED: dict[str, tuple[tuple[PodCondition, ...], Attempt, AgreementStatus, st
 @pytest.mark.parametrize(
     ("conditions", "replayed", "status", "difference"), COMPARED.values(), ids=COMPARED.keys()
 )
-def test_compare(
+def test_recorded_and_replayed_messages_get_an_agreement_status(
     conditions: tuple[PodCondition, ...],
     replayed: Attempt,
     status: AgreementStatus,
@@ -200,7 +202,7 @@ def test_the_recorded_message_is_kept() -> None:
     assert agreement == Agreement(AgreementStatus.AGREES, CPU, "2026-03-10T09:12:07Z")
 
 
-def test_what_was_recorded_of_the_real_cluster_does_not_differ_from_a_supposed_one() -> None:
+def test_recorded_message_is_not_compared_after_what_if_changes() -> None:
     fits = Replayed(winners=("a",), supposed=True)
     alike = Replayed.of(attempt(CPU), supposed=True)
 

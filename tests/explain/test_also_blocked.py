@@ -131,7 +131,9 @@ def explained(*objects: Object, minor: int = 35) -> Explanation:
 
 
 @pytest.mark.parametrize(("objects", "sentence"), SUPPOSED.values(), ids=SUPPOSED.keys())
-def test_what_would_come_next(objects: tuple[Object, ...], sentence: str) -> None:
+def test_pod_rejected_before_nodes_also_gets_the_later_blockers(
+    objects: tuple[Object, ...], sentence: str
+) -> None:
     explanation = explained(*objects)
 
     assert explanation.situation is Situation.REJECTED_BEFORE_NODES
@@ -139,7 +141,7 @@ def test_what_would_come_next(objects: tuple[Object, ...], sentence: str) -> Non
     assert explanation.also_blocked.message == sentence
 
 
-def test_an_error_may_come_next() -> None:
+def test_later_blocker_can_be_a_scheduler_error() -> None:
     explanation = explained(node("n1"), UNBOUND, using("a", spec=UNREADABLE)).also_blocked
 
     assert explanation is not None
@@ -148,7 +150,7 @@ def test_an_error_may_come_next() -> None:
     )
 
 
-def test_the_verdict_knows_nothing_of_it() -> None:
+def test_later_blockers_do_not_change_the_scheduler_message() -> None:
     message = "0/3 nodes are available: pod has unbound immediate PersistentVolumeClaims. not found"
     recorded = {"conditions": [{"type": "PodScheduled", "status": "False", "message": message}]}
     explanation = explained(*NODES, UNBOUND, using("a", cpu="9", status=recorded))
@@ -163,12 +165,12 @@ def test_the_verdict_knows_nothing_of_it() -> None:
     )
 
 
-def test_only_a_pod_that_is_rejected_beforehand_is_asked_about() -> None:
+def test_later_blockers_are_reported_only_for_a_pod_rejected_before_nodes() -> None:
     assert explained(*NODES, using(cpu="9")).also_blocked is None
     assert explained(*NODES, using()).also_blocked is None
 
 
-def test_a_gated_pod_with_such_a_claim() -> None:
+def test_gated_pod_gets_later_blockers_in_its_hypothetical_explanation() -> None:
     gated = using("a", cpu="2", spec={"schedulingGates": [{"name": "example.com/quota"}]})
     explanation = explained(*NODES, UNBOUND, gated)
 
@@ -178,7 +180,7 @@ def test_a_gated_pod_with_such_a_claim() -> None:
     assert explanation.otherwise.also_blocked.feasible == ("n1", "n2")
 
 
-def test_on_one_node_the_other_rules_are_asked_all_the_same() -> None:
+def test_single_node_report_evaluates_the_other_rules_too() -> None:
     held = snapshot(*ZONED, *IN_ZONE_1, UNBOUND, using("a", "b", cpu="9"))
     report = why(held, WhyQuestion("p", node="n2"), setup_of(Release(35))).node
 
@@ -195,7 +197,7 @@ def test_on_one_node_the_other_rules_are_asked_all_the_same() -> None:
     ]
 
 
-def test_one_node_where_the_scheduler_fails() -> None:
+def test_single_node_report_shows_a_scheduler_error() -> None:
     held = snapshot(node("n1"), using(spec=UNREADABLE))
     report = why(held, WhyQuestion("p", node="n1"), setup_of(Release(35))).node
 
@@ -207,7 +209,7 @@ def test_one_node_where_the_scheduler_fails() -> None:
 @pytest.mark.parametrize(
     "spec", [{"schedulerName": "mine"}, {"schedulingGates": [{"name": "example.com/quota"}]}]
 )
-def test_one_node_for_a_pod_that_is_never_tried(spec: dict[str, Any]) -> None:
+def test_single_node_report_assumes_that_the_pod_is_tried(spec: dict[str, Any]) -> None:
     held = snapshot(node("n1"), using(spec=spec))
     report = why(held, WhyQuestion("p", node="n1"), setup_of(Release(35))).node
 

@@ -34,14 +34,14 @@ def shared(users: int) -> ResourceClaim:
     )
 
 
-def test_a_claim_is_for_256_pods() -> None:
+def test_device_claim_is_full_at_256_pods() -> None:
     assert "device-claim-full" not in messages(node("n1"), shared(255), WAITING)
     assert messages(node("n1"), shared(256), WAITING)["device-claim-full"] == (
         "claim default/shared is used by 256 pods, the maximum: binding will fail"
     )
 
 
-def test_how_to_add_kinds_that_were_not_read() -> None:
+def test_remark_says_how_to_add_unread_kinds() -> None:
     said = messages(node("n1"), shared(0), WAITING, complete=False)
 
     assert said["kinds-not-read"] == (
@@ -50,7 +50,7 @@ def test_how_to_add_kinds_that_were_not_read() -> None:
     )
 
 
-def test_an_invalid_selector_is_one_line_without_the_picture_of_the_place() -> None:
+def test_invalid_selector_error_is_one_line_without_the_source_excerpt() -> None:
     error = "ERROR: <input>:1:2: Syntax error: missing ')' at '<EOF>'\n | (a\n | .^"
     cause = SelectorFailed("default/gpu", "", 0, "(a", error)
 

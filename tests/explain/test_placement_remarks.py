@@ -20,5 +20,5 @@ TROUBLES = {
 
 
 @pytest.mark.parametrize(("key", "said"), TROUBLES.items())
-def test_trouble(key: str, said: str) -> None:
+def test_health_taint_is_described_with_the_node_condition(key: str, said: str) -> None:
     assert node_trouble(key, node(status=PRESSURE)) == said

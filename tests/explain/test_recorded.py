@@ -41,13 +41,13 @@ PLAIN = (
 
 
 @pytest.mark.parametrize("text", sorted({text for _, _, text in TEXTS}))
-def test_the_texts_of_the_scheduler_are_known(text: str) -> None:
+def test_every_scheduler_text_has_a_plain_wording(text: str) -> None:
     known = reasons(f"0/2 nodes are available: 2 {text}.") != [(2, text)]
 
     assert known or any(part in text for part in PLAIN)
 
 
-def test_messages_of_old_releases() -> None:
+def test_messages_of_old_releases_are_understood() -> None:
     message = (
         "0/3 nodes are available: 1 Insufficient memory, 2 node(s) had taint "
         "{node-role.kubernetes.io/master: }, that the pod didn't tolerate."
@@ -64,7 +64,7 @@ def test_an_unknown_text_is_shown_as_it_is() -> None:
     assert reasons("binding volumes: timed out") == [(0, "binding volumes: timed out")]
 
 
-def test_a_pod_rejected_before_any_node_was_checked() -> None:
+def test_prefilter_message_applies_to_all_nodes() -> None:
     message = 'persistentvolumeclaim "data" not found'
 
     assert reasons(f"0/4 nodes are available: {message}. not found") == [
@@ -72,5 +72,5 @@ def test_a_pod_rejected_before_any_node_was_checked() -> None:
     ]
 
 
-def test_no_message() -> None:
+def test_pod_without_a_condition_has_no_recorded_message() -> None:
     assert recorded_message(pod()) is None

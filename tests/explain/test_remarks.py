@@ -103,7 +103,9 @@ def texts(replay: Replay, key: str) -> list[tuple[str, str]]:
 
 
 @pytest.mark.parametrize(("objects", "expected"), REMARKS.values(), ids=REMARKS.keys())
-def test_remarks(objects: tuple[Object, ...], expected: list[tuple[str, str]]) -> None:
+def test_cluster_gives_the_expected_remarks(
+    objects: tuple[Object, ...], expected: list[tuple[str, str]]
+) -> None:
     replay = replay_of(snapshot(*objects), Release(35))
 
     assert texts(replay, "default/wanted") == expected
@@ -461,7 +463,7 @@ def names(remark: Remark) -> list[str]:
 
 
 @pytest.mark.parametrize(("case", "name"), FACTS)
-def test_facts_of_public_incidents(case: str, name: str) -> None:
+def test_remarks_on_public_incidents_have_the_expected_facts(case: str, name: str) -> None:
     incident = INCIDENTS / f"{case}.json"
     file = incident if incident.exists() else cluster_file(case)
     held = load([str(file)], complete=True, release=Release(35))
@@ -472,7 +474,7 @@ def test_facts_of_public_incidents(case: str, name: str) -> None:
     assert all(item.uid for r in remarks for item in r.objects)
 
 
-def test_every_remark_is_shown_with_its_facts() -> None:
+def test_every_remark_has_a_test_of_its_facts() -> None:
     written = {
         code
         for path in Path(kschedx.explain.__file__).parent.glob("*remarks.py")
@@ -491,7 +493,7 @@ def test_objects_are_named_up_to_a_number_and_counted() -> None:
     assert len(remark.objects) == NAMED_OBJECTS
 
 
-def test_a_claim_that_names_its_volume_says_nothing_of_classes() -> None:
+def test_claim_with_a_volume_name_gets_no_storage_class_remark() -> None:
     waiting = claim("data", "", spec={"volumeName": "v"})
     spec = {"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]}
     replay = replay_of(snapshot(node("a"), waiting, wanted(spec=spec)), Release(35))

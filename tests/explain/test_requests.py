@@ -58,7 +58,9 @@ SUMS: dict[str, tuple[dict[str, Any], str, str]] = {
 
 
 @pytest.mark.parametrize(("spec", "text", "init_container"), SUMS.values(), ids=SUMS.keys())
-def test_sum(spec: dict[str, Any], text: str, init_container: str) -> None:
+def test_request_is_split_into_the_parts_that_sum_to_it(
+    spec: dict[str, Any], text: str, init_container: str
+) -> None:
     view = pod_view("p", spec=spec)
     request = resource_request(view, "cpu")
 
@@ -73,7 +75,7 @@ def test_spec_resources_do_not_count_without_their_gate() -> None:
     assert resource_request(view, "cpu").plain
 
 
-def test_of_many_parts_only_the_largest_are_named() -> None:
+def test_only_the_largest_parts_of_a_request_are_named() -> None:
     parts = tuple(RequestPart(PartKind.CONTAINER, f"c{n}", 10 * n) for n in range(1, 10))
 
     assert ResourceRequest("cpu", 450, parts, 450).sum() == (

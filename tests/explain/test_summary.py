@@ -130,7 +130,9 @@ SUMMARIES: dict[str, tuple[tuple[Object, ...], Situation, str]] = {
 
 
 @pytest.mark.parametrize(("objects", "situation", "text"), SUMMARIES.values(), ids=SUMMARIES.keys())
-def test_summary(objects: tuple[Object, ...], situation: Situation, text: str) -> None:
+def test_pod_gets_the_expected_situation_and_summary(
+    objects: tuple[Object, ...], situation: Situation, text: str
+) -> None:
     replay = replay_of(snapshot(*objects), Release(35))
     asked = replay.snapshot.get(Pod, "default/wanted")
     assert asked is not None

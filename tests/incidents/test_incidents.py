@@ -51,7 +51,9 @@ def scheduler(pod: str, objects: Sequence[Object]) -> Object:
 
 
 @pytest.mark.parametrize("name", sorted(path.stem for path in CASES.glob("*.toml")))
-def test_incident(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_why_names_the_cause_first_and_every_fix_works(
+    name: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     spec = tomllib.loads((CASES / f"{name}.toml").read_text())
     cluster = CASES / spec.get("file", f"{name}.json")
     question = ["why", *filter(None, [spec.get("pod")]), *spec.get("args", []), "-f", str(cluster)]

@@ -44,7 +44,7 @@ def rounds() -> Iterator[Raw]:
             yield next(stream)
 
 
-def test_random_clusters(
+def test_why_agrees_with_the_running_scheduler_on_random_clusters(
     control_plane: ControlPlane, ask: Asked, capsys: pytest.CaptureFixture[str]
 ) -> None:
     compared = placed = refused = 0

@@ -51,7 +51,7 @@ OPTIONS: Final[dict[str, tuple[dict[str, Any], dict[str, Any] | None]]] = {
 
 
 @pytest.mark.parametrize("options", OPTIONS)
-def test_global_options(desk: Desk, options: str) -> None:
+def test_global_options_work_as_in_kubectl(desk: Desk, options: str) -> None:
     desk.configure(*OPTIONS[options])
 
     assert desk.run("kschedx", ["why", "big"]).returncode == 3
@@ -68,7 +68,7 @@ def test_global_options(desk: Desk, options: str) -> None:
         "-n team --cache-dir cache --warnings-as-errors --profile=none --match-server-version=false",
     ],
 )
-def test_how_options_are_written(desk: Desk, options: str) -> None:
+def test_options_can_be_written_as_in_kubectl(desk: Desk, options: str) -> None:
     desk.configure(namespace="other")
 
     both_work(desk, options.split())
@@ -85,14 +85,14 @@ def test_every_global_option_is_known(desk: Desk) -> None:
     assert desk.run("kschedx", [*options, "why"]).stderr.startswith("error[no-kubeconfig]: x:")
 
 
-def test_options_need_no_kubeconfig(desk: Desk) -> None:
+def test_server_and_token_options_work_without_a_kubeconfig(desk: Desk) -> None:
     desk.environment["KUBECONFIG"] = "none"
     trust = ["--certificate-authority", "intermediate.crt"]
 
     both_work(desk, ["--server", desk.plane.server, "--token", ADMIN, "-n", "team", *trust])
 
 
-def test_an_intermediate_authority(desk: Desk) -> None:
+def test_intermediate_certificate_authority_is_trusted(desk: Desk) -> None:
     desk.configure()
 
     both_work(desk)
@@ -105,14 +105,14 @@ def test_an_authority_that_did_not_sign_is_not_trusted(desk: Desk) -> None:
     assert desk.run("kschedx", ["why"]).stderr.startswith("error[not-trusted]")
 
 
-def test_a_kubeconfig_in_utf_16(desk: Desk) -> None:
+def test_kubeconfig_in_utf_16_is_read(desk: Desk) -> None:
     config = desk.configure()
     config.write_text(config.read_text(), encoding="utf-16")
 
     both_work(desk)
 
 
-def test_a_redirect_on_the_same_host(desk: Desk) -> None:
+def test_redirect_on_the_same_host_is_followed(desk: Desk) -> None:
     def redirect(handler: Handler) -> None:
         handler.answer(307, b"", Location=desk.plane.server + handler.path)
 
@@ -139,7 +139,9 @@ PROXIES: Final[dict[str, tuple[dict[str, str], str, str | None]]] = {
 
 
 @pytest.mark.parametrize(("variables", "url", "asked"), PROXIES.values(), ids=PROXIES)
-def test_proxies(desk: Desk, variables: dict[str, str], url: str, asked: str | None) -> None:
+def test_kubectl_and_kschedx_use_the_same_proxy(
+    desk: Desk, variables: dict[str, str], url: str, asked: str | None
+) -> None:
     tls = None
     if url.startswith("https"):
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -175,13 +177,13 @@ def prints(**status: Any) -> str:
     ],
     ids=["JSON", "null", "YAML"],
 )
-def test_what_plugins_print(desk: Desk, script: str) -> None:
+def test_output_of_credential_plugins_is_accepted_as_by_kubectl(desk: Desk, script: str) -> None:
     plugin(desk, script)
 
     both_work(desk)
 
 
-def test_a_plugin_learns_the_same_of_the_cluster(desk: Desk) -> None:
+def test_credential_plugin_gets_the_same_cluster_info_as_from_kubectl(desk: Desk) -> None:
     extensions = [
         {"name": "other", "extension": {"a": 1}},
         {"name": "client.authentication.k8s.io/exec", "extension": {"audience": ["x"], "b": None}},
@@ -196,7 +198,7 @@ def test_a_plugin_learns_the_same_of_the_cluster(desk: Desk) -> None:
     assert requests[1] == requests[0]
 
 
-def test_the_errors_of_a_plugin_and_its_install_hint(desk: Desk) -> None:
+def test_errors_and_install_hint_of_a_credential_plugin_are_shown(desk: Desk) -> None:
     expired, hint = "Error: the SSO session has expired", "Install it with: brew install login"
     cases: list[tuple[str, Callable[[], None]]] = [
         (expired, lambda: plugin(desk, f"echo '{expired}' >&2; exit 255")),
@@ -209,7 +211,7 @@ def test_the_errors_of_a_plugin_and_its_install_hint(desk: Desk) -> None:
 
 
 @pytest.mark.parametrize(("program", "arguments"), [("kubectl", "get pods"), ("kschedx", "why")])
-def test_a_plugin_asks_at_the_terminal_while_input_is_a_pipe(
+def test_credential_plugin_can_prompt_while_input_is_a_pipe(
     desk: Desk, program: str, arguments: str
 ) -> None:
     asks = 'printf "code: " > /dev/tty; read code < /dev/tty; [ "$code" = 123456 ] || exit 1'

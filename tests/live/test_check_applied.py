@@ -247,7 +247,7 @@ CASES: dict[str, tuple[list[str], list[str]]] = {
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_what_check_says_is_what_happens(
+def test_check_predicts_the_result_on_a_real_control_plane(
     name: str, whole: ControlPlane, ask: Asked, tmp_path: Path
 ) -> None:
     before, parts = CASES[name]

@@ -11,7 +11,7 @@ from tests.judges.live.control_plane import ControlPlane
 from tests.judges.live.generated import Loaded, cases
 
 
-def test_names(control_plane: ControlPlane) -> None:
+def test_completion_offers_names_from_the_live_cluster(control_plane: ControlPlane) -> None:
     cluster = Access(ClusterOptions(kubeconfig=str(control_plane.kubeconfig))).connect()
     case = next(cases("resources", "completing", 100))
     made = [item for item in case["objects"] if item["kind"] in ("Node", "Pod")]

@@ -77,7 +77,7 @@ FAULTS: Final[dict[str, tuple[Fault, Callable[[str, int], bool]]]] = {
 
 
 @pytest.mark.parametrize(("fault", "wanted"), FAULTS.values(), ids=FAULTS.keys())
-def test_nothing_is_lost(
+def test_no_object_is_lost_if_requests_fail_intermittently(
     *,
     crowded: ControlPlane,
     whole: dict[str, Any],
@@ -108,7 +108,7 @@ def counts(kubeconfig: Path) -> dict[str, Any]:
     }
 
 
-def test_a_server_that_never_recovers_is_one_sentence(
+def test_server_that_never_recovers_gives_a_timeout_error(
     crowded: ControlPlane, ask: Asked, tmp_path: Path
 ) -> None:
     with FaultyProxy(crowded.server, faulty_proxy.slow, lambda path, number: True) as proxy:

@@ -32,7 +32,7 @@ def answers(pod: str, *options: str) -> list[str]:
     return asyncio.run(ask())
 
 
-def test_same_answers_as_from_the_snapshot(
+def test_live_answers_equal_the_answers_from_a_snapshot(
     control_plane: ControlPlane, ask: Asked, tmp_path: Path
 ) -> None:
     file = str(tmp_path / "snapshot.json")

@@ -41,7 +41,7 @@ def test_a_bare_name_is_first_looked_for_in_the_namespace_of_the_context(desk: D
     assert desk.run("kschedx", ["why", "big"]).stderr.startswith("error[ambiguous-pod]")
 
 
-def test_manifests_go_where_kubectl_puts_them(desk: Desk) -> None:
+def test_manifests_get_the_same_default_namespace_as_in_kubectl(desk: Desk) -> None:
     desk.configure(namespace="other")
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "new"}, "spec": pod_spec("9")}
     dry_run = ["create", "--dry-run=server", "-f", "-", "-o", "jsonpath={.metadata.namespace}"]
@@ -64,7 +64,9 @@ def test_manifests_go_where_kubectl_puts_them(desk: Desk) -> None:
         (NODE_READER, "team", "why big", "team/big"),
     ],
 )
-def test_rights_in_one_namespace(desk: Desk, token: str, context: str, line: str, pod: str) -> None:
+def test_why_works_with_rights_in_one_namespace(
+    desk: Desk, token: str, context: str, line: str, pod: str
+) -> None:
     desk.configure(user={"token": token}, namespace=context)
 
     answer = report(desk, line)
@@ -78,7 +80,7 @@ def test_rights_in_one_namespace(desk: Desk, token: str, context: str, line: str
     assert "all namespaces" not in answer["message"]
 
 
-def test_a_snapshot_of_one_namespace(desk: Desk) -> None:
+def test_snapshot_with_rights_in_one_namespace_is_marked_incomplete(desk: Desk) -> None:
     desk.configure(user={"token": DEVELOPER})
 
     assert report(desk, "snapshot team.json")["complete"] is False
@@ -86,7 +88,7 @@ def test_a_snapshot_of_one_namespace(desk: Desk) -> None:
     assert desk.run("kschedx", ["preempt", "big", "-f", "team.json"]).returncode == 3
 
 
-def test_completion_with_rights_in_one_namespace(desk: Desk) -> None:
+def test_completion_works_with_rights_in_one_namespace(desk: Desk) -> None:
     desk.configure(user={"token": VISITOR})
     desk.environment |= {
         "_KSCHEDX_COMPLETE": "complete_fish",
@@ -97,7 +99,7 @@ def test_completion_with_rights_in_one_namespace(desk: Desk) -> None:
     assert desk.run("kschedx", []).stdout.split() == ["team/big"]
 
 
-def test_an_agent_with_rights_in_one_namespace(desk: Desk) -> None:
+def test_mcp_works_with_rights_in_one_namespace(desk: Desk) -> None:
     config = desk.configure(user={"token": DEVELOPER})
     sources = Sources(kubeconfig=str(config))
     tools = Tools(Rereader(sources, Display(quiet=True), AutoscalerOptions()), None)
@@ -128,7 +130,7 @@ def test_watch_names_its_context(desk: Desk) -> None:
     assert first == b"watching context test\n"
 
 
-def test_a_replay_needs_more_rights(desk: Desk) -> None:
+def test_commands_that_replay_are_forbidden_with_rights_in_one_namespace(desk: Desk) -> None:
     desk.configure(user={"token": NODE_READER})
 
     done = desk.run("kschedx", ["preempt", "big"])
@@ -139,7 +141,7 @@ def test_a_replay_needs_more_rights(desk: Desk) -> None:
     assert (verified.returncode, "error[forbidden]" in verified.stderr) == (3, True)
 
 
-def test_no_rights_at_all(desk: Desk) -> None:
+def test_user_without_rights_gets_a_forbidden_error(desk: Desk) -> None:
     desk.configure(user={"token": VISITOR})
 
     for line in (["why"], ["snapshot", "nothing.json"]):

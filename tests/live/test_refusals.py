@@ -15,7 +15,9 @@ from tests.live.conftest import Asked
 TOKEN: Final = "a-token-that-nobody-must-ever-see"
 
 
-def test_wrong_token(control_plane: ControlPlane, ask: Asked, tmp_path: Path) -> None:
+def test_wrong_token_gives_an_authentication_error(
+    control_plane: ControlPlane, ask: Asked, tmp_path: Path
+) -> None:
     path = write_kubeconfig(tmp_path / "kubeconfig", control_plane.server, {"token": TOKEN})
 
     assert ask("why", "--kubeconfig", str(path)) == (
@@ -27,7 +29,9 @@ def test_wrong_token(control_plane: ControlPlane, ask: Asked, tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("authority", ["none", "another"])
-def test_untrusted(control_plane: ControlPlane, ask: Asked, tmp_path: Path, authority: str) -> None:
+def test_untrusted_server_certificate_is_an_error(
+    control_plane: ControlPlane, ask: Asked, tmp_path: Path, authority: str
+) -> None:
     cluster: dict[str, Any] = {}
     if authority == "another":
         other = tmp_path / "other.crt"
@@ -58,7 +62,7 @@ def make_certificate(path: Path) -> None:
     )
 
 
-def test_a_name_that_is_not_the_servers(
+def test_server_name_mismatch_is_an_error(
     control_plane: ControlPlane, ask: Asked, tmp_path: Path
 ) -> None:
     authority = base64.b64encode(control_plane.certificate_authority.read_bytes()).decode()
@@ -73,7 +77,7 @@ def test_a_name_that_is_not_the_servers(
     assert stderr.startswith("error[not-trusted]: ")
 
 
-def test_no_api_server(ask: Asked, tmp_path: Path) -> None:
+def test_unreachable_api_server_is_an_error(ask: Asked, tmp_path: Path) -> None:
     path = write_kubeconfig(tmp_path / "kubeconfig", "https://127.0.0.1:1", {"token": TOKEN}, {})
 
     code, out, stderr = ask("why", "--kubeconfig", str(path))

@@ -91,7 +91,7 @@ def without_versions(report: Any) -> Any:
     return report
 
 
-def test_the_rights_suffice(
+def test_documented_role_gives_the_same_answers_as_admin(
     control_plane: ControlPlane, reader: Path, pending: str, ask: Asked, tmp_path: Path
 ) -> None:
     code, report, stderr = ask("why", pending, "-o", "json", "--kubeconfig", str(reader))
@@ -104,7 +104,7 @@ def test_the_rights_suffice(
     assert written[1]["unread"] == []
 
 
-def test_the_nightly_snapshot(
+def test_documented_nightly_snapshot_job_works(
     control_plane: ControlPlane, reader: Path, pending: str, tmp_path: Path
 ) -> None:
     """The API server knows every field, and the command works with these rights."""
@@ -122,7 +122,9 @@ def test_the_nightly_snapshot(
     assert pending.partition("/")[0].encode() not in gzip.decompress(written.read_bytes())
 
 
-def test_the_rights_are_the_least(reader: Path, control_plane: ControlPlane) -> None:
+def test_documented_role_allows_no_other_requests(
+    reader: Path, control_plane: ControlPlane
+) -> None:
     token = json.loads(reader.read_text())["users"][0]["user"]["token"]
     as_reader = Api(control_plane.server, token)
     refused = [
@@ -148,7 +150,7 @@ def role(control_plane: ControlPlane) -> Iterator[Raw]:
 
 
 @pytest.mark.parametrize("kind", SERVED, ids=lambda kind: kind.name)
-def test_each_kind_forbidden(
+def test_forbidden_kind_is_reported_as_unread(
     *,
     control_plane: ControlPlane,
     reader: Path,

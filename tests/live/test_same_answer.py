@@ -16,7 +16,7 @@ FAMILIES: Final = ("mix", "interpod", "topology", "volumes", "preemption")
 
 @pytest.mark.parametrize("family", FAMILIES)
 @pytest.mark.parametrize("suffix", ["json", "json.gz"])
-def test_same_json(
+def test_live_cluster_and_its_snapshot_give_the_same_json(
     control_plane: ControlPlane, ask: Asked, tmp_path: Path, family: str, suffix: str
 ) -> None:
     live = ("--kubeconfig", str(control_plane.kubeconfig))
@@ -32,7 +32,7 @@ def test_same_json(
     assert written[0] == 0
 
 
-def test_kubectl_reads_it_as_a_list(
+def test_snapshot_is_a_list_of_objects_that_the_api_server_accepts(
     control_plane: ControlPlane, ask: Asked, tmp_path: Path
 ) -> None:
     """Every object of the file is one that the API server takes."""

@@ -30,7 +30,7 @@ def _report(case: str) -> DrainReport:
 
 
 @pytest.mark.parametrize("case", ["drain", "upgrade"])
-def test_text(case: str, golden: Callable[[str, str], None]) -> None:
+def test_text_equals_the_golden_file(case: str, golden: Callable[[str, str], None]) -> None:
     text = render_drain(_report(case), Style(width=80))
 
     golden(f"drain/{case}.txt", text)
@@ -38,5 +38,5 @@ def test_text(case: str, golden: Callable[[str, str], None]) -> None:
     assert max(map(len, lines)) <= 80
 
 
-def test_json(golden: Callable[[str, str], None]) -> None:
+def test_json_equals_the_golden_file(golden: Callable[[str, str], None]) -> None:
     golden("drain/drain.json", render_json(_report("drain")))

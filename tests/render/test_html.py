@@ -98,7 +98,7 @@ def test_a_page_is_one_file_that_runs_only_its_own_code(command: str) -> None:
 
 
 @pytest.mark.parametrize("command", COMMANDS.values(), ids=COMMANDS)
-def test_a_page_says_what_the_other_formats_say(command: str) -> None:
+def test_page_contains_the_sentences_of_the_other_formats(command: str) -> None:
     page = Parsed(printed(command, "html")).text
     report = json.loads(printed(command, "json"))
     fixes = [report, *report.get("explanations", [])]
@@ -111,7 +111,7 @@ def test_a_page_says_what_the_other_formats_say(command: str) -> None:
     assert [text for text in said if text not in page] == []
 
 
-def test_a_page_shows_what_text_cannot() -> None:
+def test_page_has_details_that_the_text_output_lacks() -> None:
     pod = Parsed(printed(COMMANDS["one pod"], "html")).text
     rollout = Parsed(printed(COMMANDS["a rollout"], "html")).text
 

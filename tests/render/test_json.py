@@ -70,7 +70,7 @@ VALUES: dict[str, tuple[Any, Any]] = {
 
 
 @pytest.mark.parametrize(("value", "expected"), VALUES.values(), ids=VALUES.keys())
-def test_values(value: Any, expected: Any) -> None:
+def test_values_are_converted_to_json(value: Any, expected: Any) -> None:
     assert document(Report(part=Part(value)))["part"] == {"value": expected}
 
 
@@ -93,7 +93,7 @@ def test_long_lists_of_nodes_are_cut_and_counted() -> None:
     assert len(published_report["nodeNames"]) == 20
 
 
-def test_a_schema_describes_the_same_fields() -> None:
+def test_schema_describes_the_same_fields_as_the_json() -> None:
     schema = json_schema("example", Report)["$defs"]["Report"]
 
     assert schema["required"] == list(document(Report()))

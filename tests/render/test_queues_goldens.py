@@ -38,7 +38,9 @@ def report(target: str | None) -> Any:
 
 @pytest.mark.parametrize("width", WIDTHS)
 @pytest.mark.parametrize("name", SHOWN)
-def test_text(golden: Callable[[str, str], None], name: str, width: int) -> None:
+def test_text_equals_the_golden_file(
+    golden: Callable[[str, str], None], name: str, width: int
+) -> None:
     target, render = SHOWN[name]
     text = render(report(target), Style(width))
 
@@ -47,7 +49,7 @@ def test_text(golden: Callable[[str, str], None], name: str, width: int) -> None
 
 
 @pytest.mark.parametrize("name", SHOWN)
-def test_json(golden: Callable[[str, str], None], name: str) -> None:
+def test_json_equals_the_golden_file(golden: Callable[[str, str], None], name: str) -> None:
     text = render_json(report(SHOWN[name][0]))
 
     checked(text)

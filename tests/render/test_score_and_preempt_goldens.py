@@ -106,7 +106,7 @@ def cluster(name: str) -> Snapshot:
 
 
 @pytest.mark.parametrize("name", CLUSTERS)
-def test_score(golden: Golden, name: str) -> None:
+def test_score_output_equals_the_golden_files(golden: Golden, name: str) -> None:
     report = score(cluster(name), "wanted", None, set_up(Request(version="1.35")))
 
     golden(f"score/{name}.txt", render_score(report.top(2), Style()))
@@ -114,7 +114,7 @@ def test_score(golden: Golden, name: str) -> None:
 
 
 @pytest.mark.parametrize("name", CLUSTERS)
-def test_preempt(golden: Golden, name: str) -> None:
+def test_preempt_output_equals_the_golden_files(golden: Golden, name: str) -> None:
     report = preempt(cluster(name), "wanted", None, set_up(Request(version="1.35")))
 
     golden(f"preempt/{name}.txt", render_preempt(report, Style()))
@@ -230,7 +230,7 @@ def test_a_dry_run_says_what_depends_on_a_plugin_that_is_not_replayed(
     ],
     ids=["own-filter", "own-score", "own-filter-and-no-room", "own-extender-and-no-room"],
 )
-def test_nothing_is_decided_past_what_is_not_replayed(
+def test_headline_is_undecided_if_it_depends_on_an_unmodelled_plugin(
     name: str, setting: dict[str, Any], scored: str, dry_run: str
 ) -> None:
     choice = configured(name, setting)
@@ -248,7 +248,7 @@ def test_nothing_is_decided_past_what_is_not_replayed(
     ],
     ids=["all tie", "some tie"],
 )
-def test_what_stopping_early_changes(alike: int, said: str) -> None:
+def test_preempt_explains_the_effect_of_the_candidate_limit(alike: int, said: str) -> None:
     """The real scheduler tries 100 nodes of 130; `alike` many of them have victims as unimportant."""
     names = [f"n-{number:03}" for number in range(130)]
     victims = [

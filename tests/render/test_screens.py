@@ -88,7 +88,7 @@ def test_the_screens_are_current() -> None:
 
 
 @pytest.mark.parametrize("theme", THEMES)
-def test_pictures_do_not_lean_on_spaces(theme: str) -> None:
+def test_pictures_position_text_by_column_not_by_spaces(theme: str) -> None:
     """Every part stands at the column in which the terminal has it."""
     picture = drawn(THEMES[theme])
     lines = shown().export_text().splitlines()

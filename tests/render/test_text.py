@@ -12,7 +12,7 @@ def written(what: str, style: Style | None = None) -> str:
     return page.text()
 
 
-def test_at_least_60_columns() -> None:
+def test_page_is_at_least_60_columns_wide() -> None:
     assert Page(Style(width=20)).width == 60
     assert Page(Style(width=200)).width == 200
 
@@ -21,14 +21,14 @@ def test_lines_end_without_spaces() -> None:
     assert written("a" * 99 + " b") == "a" * 99 + "\nb\n"
 
 
-def test_without_colour_there_is_none() -> None:
+def test_no_escape_codes_without_colour() -> None:
     page = Page(Style())
     page.write(Text("red", style="wrong"))
 
     assert page.text() == "red\n"
 
 
-def test_colours_are_the_terminals_own() -> None:
+def test_colours_use_the_basic_ansi_codes() -> None:
     page = Page(Style(colour=True))
     page.write(Text("red", style="wrong"))
 
@@ -42,12 +42,12 @@ def test_a_name_cannot_steer_the_terminal(colour: bool) -> None:
     assert set(written(hostile, Style(colour=colour))) & set("\x1b\x07\x9b\x00\r") == set()
 
 
-def test_without_colour_a_name_brings_none() -> None:
+def test_escape_codes_in_names_are_replaced() -> None:
     assert written("pod\x1b[31mred", Style()) == "pod?[31mred\n"
 
 
 @pytest.mark.parametrize("text", ["[bold]x[/bold]", ":smile:", "[link=http://x]y[/link]", "a\\[b"])
-def test_nothing_is_markup(text: str) -> None:
+def test_text_is_not_interpreted_as_markup(text: str) -> None:
     made = table(["name"])
     made.show_header = False
     made.add_row(text)
@@ -58,25 +58,25 @@ def test_nothing_is_markup(text: str) -> None:
     assert [line.strip() for line in page.text().splitlines()] == [text, text]
 
 
-def test_a_terminal_that_knows_ascii_only() -> None:
+def test_ascii_only_style_replaces_other_characters() -> None:
     assert written("a · b", Style(ascii_only=True)) == "a | b\n"
 
 
-def test_a_heading_stands_once() -> None:
+def test_heading_is_printed_once_for_several_paragraphs() -> None:
     page = Page(Style())
     page.block([("Drift", "one"), ("Drift", "two"), ("Note", "three")])
 
     assert page.text() == "\nDrift  one\n       two\nNote   three\n"
 
 
-def test_no_block_without_paragraphs() -> None:
+def test_block_without_paragraphs_is_omitted() -> None:
     page = Page(Style())
     page.block([])
 
     assert page.text() == ""
 
 
-def test_whether_a_table_fits() -> None:
+def test_table_fits_only_within_the_width_minus_the_indent() -> None:
     made = table(["a", "b"])
     made.add_row("x" * 40, "y" * 50)
 

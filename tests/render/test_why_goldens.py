@@ -58,19 +58,19 @@ def report(name: str, question: WhyQuestion) -> WhyReport:
 
 
 @pytest.mark.parametrize("name", QUESTIONS)
-def test_text(golden: Golden, name: str) -> None:
+def test_text_equals_the_golden_file(golden: Golden, name: str) -> None:
     golden(f"why/{name}.txt", render_why(report(*QUESTIONS[name]), Style()))
 
 
 @pytest.mark.parametrize("width", [60, 80, 200])
-def test_text_of_other_widths(golden: Golden, width: int) -> None:
+def test_text_at_other_widths_equals_the_golden_file(golden: Golden, width: int) -> None:
     found = report(*QUESTIONS["pending/api-7"])
 
     golden(f"why/pending/api-7-at-{width}.txt", render_why(found, Style(width)))
 
 
 @pytest.mark.parametrize("name", QUESTIONS)
-def test_json(golden: Golden, name: str) -> None:
+def test_json_equals_the_golden_file(golden: Golden, name: str) -> None:
     golden(f"why/{name}.json", render_json(report(*QUESTIONS[name])))
 
 
@@ -100,7 +100,7 @@ def test_no_line_is_too_long_and_commands_are_whole_or_left_out(name: str, width
     assert [line for line in lines if len(line) > max(60, width)] == []
 
 
-def test_a_fix_alone_has_all_commands() -> None:
+def test_single_fix_view_has_all_commands() -> None:
     found = report(*QUESTIONS["pending/api-7"])
     fixes = found.explanations[0].fixes
     assert fixes is not None
@@ -113,7 +113,7 @@ def test_a_fix_alone_has_all_commands() -> None:
         found.fix(99)
 
 
-def test_every_example_is_shown() -> None:
+def test_every_example_has_a_golden_file() -> None:
     assert example_names() == sorted((*EXAMPLES, *OF_OTHER_COMMANDS))
 
 
@@ -131,7 +131,7 @@ def real_verdicts() -> list[tuple[str, dict[str, Any]]]:
 @pytest.mark.parametrize(
     ("name", "verdict"), real_verdicts(), ids=[verdict["id"] for _, verdict in real_verdicts()]
 )
-def test_the_real_scheduler_says_the_same(name: str, verdict: dict[str, Any]) -> None:
+def test_examples_agree_with_the_real_scheduler(name: str, verdict: dict[str, Any]) -> None:
     found = report(name, WhyQuestion(verdict["id"])).explanations[0]
 
     assert found.scheduler_message == verdict["message"]

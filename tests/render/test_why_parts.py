@@ -191,7 +191,9 @@ Not known  which nodes the pod can use until its volumes are bound
 
 
 @pytest.mark.parametrize(("objects", "target", "screen"), SCREENS.values(), ids=SCREENS.keys())
-def test_screens_begin(objects: tuple[Object, ...], target: str | None, screen: str) -> None:
+def test_screen_begins_with_the_expected_lines(
+    objects: tuple[Object, ...], target: str | None, screen: str
+) -> None:
     report = why(snapshot(*objects), WhyQuestion(target), setup_of(Release()))
 
     assert render_why(report, Style())[: len(screen)] == screen
@@ -224,7 +226,7 @@ TODAY = (
         ((TODAY, STALE), "recorded messages: 1 matching, 1 different"),
     ],
 )
-def test_how_many_messages_agree(messages: tuple[str, ...], said: str) -> None:
+def test_header_says_how_many_recorded_messages_agree(messages: tuple[str, ...], said: str) -> None:
     pods = [_recorded(f"p{index}", message) for index, message in enumerate(messages)]
     report = why(snapshot(node(), *pods), WhyQuestion(None), setup_of(Release()))
 
@@ -266,13 +268,15 @@ PREEMPTION: dict[str, tuple[tuple[Object, ...], str]] = {
 
 
 @pytest.mark.parametrize(("objects", "said"), PREEMPTION.values(), ids=PREEMPTION.keys())
-def test_preemption(objects: tuple[Object, ...], said: str) -> None:
+def test_preemption_section_has_the_expected_sentence(
+    objects: tuple[Object, ...], said: str
+) -> None:
     report = why(snapshot(*objects), WhyQuestion("p"), setup_of(Release()))
 
     assert f"Preemption  {said}\n" in render_why(report, Style(width=400))
 
 
-def test_unread_budgets_are_said() -> None:
+def test_unread_budgets_are_mentioned() -> None:
     report = why(
         snapshot(node(), low(), WANTING, complete=False),
         WhyQuestion("p"),
@@ -282,7 +286,7 @@ def test_unread_budgets_are_said() -> None:
     assert "disruption budgets are not in the snapshot" in render_why(report, Style(width=400))
 
 
-def test_an_assumed_version_is_said() -> None:
+def test_assumed_version_is_marked() -> None:
     report = why(
         snapshot(node(), WANTING),
         WhyQuestion("p"),
@@ -318,7 +322,9 @@ Node by node, once the claim is bound:
         ),
     ],
 )
-def test_single_nodes_after_a_claim(question: WhyQuestion, lines: str) -> None:
+def test_node_list_is_shown_for_a_pod_rejected_by_a_claim(
+    question: WhyQuestion, lines: str
+) -> None:
     held = snapshot(
         node(),
         node("n2", allocatable={"cpu": "500m"}),

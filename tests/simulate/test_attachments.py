@@ -101,7 +101,7 @@ COMPLETES: dict[str, tuple[Any, ...]] = {
 
 
 @pytest.mark.parametrize("case", COMPLETES)
-def test_nothing_waits_where(case: str) -> None:
+def test_rollout_completes_if_no_volume_attachment_conflicts(case: str) -> None:
     assert rolled(cluster(OTHER, *COMPLETES[case])).complete
 
 
@@ -119,17 +119,17 @@ def _fixes(snapshot: Snapshot) -> list[str]:
     return [edit.code for fix in report.fixes for edit in fix.edits]
 
 
-def test_the_old_pod_may_go_first() -> None:
+def test_fix_sets_a_strategy_that_deletes_the_old_pod_first() -> None:
     assert _fixes(cluster(*NODES, OTHER, _disk(), _web(SURGE)))[0] == "set-strategy"
 
 
-def test_pods_that_share_a_volume_are_kept_on_one_node() -> None:
+def test_fix_keeps_pods_that_share_a_volume_on_one_node() -> None:
     nodes = node("n1", "6"), node("n2", "8"), node("n3", "8")
 
     assert _fixes(cluster(*nodes, OTHER, _disk(), _web(SURGE, "n1", "n1")))[0] == "keep-on-one-node"
 
 
-def test_no_rollout_with_such_a_volume_is_taken_for_certain() -> None:
+def test_rollout_with_a_single_node_volume_is_always_simulated() -> None:
     report = simulate_all(cluster(*NODES, OTHER, _disk(), _web(SURGE)), choice(), options())
 
     assert [rollout.outcome for rollout in report.rollouts] == [RolloutOutcome.DEADLOCK]

@@ -21,7 +21,7 @@ def _retry_at(blocked: BlockedControllers, now: int) -> list[float]:
 
 
 @pytest.mark.parametrize("seconds", [1, 10, 100, 900])
-def test_the_longer_it_fails_the_longer_are_the_pauses(seconds: int) -> None:
+def test_backoff_grows_with_the_duration_of_the_failure(seconds: int) -> None:
     blocked = BlockedControllers()
     _refuse(blocked, 0)
 
@@ -30,14 +30,14 @@ def test_the_longer_it_fails_the_longer_are_the_pauses(seconds: int) -> None:
     assert seconds <= retry_at <= 2 * seconds + 1
 
 
-def test_a_refusal_is_news_only_once() -> None:
+def test_repeated_rejection_is_reported_once() -> None:
     blocked = BlockedControllers()
 
     assert [_refuse(blocked, now) for now in (0, 1)] == [True, False]
     assert blocked.reasons == {WEB: FULL}
 
 
-def test_a_sync_without_a_refusal_ends_it() -> None:
+def test_successful_sync_resets_backoff() -> None:
     blocked = BlockedControllers()
     _refuse(blocked, 0)
     blocked.synced(WEB, 1)

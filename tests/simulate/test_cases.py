@@ -16,7 +16,7 @@ CASES = Path(__file__).parents[1] / "fixtures" / "cases"
 
 @pytest.mark.parametrize("case", sorted(path.parent.name for path in CASES.glob("*/question.json")))
 @pytest.mark.parametrize("output", ["text", "json"])
-def test_a_case_is_answered_as_its_report_says(
+def test_report_of_the_incident_equals_the_golden_file(
     case: str, output: str, golden: Callable[[str, str], None], capsys: pytest.CaptureFixture[str]
 ) -> None:
     folder = CASES / case

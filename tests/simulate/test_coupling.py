@@ -131,7 +131,7 @@ def run(snapshot: Snapshot, control_plane: ControlPlane, policy: SchedulingPolic
 
 @LAW
 @given(entangled(), st.sampled_from(POLICIES))
-def test_remembered_decisions_change_no_run(snapshot: Snapshot, policy: SchedulingPolicy) -> None:
+def test_decision_cache_does_not_change_a_run(snapshot: Snapshot, policy: SchedulingPolicy) -> None:
     remembered = run(snapshot, control_plane(scheduler()), policy)
     forgotten = run(snapshot, forgetful(scheduler()), policy)
 
@@ -140,7 +140,7 @@ def test_remembered_decisions_change_no_run(snapshot: Snapshot, policy: Scheduli
 
 @LAW
 @given(entangled(), entangled())
-def test_decisions_can_be_remembered_for_other_runs(one: Snapshot, other: Snapshot) -> None:
+def test_decision_cache_can_be_shared_between_runs(one: Snapshot, other: Snapshot) -> None:
     remembering = control_plane(scheduler())
 
     for snapshot in (one, other, one):
@@ -148,7 +148,7 @@ def test_decisions_can_be_remembered_for_other_runs(one: Snapshot, other: Snapsh
         assert run(snapshot, remembering, SchedulingPolicy()) == forgotten
 
 
-def test_a_pod_that_finds_nobody_to_evict_loses_its_node() -> None:
+def test_pod_loses_its_nomination_if_it_finds_no_victim() -> None:
     """Remembered decisions kept it nominated, so that others could not use the room."""
     host = "kubernetes.io/hostname"
     snapshot = cluster(
@@ -167,7 +167,7 @@ def test_a_pod_that_finds_nobody_to_evict_loses_its_node() -> None:
     assert remembered == run(snapshot, forgetful(scheduler()), SchedulingPolicy())
 
 
-def test_default_spread_constraints_relate_pods_to_other_nodes() -> None:
+def test_decision_cache_respects_default_spread_constraints() -> None:
     """The profile's constraints reject pods that have none of their own."""
     constraint = {
         "maxSkew": 1,
@@ -227,7 +227,9 @@ SURGE_IS_TAKEN = pytest.mark.xfail(
 @pytest.mark.parametrize("make", [stateful_set, pytest.param(deployment, marks=SURGE_IS_TAKEN)])
 @settings(conditional_law(examples=100), phases=[Phase.generate], report_multiple_bugs=False)
 @given(data=st.data())
-def test_what_is_proved_completes(make: Any, data: st.DataObject) -> None:
+def test_proved_rollout_completes_beside_pending_pods_with_affinity(
+    make: Any, data: st.DataObject
+) -> None:
     snapshot = data.draw(on_small_nodes(make))
     web = workload(snapshot, "web")
     assume(RoomToSpare(control_plane(scheduler()), snapshot).proves(web))

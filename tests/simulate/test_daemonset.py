@@ -47,7 +47,7 @@ def _quota(pods: int) -> Raw:
     }
 
 
-def test_a_surging_pod_of_a_revision_in_between_goes() -> None:
+def test_surge_pod_of_an_intermediate_revision_is_deleted() -> None:
     snapshot = cluster(node("n1"), daemon_set("web", "3", "n1", own=SURGE))
 
     rollout = rolled(snapshot, _step(snapshot, "second"), _step(snapshot, "third"))
@@ -56,7 +56,7 @@ def test_a_surging_pod_of_a_revision_in_between_goes() -> None:
     assert [why for _, why in _deleted(rollout)] == ["one too many on its node"]
 
 
-def test_a_pod_stays_beside_its_unready_successor_only_while_it_is_ready() -> None:
+def test_old_pod_stays_beside_its_unready_replacement_only_while_it_is_ready() -> None:
     snapshot = cluster(node("n1"), daemon_set("web", "1", "n1", own=SURGE))
 
     rollout = rolled(
@@ -99,7 +99,7 @@ def _on_nodes(count: int, own: Raw | None = None) -> Snapshot:
 
 @pytest.mark.parametrize("min_ready_seconds", [0, 7])
 @pytest.mark.parametrize(("surge", "unavailable"), [(0, 1), (0, "20%"), (1, 0), ("20%", 0)])
-def test_looking_at_changed_nodes_equals_looking_at_all(
+def test_syncing_changed_nodes_equals_syncing_all_nodes(
     surge: int | str,
     unavailable: int | str,
     min_ready_seconds: int,

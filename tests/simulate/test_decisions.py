@@ -60,13 +60,13 @@ def _evicted(preemption: Preemption | None) -> dict[str, list[str]]:
 
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(clusters())
-def test_remembered_decisions_are_the_schedulers_own(snapshot: Snapshot) -> None:
+def test_cached_decisions_equal_those_of_the_scheduler(snapshot: Snapshot) -> None:
     Rollout(checked(), snapshot, [touched(workload(snapshot, "web"))], TIMING).simulate()
 
 
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(clusters(), clusters())
-def test_decisions_can_be_remembered_for_other_runs_and_snapshots(
+def test_decision_cache_can_be_shared_between_runs_and_snapshots(
     one: Snapshot, other: Snapshot
 ) -> None:
     control_plane = checked()

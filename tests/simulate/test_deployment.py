@@ -34,14 +34,14 @@ def _running(rollout: SimulatedRollout) -> list[bool]:
     return [bool(node) for node in places(rollout).values()]
 
 
-def test_without_room_a_surge_waits_and_the_old_pods_stay() -> None:
+def test_surge_pod_waits_and_old_pods_stay_without_free_capacity() -> None:
     rollout = rolled(_snapshot(2, _rolling(1, 0)))
 
     assert _running(rollout).count(True) == 2
     assert len(_running(rollout)) == 3
 
 
-def test_with_room_for_one_more_it_completes() -> None:
+def test_rollout_completes_with_capacity_for_one_more_pod() -> None:
     assert rolled(_snapshot(2, _rolling(1, 0), spare=1)).complete
 
 
@@ -53,7 +53,7 @@ def test_recreate_waits_for_all_old_pods() -> None:
     assert codes == ["stopped", "stopped", "created", "created"]
 
 
-def test_a_replacement_exists_since_the_deletion() -> None:
+def test_replacement_is_created_before_the_old_pod_stops() -> None:
     rollout = rolled(_snapshot(1, _rolling(0, 1)))
     codes = [m.code for m in rollout.events if m.code in ("deleted", "created", "stopped")]
 
@@ -98,7 +98,7 @@ def test_a_daemon_set_skips_tainted_nodes_and_runs_on_cordoned_ones() -> None:
     assert rollout.wanted == 1
 
 
-def test_a_waiting_pod_takes_a_daemons_place() -> None:
+def test_pending_pod_can_take_the_capacity_of_a_daemon_pod() -> None:
     rollout = rolled(cluster(_nodes(1), daemon_set("web", "3", "n0"), pod("hungry", "3")))
 
     assert places(rollout)["hungry"] == "n0"

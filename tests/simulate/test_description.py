@@ -44,7 +44,7 @@ def test_a_rollout_ends_with_the_last_event_of_its_own_pods() -> None:
     assert (run.outcome, run.seconds) == (RolloutOutcome.COMPLETES, 0)
 
 
-def test_a_pod_that_is_too_large_for_all_nodes_waits_for_nobody() -> None:
+def test_pod_too_large_for_all_nodes_is_not_blocked_by_other_pods() -> None:
     snapshot = cluster(node("n1"), pod("waiter", "3"), SET)
     item = workload(snapshot, "web")
 

@@ -77,7 +77,7 @@ def test_a_pod_that_is_not_ready_is_not_healthy(
     assert _status(_stuck(kind, **rule)) == status
 
 
-def test_once_all_are_ready_again_it_allows_what_it_did_before() -> None:
+def test_budget_is_restored_once_all_pods_are_ready() -> None:
     guard = budget("guard", "web", minAvailable=2)
     rollout = rolled(cluster(*THREE, stateful_set("web", "3", "n1", "n2", "n3"), guard))
 
@@ -85,7 +85,7 @@ def test_once_all_are_ready_again_it_allows_what_it_did_before() -> None:
     assert _status(rollout) == (0, 0, 0, STATED)
 
 
-def test_the_size_is_the_controllers_not_the_number_of_pods() -> None:
+def test_expected_pods_come_from_the_controller_not_from_the_pod_count() -> None:
     guard = budget("guard", "web", maxUnavailable=1)
     snapshot = cluster(*THREE, stateful_set("web", "3", "n1", "n2", "n3"), guard)
     larger = with_replicas(workload(snapshot, "web"), 5)
@@ -93,7 +93,7 @@ def test_the_size_is_the_controllers_not_the_number_of_pods() -> None:
     assert _status(rolled(snapshot, larger)) == (3, 4, 5, 0)
 
 
-def test_a_percentage_of_daemon_pods_cannot_be_had() -> None:
+def test_percentage_budget_for_daemon_pods_allows_no_disruption() -> None:
     percent = budget("guard", "web", maxUnavailable="50%")
     number = budget("number", "web", minAvailable=1)
     snapshot = cluster(
@@ -116,7 +116,7 @@ def test_a_budget_of_pods_whose_controller_was_not_read_keeps_its_status() -> No
     assert _status(rolled(snapshot)) == (0, 0, 0, STATED)
 
 
-def test_an_empty_selector_covers_all_and_an_absent_one_nobody() -> None:
+def test_empty_selector_covers_all_pods_and_absent_selector_covers_none() -> None:
     everyone = budget("guard", "web", minAvailable=1)
     everyone["spec"]["selector"] = {}
     nobody = budget("nobody", "web", minAvailable=1)
@@ -134,7 +134,7 @@ def test_an_empty_selector_covers_all_and_an_absent_one_nobody() -> None:
     assert _status(rollout, "nobody") == (0, 0, 0, STATED)
 
 
-def test_preemption_sees_what_the_rollout_has_used_up() -> None:
+def test_preemption_sees_the_budget_that_the_rollout_has_used() -> None:
     """While web-1 is away its budget allows nothing more: the dearer pod is evicted."""
     tier = {"tier": "a"}
     guard = budget("guard", "web", minAvailable=1)

@@ -101,7 +101,7 @@ def test_no_pod_is_lost(snapshot: Snapshot, how: Replacement | None, deletes: bo
     st.lists(st.sampled_from(NODES), min_size=2, max_size=6),
     WAYS,
 )
-def test_with_room_for_one_node_and_budgets_that_allow_one_eviction_it_always_completes(
+def test_drain_completes_with_a_spare_node_and_budgets_that_allow_one_eviction(
     web: list[str], db: list[str], how: Replacement | None
 ) -> None:
     """All pods are of one size, so that free room is never in pieces that are too small."""

@@ -135,7 +135,7 @@ def test_the_same_input_gives_the_same_bytes(snapshot: Snapshot) -> None:
 @pytest.mark.parametrize("kind", ["sts", "dep", "ds"])
 @settings(max_examples=12, deadline=None)
 @given(st.integers(1, 5), st.integers(1, 4), CPUS)
-def test_alone_on_a_cluster_with_room_for_one_more_it_completes(
+def test_rollout_completes_alone_with_capacity_for_one_more_pod(
     kind: str, size: int, count: int, cpu: str
 ) -> None:
     names = [f"n{i}" for i in range(count)]

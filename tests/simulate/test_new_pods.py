@@ -54,30 +54,30 @@ def _extra(snapshot: Snapshot) -> list[str]:
 # Which pods
 
 
-def test_one_more_pod_of_each_workload_that_has_no_room_for_it() -> None:
+def test_new_pod_is_considered_for_each_workload_without_free_capacity() -> None:
     assert _extra(cluster(*CROWDED, FULL)) == [
         "Deployment default/web",
         "StatefulSet default/db",
     ]
 
 
-def test_no_pod_that_has_room_already() -> None:
+def test_new_pod_is_not_considered_if_it_already_fits() -> None:
     assert "Deployment default/web" not in _extra(cluster(*CROWDED))
 
 
-def test_no_pod_that_can_preempt_others_already() -> None:
+def test_new_pod_is_not_considered_if_it_can_already_preempt() -> None:
     above = deployment("web", "1", "n1", priority=10)
 
     assert "Deployment default/web" not in _extra(cluster(*CROWDED[:3], above, FULL))
 
 
-def test_neither_daemon_pods_nor_pods_without_a_controller() -> None:
+def test_new_pods_are_not_considered_for_daemon_sets_or_bare_pods() -> None:
     full = cluster(node("n1"), daemon_set("agent", "1", "n1"), pod("bare", "3", on="n1"))
 
     assert _extra(full) == []
 
 
-def test_no_pod_with_an_unknown_claim() -> None:
+def test_new_pod_is_not_considered_if_its_claim_is_unknown() -> None:
     claim: dict[str, Any] = {
         "volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]
     }
@@ -86,7 +86,7 @@ def test_no_pod_with_an_unknown_claim() -> None:
     assert _extra(full) == []
 
 
-def test_the_highest_priority_comes_first() -> None:
+def test_new_pods_are_ordered_by_highest_priority() -> None:
     low, high = deployment("low", "1", "n1"), deployment("z", "1", "n1", priority=5)
     full = cluster(node("n1", "2"), low, high)
 
@@ -101,7 +101,7 @@ def test_the_highest_priority_comes_first() -> None:
 # What it does
 
 
-def test_a_new_pod_that_takes_the_room_puts_the_rollout_at_risk() -> None:
+def test_new_pod_that_takes_the_freed_capacity_puts_the_rollout_at_risk() -> None:
     report = _report(cluster(*CROWDED, FULL))
 
     assert report.outcome is RolloutOutcome.AT_RISK

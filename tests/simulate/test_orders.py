@@ -84,7 +84,7 @@ def test_a_run_that_never_settles_is_not_checked() -> None:
     assert len(report.worst.timeline) < 200
 
 
-def test_choices_are_fixed_first_and_then_always_the_same() -> None:
+def test_choices_follow_the_given_prefix_and_then_a_fixed_default() -> None:
     choices = Choices(fixed=(1,), last=True)
 
     assert [choices.choose(3) for _ in range(2)] == [1, 2]

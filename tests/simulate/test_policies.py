@@ -44,18 +44,18 @@ def _reserved(rollout: SimulatedRollout) -> list[str]:
 # The deadlock
 
 
-def test_no_new_room_is_needed_and_without_waiting_pods_it_completes() -> None:
+def test_rollout_on_full_nodes_completes_without_pending_pods() -> None:
     assert rolled(cluster(*FULL)).complete
 
 
-def test_the_recreated_pod_stays_pending_once_another_has_taken_its_room() -> None:
+def test_replacement_stays_pending_once_another_pod_has_taken_its_capacity() -> None:
     rollout = rolled(cluster(*FULL, HUNGRY))
 
     assert not rollout.complete
     assert places(rollout) == {"hungry": "n2", "web-0": "n1", "web-1": ""}
 
 
-def test_the_scheduler_sees_room_free_when_the_containers_stop_not_when_the_object_goes() -> None:
+def test_capacity_is_free_when_the_containers_stop_not_when_the_pod_is_removed() -> None:
     codes = _codes(cluster(*FULL, HUNGRY))
     stopped = codes.index(("stopped", "web-1"))
 
@@ -63,13 +63,13 @@ def test_the_scheduler_sees_room_free_when_the_containers_stop_not_when_the_obje
     assert codes[stopped + 1 : stopped + 3] == [("woken", "web-1"), ("bound", "hungry")]
 
 
-def test_only_then_does_the_new_pod_exist() -> None:
+def test_pending_pod_is_bound_before_the_replacement_is_created() -> None:
     codes = _codes(cluster(*FULL, HUNGRY))
 
     assert codes.index(("bound", "hungry")) < codes.index(("created", "web-1"))
 
 
-def test_pods_that_the_freed_room_cannot_help_are_not_retried() -> None:
+def test_pods_that_the_freed_capacity_cannot_help_are_not_retried() -> None:
     astray = pod("astray", "3", nodeSelector={"disk": "ssd"})
 
     assert ("woken", "web-1") not in _codes(cluster(*FULL, astray))
@@ -86,7 +86,7 @@ def test_with_ordered_ready_the_rest_of_the_rollout_waits() -> None:
     ]
 
 
-def test_a_rollback_does_not_help_either() -> None:
+def test_rollback_does_not_resolve_the_deadlock() -> None:
     snapshot = cluster(*FULL, HUNGRY)
     old = workload(snapshot, "web")
 
@@ -119,7 +119,7 @@ def test_a_higher_priority_helps_once_the_new_pod_exists() -> None:
     assert run.evicted == ("default/hungry",)
 
 
-def test_a_deployment_is_not_covered_by_the_proposals() -> None:
+def test_hold_and_reserve_do_not_apply_to_deployments() -> None:
     own = {
         "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
     }
@@ -141,7 +141,7 @@ def test_hold_does_not_move_the_unschedulable_pods_for_an_upgrade() -> None:
     assert rolled(cluster(*FULL, HUNGRY), policy=HOLD).complete
 
 
-def test_hold_wakes_them_for_any_other_deletion() -> None:
+def test_hold_requeues_unschedulable_pods_for_any_other_deletion() -> None:
     snapshot = cluster(*FULL, HUNGRY)
     smaller = with_replicas(workload(snapshot, "web"), 1)
 
@@ -160,7 +160,7 @@ def test_under_hold_a_pod_of_an_upgrade_sorts_before_any_other() -> None:
     assert places(rollout)["late"] == "n2"
 
 
-def test_under_hold_a_pod_that_arrives_in_between_still_takes_the_room() -> None:
+def test_under_hold_a_pod_that_arrives_in_between_still_takes_the_capacity() -> None:
     arrivals = {"default/web-1": _arriving("late", "3")}
 
     rollout = rolled(cluster(*FULL), policy=HOLD, arrivals=arrivals)
@@ -168,7 +168,7 @@ def test_under_hold_a_pod_that_arrives_in_between_still_takes_the_room() -> None
     assert places(rollout) == {"late": "n2", "web-0": "n1", "web-1": ""}
 
 
-def test_under_hold_a_pod_already_in_the_active_queue_still_takes_the_room() -> None:
+def test_under_hold_a_pod_in_the_active_queue_still_takes_the_capacity() -> None:
     # Two pods of another set end first. The end of "a" wakes the waiting pod, which finds too
     # little and backs off for two seconds; the end of "b" wakes it again. It becomes active
     # between the end of web-1 and its successor.
@@ -218,21 +218,21 @@ def test_under_hold_two_sets_upgraded_together_may_swap_places(
 # Proposal 2: reserve
 
 
-def test_reserve_keeps_the_place_and_the_rollout_completes() -> None:
+def test_reserve_keeps_the_capacity_and_the_rollout_completes() -> None:
     rollout = rolled(cluster(*FULL, HUNGRY), policy=RESERVE)
 
     assert rollout.complete
     assert places(rollout) == {"hungry": "", "web-0": "n1", "web-1": "n2"}
 
 
-def test_reserve_others_see_requests_as_still_there() -> None:
+def test_reservation_keeps_the_requests_of_the_old_pod() -> None:
     codes = _codes(cluster(*FULL, HUNGRY), RESERVE)
 
     assert ("woken", "web-1") in codes
     assert ("bound", "hungry") not in codes
 
 
-def test_reserve_others_see_host_ports_as_still_there() -> None:
+def test_reservation_keeps_the_host_ports_of_the_old_pod() -> None:
     port: dict[str, Any] = {"containers": [_with_port("1")]}
     parts = (node("n1"), stateful_set("web", "1", "n1", **port), pod("thief", "1", **port))
 
@@ -240,7 +240,7 @@ def test_reserve_others_see_host_ports_as_still_there() -> None:
     assert places(rolled(cluster(*parts), policy=RESERVE)) == {"thief": "", "web-0": "n1"}
 
 
-def test_reserve_others_see_affinity_as_still_there() -> None:
+def test_reservation_keeps_the_affinity_of_the_old_pod() -> None:
     apart: dict[str, Any] = {
         "affinity": {
             "podAntiAffinity": {
@@ -263,7 +263,7 @@ def test_reserve_others_see_affinity_as_still_there() -> None:
     assert places(rolled(cluster(*parts), policy=RESERVE))["thief"] == ""
 
 
-def test_reserve_counts_only_against_pods_of_at_most_the_old_priority() -> None:
+def test_reservation_counts_only_against_pods_of_at_most_the_old_priority() -> None:
     vip = pod("vip", "3", priority=10, preemptionPolicy="Never")
 
     rollout = rolled(cluster(*FULL, vip), policy=RESERVE)
@@ -271,11 +271,11 @@ def test_reserve_counts_only_against_pods_of_at_most_the_old_priority() -> None:
     assert places(rollout) == {"vip": "n2", "web-0": "n1", "web-1": ""}
 
 
-def test_reserve_the_successor_does_not_see_its_predecessors_reservation() -> None:
+def test_reservation_does_not_block_the_replacement() -> None:
     assert rolled(cluster(*FULL), policy=RESERVE).complete
 
 
-def test_reserve_the_successor_may_choose_a_better_node() -> None:
+def test_replacement_may_choose_a_better_node_than_the_reserved_one() -> None:
     snapshot = cluster(node("n1"), node("n2", "64"), stateful_set("web", "3", "n1"))
 
     rollout = rolled(snapshot, policy=RESERVE)
@@ -284,14 +284,14 @@ def test_reserve_the_successor_may_choose_a_better_node() -> None:
     assert _reserved(rollout) == []
 
 
-def test_reserve_ends_when_the_successor_is_assumed() -> None:
+def test_reservation_ends_when_the_replacement_is_assumed() -> None:
     rollout = rolled(cluster(*FULL, HUNGRY), policy=RESERVE)
 
     assert _reserved(rollout) == []
     assert rollout.world.cluster.nominated == {}
 
 
-def test_reserve_keeps_the_place_of_a_set_that_is_scaled_down_meanwhile() -> None:
+def test_reservation_stays_if_the_set_is_scaled_down_meanwhile() -> None:
     snapshot = cluster(*FULL, HUNGRY)
     # Updated and smaller at once: web-1 is of the old revision when it goes, and never comes back.
     smaller = with_replicas(touched(workload(snapshot, "web")), 1)
@@ -302,7 +302,7 @@ def test_reserve_keeps_the_place_of_a_set_that_is_scaled_down_meanwhile() -> Non
     assert places(rollout) == {"hungry": "", "web-0": "n1"}
 
 
-def test_reserve_holds_the_old_request_so_a_bigger_one_may_not_fit() -> None:
+def test_reservation_has_the_old_request_so_a_bigger_replacement_may_not_fit() -> None:
     snapshot = cluster(
         *FULL, pod("small", "500m"), pod("fill1", "1", on="n1"), pod("fill2", "500m", on="n2")
     )
@@ -316,7 +316,7 @@ def test_reserve_holds_the_old_request_so_a_bigger_one_may_not_fit() -> None:
 # How the scheduler knows
 
 
-def test_a_deletion_is_an_upgrade_where_the_pods_revision_is_not_the_sets_update_revision() -> None:
+def test_deletion_reserves_nothing_if_the_pod_has_the_update_revision() -> None:
     snapshot = cluster(*FULL, HUNGRY)
     smaller = with_replicas(workload(snapshot, "web"), 1)
 
@@ -338,7 +338,7 @@ def test_with_a_partition_at_most_the_pods_above_it_are_at_risk(partition: int) 
     )
 
 
-def test_a_cordon_keeps_the_successor_out_as_well() -> None:
+def test_cordon_also_keeps_the_replacement_off_the_node() -> None:
     cordoned = node("n2")
     cordoned["spec"] = {
         "unschedulable": True,
@@ -349,7 +349,7 @@ def test_a_cordon_keeps_the_successor_out_as_well() -> None:
     assert places(rolled(snapshot)) == {"hungry": "", "web-0": "n1", "web-1": ""}
 
 
-def test_unless_it_tolerates_the_cordon() -> None:
+def test_rollout_completes_if_the_replacement_tolerates_the_cordon() -> None:
     cordoned = node("n2")
     taint = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
     cordoned["spec"] = {"unschedulable": True, "taints": [taint]}
@@ -361,7 +361,7 @@ def test_unless_it_tolerates_the_cordon() -> None:
     assert rolled(snapshot).complete
 
 
-def test_gated_pods_do_not_take_the_room() -> None:
+def test_gated_pods_do_not_take_the_freed_capacity() -> None:
     gated = pod("gated", "3", schedulingGates=[{"name": "example.com/wait"}])
 
     assert rolled(cluster(*FULL, gated)).complete

@@ -33,12 +33,12 @@ def test_the_default_deadline_is_ten_minutes() -> None:
     assert _stuck(None).deadline_exceeded_at == 600
 
 
-def test_the_largest_number_and_a_pause_mean_no_deadline() -> None:
+def test_max_int32_or_a_paused_deployment_has_no_deadline() -> None:
     assert _stuck(2**31 - 1).deadline_exceeded_at is None
     assert _stuck(60, paused=True).deadline_exceeded_at is None
 
 
-def test_a_larger_size_after_a_complete_rollout_is_no_rollout() -> None:
+def test_scaling_up_after_a_complete_rollout_has_no_deadline() -> None:
     snapshot = cluster(*FULL, deployment("web", "2", "n1", "n2", own=_surging(60)))
     item = touched(workload(snapshot, "web"))
 

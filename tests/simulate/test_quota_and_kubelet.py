@@ -31,7 +31,7 @@ def _quota(hard: Raw, **more: Any) -> Raw:
     }
 
 
-def test_a_set_waits_for_its_quota_and_goes_on_when_there_is_room() -> None:
+def test_stateful_set_waits_until_its_quota_allows_the_pod() -> None:
     snapshot = cluster(
         node("n1"), node("n2"), _quota({"requests.cpu": "6"}), stateful_set("web", "3", "n1", "n2")
     )
@@ -43,7 +43,7 @@ def test_a_set_waits_for_its_quota_and_goes_on_when_there_is_room() -> None:
     )
 
 
-def test_a_surge_needs_room_in_the_quota_too() -> None:
+def test_surge_pod_counts_against_the_quota() -> None:
     own = {
         "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     }
@@ -103,7 +103,7 @@ def test_a_kubelet_compares_host_ports_by_address(taken: str, reason: str | None
 
 
 @pytest.mark.parametrize("case", REFUSED)
-def test_a_kubelet_admits(case: str) -> None:
+def test_kubelet_admits_or_rejects_a_pod_with_the_expected_reason(case: str) -> None:
     raw, raw_node, reason = REFUSED[case]
     snapshot = cluster(raw_node, pod("there", "2", on="n1"), raw)
     initial = control_plane(scheduler()).initial_state(snapshot)

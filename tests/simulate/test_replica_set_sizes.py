@@ -142,7 +142,7 @@ def sizes_of(world: World) -> dict[str, int | None]:
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_a_paused_deployment_shares_its_size(name: str) -> None:
+def test_paused_deployment_scales_its_replica_sets_proportionally(name: str) -> None:
     world, item = world_of(CASES[name], paused=True)
 
     deployment.sync(world, item)
@@ -150,7 +150,7 @@ def test_a_paused_deployment_shares_its_size(name: str) -> None:
     assert sizes_of(world) == CASES[name].expected
 
 
-def test_a_resized_deployment_shares_its_size_before_it_rolls_on() -> None:
+def test_resized_deployment_scales_proportionally_before_the_rollout_continues() -> None:
     world, item = world_of(CASES["7 to 10"], paused=False)
 
     deployment.sync(world, item)
@@ -164,7 +164,7 @@ def test_a_resized_deployment_shares_its_size_before_it_rolls_on() -> None:
         }
 
 
-def test_a_replica_set_without_pods_does_not_say_that_the_size_has_changed() -> None:
+def test_empty_replica_set_does_not_trigger_a_scaling_event() -> None:
     """Its annotation is older than the last change: the rollout goes on."""
     case = Case(3, (3, 1), {"v1": 0, "v2": 3, "v3": 0}, {"v1": 0, "v2": 3, "v3": 1})
     world, item = world_of(case, paused=False)
@@ -231,7 +231,7 @@ ROLLING = {
 
 
 @pytest.mark.parametrize("name", ROLLING)
-def test_a_step_of_a_rolling_update(name: str) -> None:
+def test_rolling_update_step_gives_the_expected_sizes(name: str) -> None:
     world, item = world_of(ROLLING[name], paused=False)
 
     deployment.sync(world, item)

@@ -31,13 +31,13 @@ def _fix(report: RolloutReport, code: str) -> Fix:
     return next(fix for fix in report.fixes if fix.edits[0].code == code)
 
 
-def test_what_completes_needs_no_fix() -> None:
+def test_completing_rollout_gets_no_fix() -> None:
     report = _report(cluster(*TWO, SET))
 
     assert (report.policies, report.fixes, report.failed_edits) == ((), (), ())
 
 
-def test_a_priority_evicts_the_thief() -> None:
+def test_higher_priority_fix_evicts_the_competing_pod() -> None:
     owned = pod("hungry", "3", owner=("Job", "hungry"))
     fix = _fix(_report(cluster(*TWO, SET, owned)), "raise-priority")
 
@@ -59,7 +59,7 @@ def test_a_pod_that_nothing_recreates_is_not_evicted() -> None:
     assert "raise-priority" not in {fix.edits[0].code for fix in report.fixes}
 
 
-def test_the_highest_priority_cannot_be_topped() -> None:
+def test_priority_fix_fails_if_a_pending_pod_has_the_maximum_priority() -> None:
     vip = pod("vip", "3", priority=1_000_000_000, preemptionPolicy="Never")
     report = _report(cluster(*TWO, SET, vip))
     failed = {each.codes: each.reason for each in report.failed_edits}
@@ -69,13 +69,13 @@ def test_the_highest_priority_cannot_be_topped() -> None:
     )
 
 
-def test_several_thieves_are_held_back_one_after_the_other() -> None:
+def test_hold_fix_covers_several_competing_pods() -> None:
     report = _report(cluster(*TWO, SET, HUNGRY, pod("peer", "3"), pod("giant", "9")))
 
     assert _fix(report, "hold-pods").edits == (HoldPods(("default/hungry", "default/peer")),)
 
 
-def test_the_smallest_thing_to_scale_down_is_found() -> None:
+def test_scale_down_fix_chooses_the_smallest_workload() -> None:
     web = stateful_set("web", "3", "n1")
     small, large = deployment("small", "500m", "n1", "n1"), deployment("large", "1", "n2", "n2")
     snapshot = cluster(node("n1"), node("n2", "3"), web, small, large)
@@ -89,7 +89,7 @@ def test_the_smallest_thing_to_scale_down_is_found() -> None:
     assert fix.commands == ("kubectl scale deployment/small -n default --replicas=1",)
 
 
-def test_no_workload_is_scaled_down_to_nothing() -> None:
+def test_no_fix_scales_a_workload_to_zero() -> None:
     web, small = stateful_set("web", "3", "n1"), deployment("small", "500m", "n1")
     snapshot = cluster(node("n1", "3500m"), node("n2", "3"), web, small)
     bigger = with_requests(workload(snapshot, "web"), "c", {"cpu": "3500m"})
@@ -104,7 +104,7 @@ def test_no_workload_is_scaled_down_to_nothing() -> None:
     }
 
 
-def test_a_set_gives_up_its_highest_ordinal_whichever_is_in_the_way() -> None:
+def test_scale_down_fix_removes_the_highest_ordinal_of_a_stateful_set() -> None:
     web, small = stateful_set("web", "3", "n1"), stateful_set("small", "500m", "n2", "n1", "n2")
     snapshot = cluster(node("n1", "3500m"), node("n2", "3"), web, small)
     bigger = with_requests(workload(snapshot, "web"), "c", {"cpu": "3500m"})
@@ -132,13 +132,13 @@ def test_two_workloads_are_scaled_down_if_one_is_not_enough() -> None:
     )
 
 
-def test_one_more_node_is_like_the_one_that_was_freed() -> None:
+def test_add_node_fix_copies_the_node_of_the_deleted_pod() -> None:
     fix = _fix(_report(cluster(*TWO, SET, HUNGRY)), "add-node")
 
     assert fix.message == "add one node like n2 (4 cpu, 16Gi)"
 
 
-def test_a_deployment_may_delete_a_pod_first() -> None:
+def test_strategy_fix_lets_a_deployment_delete_a_pod_first() -> None:
     own = {
         "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     }
@@ -152,7 +152,7 @@ def test_a_deployment_may_delete_a_pod_first() -> None:
     ]
 
 
-def test_a_pod_that_was_stuck_before_may_be_deleted() -> None:
+def test_fix_deletes_a_pod_that_was_already_stuck() -> None:
     item, stuck = stateful_set("web", "3", "n1")
     stuck["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
     fix = _fix(_report(cluster(node("n1"), item, stuck)), "recreate-pods")
@@ -160,7 +160,7 @@ def test_a_pod_that_was_stuck_before_may_be_deleted() -> None:
     assert fix.commands == ("kubectl delete pod -n default web-0",)
 
 
-def test_a_canary_that_comes_back_helps_only_in_part() -> None:
+def test_partition_fix_is_reported_as_incomplete() -> None:
     """The room that the second pod frees goes to another one."""
     snapshot = cluster(
         node("n1", "3", labels={"pool": "a"}),

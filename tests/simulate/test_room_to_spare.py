@@ -39,7 +39,7 @@ def _outcome(snapshot: Snapshot, name: str = "web") -> RolloutOutcome:
 
 @conditional_law(examples=60)
 @given(clusters())
-def test_what_is_proved_completes_in_every_order(snapshot: Snapshot) -> None:
+def test_proved_rollout_completes_in_every_order(snapshot: Snapshot) -> None:
     assume(_proved(snapshot))
 
     assert _outcome(snapshot) is RolloutOutcome.COMPLETES
@@ -47,7 +47,7 @@ def test_what_is_proved_completes_in_every_order(snapshot: Snapshot) -> None:
 
 @conditional_law(examples=60)
 @given(crowded())
-def test_what_is_proved_completes_with_any_new_pod(snapshot: Snapshot) -> None:
+def test_proved_rollout_completes_with_any_new_pod(snapshot: Snapshot) -> None:
     assume(_proved(snapshot, "db"))
 
     assert _outcome(snapshot, "db") is RolloutOutcome.COMPLETES
@@ -56,17 +56,17 @@ def test_what_is_proved_completes_with_any_new_pod(snapshot: Snapshot) -> None:
 TWO = (node("n1"), node("n2"))
 
 
-def test_a_rollout_is_proved_if_no_other_pod_fits_its_room() -> None:
+def test_rollout_is_proved_if_no_other_pod_fits_the_freed_capacity() -> None:
     assert _proved(cluster(*TWO, stateful_set("web", "3", "n1", "n2")))
     assert _proved(cluster(*TWO, daemon_set("web", "3", "n1", "n2")))
     assert _proved(cluster(*TWO, stateful_set("web", "3", "n1"), pod("giant", "8")))
 
 
-def test_not_if_a_waiting_pod_would_fit() -> None:
+def test_rollout_is_not_proved_if_a_pending_pod_would_fit() -> None:
     assert not _proved(cluster(*TWO, stateful_set("web", "3", "n1", "n2"), pod("hungry", "3")))
 
 
-def test_not_if_a_waiting_pod_fits_the_room_of_several_pods() -> None:
+def test_rollout_is_not_proved_if_a_pending_pod_fits_after_several_deletions() -> None:
     """Replacements go elsewhere one by one, until n1 has enough room for the waiting pod."""
     spacious = (node("n1"), node("n2", "2500m"), node("n3", "2"))
     snapshot = cluster(
@@ -76,7 +76,7 @@ def test_not_if_a_waiting_pod_fits_the_room_of_several_pods() -> None:
     assert not _proved(snapshot)
 
 
-def test_a_surge_needs_room_for_one_more_pod() -> None:
+def test_surging_rollout_is_proved_only_with_capacity_for_one_more_pod() -> None:
     own = {
         "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     }
@@ -85,7 +85,7 @@ def test_a_surge_needs_room_for_one_more_pod() -> None:
     assert _proved(cluster(*TWO, deployment("web", "3", "n1", own=own)))
 
 
-def test_not_if_a_new_pod_would_fit() -> None:
+def test_rollout_is_not_proved_if_a_new_pod_would_fit() -> None:
     full = pod("full", "1", on="n2")
     parts = (*TWO, stateful_set("web", "3", "n1", "n2"), full)
 
@@ -104,7 +104,7 @@ def test_a_waiting_pod_with_affinity_is_harmless_if_the_nodes_are_too_small_for_
 _TERM = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": "web"}}}
 
 
-def test_not_if_a_waiting_pod_could_repel_the_replacement_from_its_zone() -> None:
+def test_rollout_is_not_proved_if_a_pending_pod_could_repel_the_replacement() -> None:
     """It is too large for n1, but gets n2 while web-0 is gone, and then repels its replacement."""
     zone = {"zone": "z"}
     term = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "web"}}}
@@ -121,7 +121,7 @@ def test_not_if_a_waiting_pod_could_repel_the_replacement_from_its_zone() -> Non
     assert _outcome(snapshot) is RolloutOutcome.DEADLOCK
 
 
-def test_not_if_a_pod_that_is_evicted_elsewhere_could_take_the_room() -> None:
+def test_rollout_is_not_proved_if_a_pod_evicted_elsewhere_could_take_the_capacity() -> None:
     """The important pod takes n2, and the pod that it evicts there takes the room of web-0."""
     web = stateful_set("web", "2500m", "n1", priority=10, preemptionPolicy="Never")
     snapshot = cluster(

@@ -61,7 +61,7 @@ def test_volcano_places_the_pods_of_its_workloads() -> None:
     )
 
 
-def test_a_cluster_without_room_stops_the_rollout() -> None:
+def test_rollout_under_volcano_deadlocks_without_free_capacity() -> None:
     found = report(node("a", "3"), deployment("web", "1600m", "a", **VOLCANO))
 
     assert found.outcome is RolloutOutcome.DEADLOCK
@@ -69,14 +69,14 @@ def test_a_cluster_without_room_stops_the_rollout() -> None:
     assert found.policies == ()
 
 
-def test_a_waiting_gang_may_take_the_room_before_the_replacement_exists() -> None:
+def test_waiting_gang_may_take_the_capacity_before_the_replacement_exists() -> None:
     found = report(node("a", "2"), stateful_set("web", "2", "a", **VOLCANO), gang("train", "2"))
 
     assert found.outcome is RolloutOutcome.AT_RISK
     assert [thief.pod for thief in found.worst.thieves] == ["default/train"]
 
 
-def test_for_ordinary_workloads_pods_that_wait_for_volcano_are_only_named() -> None:
+def test_rollout_under_kube_scheduler_names_pending_volcano_pods_without_simulating_them() -> None:
     found = report(node("a", "2"), stateful_set("web", "2", "a"), gang("train", "2"))
 
     assert found.outcome is RolloutOutcome.COMPLETES
@@ -93,7 +93,7 @@ tiers:
 """
 
 
-def test_successors_that_evict_each_other_for_ever_end_the_run() -> None:
+def test_simulation_ends_if_replacements_evict_each_other_forever() -> None:
     """This happens where the fixes are tried."""
     kube = set_up()
     preempting = VolcanoScheduler(parse_text(PREEMPTING))

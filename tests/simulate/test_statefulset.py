@@ -49,7 +49,7 @@ def test_pods_are_replaced_one_by_one_from_the_highest_ordinal_down() -> None:
     ]
 
 
-def test_parallel_updates_one_by_one_as_well_where_the_gate_is_off() -> None:
+def test_parallel_set_updates_one_pod_at_a_time_if_the_gate_is_off() -> None:
     assert _told(rolled(_snapshot(2, PARALLEL)), "deleted", "ready") == [
         "deleted 1",
         "ready 1",
@@ -85,7 +85,7 @@ def test_a_partition_counts_from_the_first_ordinal() -> None:
     assert "partition 1 keeps ordinals below 6" in rollout.held_by
 
 
-def test_scaling_down_goes_before_updating_and_from_the_top() -> None:
+def test_scale_down_precedes_the_update_and_starts_at_the_highest_ordinal() -> None:
     snapshot = _snapshot(3)
     item = with_replicas(touched(workload(snapshot, "web")), 1)
 
@@ -101,7 +101,7 @@ def test_moving_the_ordinals_creates_the_high_ones_first() -> None:
     assert _told(rolled(snapshot, moved), "created", "deleted") == ["created 2", "deleted 0"]
 
 
-def test_a_pod_of_the_set_that_is_not_ready_before_stops_everything_in_order() -> None:
+def test_unready_pod_blocks_the_update_of_an_ordered_set() -> None:
     rollout = rolled(
         cluster(node("n0"), node("n1"), stateful_set("web", "3", "", "n1"), pod("f", "4", on="n0"))
     )
@@ -147,7 +147,7 @@ TWO_AT_ONCE = {
 
 
 @pytest.mark.parametrize("case", TWO_AT_ONCE)
-def test_max_unavailable_by_version_and_gate(case: str) -> None:
+def test_max_unavailable_depends_on_version_and_gate(case: str) -> None:
     gates, own, version, deleted = TWO_AT_ONCE[case]
     snapshot = _snapshot(3, {**own, **_rolling(maxUnavailable=2)})
 
@@ -157,7 +157,7 @@ def test_max_unavailable_by_version_and_gate(case: str) -> None:
     assert [f"deleted {m.pod.key[-1]}" for m in at_once] == deleted
 
 
-def test_with_the_gate_in_order_two_go_at_once_and_come_back_ascending() -> None:
+def test_ordered_set_with_max_unavailable_deletes_two_pods_and_recreates_them_ascending() -> None:
     rollout = rolled(_snapshot(3, _rolling(maxUnavailable=2)), gates=GATE)
 
     assert _told(rollout, "deleted", "created", "ready")[:6] == [
@@ -179,7 +179,7 @@ def test_with_the_gate_in_order_two_go_at_once_and_come_back_ascending() -> None
         ({}, "1.37", True),
     ],
 )
-def test_a_broken_pod_of_the_old_revision_in_a_parallel_set(
+def test_broken_old_pod_blocks_a_parallel_set_with_the_gate_before_1_37(
     gates: dict[str, bool], version: str, done: bool
 ) -> None:
     item, broken = stateful_set("web", "3", "n0", own=PARALLEL)
@@ -190,7 +190,7 @@ def test_a_broken_pod_of_the_old_revision_in_a_parallel_set(
     assert rollout.complete is done
 
 
-def test_broken_old_pods_go_first_from_the_top_and_the_rest_of_the_limit_follows() -> None:
+def test_broken_old_pods_are_deleted_first_and_count_towards_max_unavailable() -> None:
     own = {**PARALLEL, **_rolling(maxUnavailable=3)}
     names = [f"n{i}" for i in range(4)]
     item, *pods = stateful_set("web", "3", *names, own=own)
@@ -204,7 +204,7 @@ def test_broken_old_pods_go_first_from_the_top_and_the_rest_of_the_limit_follows
     assert rollout.complete
 
 
-def test_claims_are_used_again() -> None:
+def test_replacement_reuses_the_claims_of_its_ordinal() -> None:
     own: Raw = {
         "volumeClaimTemplates": [
             {"metadata": {"name": "data"}, "spec": {"storageClassName": "local"}}
@@ -233,7 +233,7 @@ def test_claims_are_used_again() -> None:
     assert places(rollout)["web-0"] in ("n0", "n1")
 
 
-def test_what_is_not_played_is_said() -> None:
+def test_unmodelled_update_strategy_is_not_checked() -> None:
     recreate = rolled(_snapshot(1, {"updateStrategy": {"type": "Recreate"}}))
 
     assert recreate.world.not_checked == {

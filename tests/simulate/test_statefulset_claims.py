@@ -133,7 +133,9 @@ AFTER_SCALING_TO_1: dict[str, tuple[Snapshot, list[str]]] = {
 @pytest.mark.parametrize(
     ("snapshot", "expected"), AFTER_SCALING_TO_1.values(), ids=AFTER_SCALING_TO_1
 )
-def test_scaled_down(snapshot: Snapshot, expected: list[str]) -> None:
+def test_scale_down_deletes_claims_by_the_retention_policy(
+    snapshot: Snapshot, expected: list[str]
+) -> None:
     rollout = rolled(snapshot, of_size(snapshot, 1))
 
     assert left(rollout) == expected
@@ -147,7 +149,7 @@ def test_a_rollout_keeps_claims() -> None:
     assert (rollout.complete, left(rollout)) == (True, ["0", "1", "2"])
 
 
-def test_scaled_up_again_the_pod_gets_a_new_claim_and_volume() -> None:
+def test_pod_gets_a_new_claim_and_volume_after_scaling_up_again() -> None:
     snapshot = three(SCALED)
     rollout = rolled(snapshot, of_size(snapshot, 2), of_size(snapshot, 3))
     claims = rollout.world.snapshot.all(PersistentVolumeClaim)
@@ -157,7 +159,7 @@ def test_scaled_up_again_the_pod_gets_a_new_claim_and_volume() -> None:
     assert claims["default/data-web-2"].spec.volume_name == "provisioned-default-data-web-2"
 
 
-def test_an_ordered_set_that_waits_for_a_pod_gives_no_claim_away() -> None:
+def test_ordered_set_that_waits_for_a_pod_deletes_no_claim() -> None:
     """web-2 is evicted by someone else while the set waits for web-0: its claim stays."""
     hungry = pod("hungry", "1", priority=10)
     snapshot = three(SCALED, cpu="3", unready=["web-0"], more=[hungry])
@@ -168,7 +170,9 @@ def test_an_ordered_set_that_waits_for_a_pod_gives_no_claim_away() -> None:
 
 
 @pytest.mark.parametrize(("own", "owners"), [(PARALLEL, []), ({}, ["web-2"])])
-def test_wanted_again_while_it_still_stops(own: Raw, owners: list[str]) -> None:
+def test_scale_up_while_a_pod_terminates_keeps_its_claim_only_in_a_parallel_set(
+    own: Raw, owners: list[str]
+) -> None:
     """Only a parallel set looks at a pod that is being deleted, and takes its claim back."""
     unreachable = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}
     snapshot = three(SCALED, own=own, last_on="n1", more=[tainted("n1", unreachable)])
@@ -178,7 +182,7 @@ def test_wanted_again_while_it_still_stops(own: Raw, owners: list[str]) -> None:
     assert [owner.name for owner in found.metadata.owner_references] == owners
 
 
-def test_a_claim_that_another_pod_uses_is_not_decided() -> None:
+def test_deletion_of_a_claim_that_another_pod_uses_is_not_checked() -> None:
     volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data-web-2"}}
     reader = pod("reader", "1", on="n0", volumes=[volume])
     snapshot = three(SCALED, more=[reader])

@@ -34,7 +34,7 @@ def _web(*strangers: Raw) -> Snapshot:
     return cluster(nodes, deployment("web", "3", "n1", "n2", "n3", own=ONE_BY_ONE), *strangers)
 
 
-def test_the_pod_goes_first_whose_room_a_waiting_pod_can_use() -> None:
+def test_worst_order_first_deletes_the_pod_whose_capacity_a_pending_pod_can_use() -> None:
     snapshot = _web(pod("picky", "3", **PICKY))
 
     worst, best = _played(snapshot, Choices()), _played(snapshot, Choices(last=True))
@@ -43,7 +43,7 @@ def test_the_pod_goes_first_whose_room_a_waiting_pod_can_use() -> None:
     assert _first_deleted(best) == "default/web-old-0"
 
 
-def test_there_is_no_choice_if_all_rooms_serve_the_same_pods() -> None:
+def test_deletion_order_is_not_varied_if_it_frees_capacity_for_the_same_pods() -> None:
     snapshot = _web(pod("huge", "6", **PICKY))
     choices = Choices()
 
@@ -64,7 +64,7 @@ def test_the_order_of_equal_pods_can_decide_whether_a_rollout_stops() -> None:
     assert (explored.worst.succeeds, explored.runs > 1) == (False, True)
 
 
-def test_of_nearly_equal_ages_the_lower_uid_goes_first() -> None:
+def test_lower_uid_is_deleted_first_among_pods_of_nearly_equal_age() -> None:
     parts = deployment("web", "3", "n1", "n2", "n3", own=ONE_BY_ONE)
     for number, raw in enumerate(parts[2:]):
         since = f"2026-03-01T08:00:0{number}Z"

@@ -42,7 +42,7 @@ def test_a_field_that_is_not_listed_cannot_be_saved(monkeypatch: pytest.MonkeyPa
         Rewriter({})(pod())
 
 
-def test_an_object_inside_another_is_cut_down_too() -> None:
+def test_allow_list_also_applies_to_a_nested_object() -> None:
     annotations = {"contact": "alice", "kubernetes.io/config.mirror": "5f4dcc3b"}
     template = {"metadata": {"labels": {"app": "db"}, "annotations": annotations}}
     revision = msgspec.convert({"data": {"spec": {"template": template}}}, ControllerRevision)

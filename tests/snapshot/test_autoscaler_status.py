@@ -49,7 +49,7 @@ def test_only_sizes_and_health_are_kept(case: str) -> None:
     assert read_status(kept) == read_status(data)
 
 
-def test_the_group_in_backoff() -> None:
+def test_status_of_a_group_in_backoff_is_read() -> None:
     status = read_status({"status": REPORTED})
 
     assert status is not None
@@ -70,7 +70,7 @@ def test_the_group_in_backoff() -> None:
         ("eks-coworkers-1", ""),
     ],
 )
-def test_names_that_clouds_give(cloud: str, group: str) -> None:
+def test_nodes_are_matched_to_the_group_names_of_each_cloud(cloud: str, group: str) -> None:
     nodes = [
         node(name, labels={"kops.k8s.io/instancegroup": name, "topology.kubernetes.io/zone": "a"})
         for name in ("workers", "workers-gpu")
@@ -110,7 +110,7 @@ def test_a_redacted_group_without_nodes_has_no_name_of_the_cloud() -> None:
     assert "secret" not in group
 
 
-def test_node_pools_keep_what_decides() -> None:
+def test_node_pools_keep_only_fields_that_affect_scheduling() -> None:
     raw = {
         "metadata": {"name": "secret-team", "annotations": {"owner": "hunter2"}},
         "spec": {

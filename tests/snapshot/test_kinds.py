@@ -39,7 +39,9 @@ SERVED: dict[tuple[str, str], type[Object] | None] = {
 
 
 @pytest.mark.parametrize(("names", "expected"), SERVED.items(), ids=map("/".join, SERVED))
-def test_the_group_decides(names: tuple[str, str], expected: type[Object] | None) -> None:
+def test_kind_is_identified_by_its_api_group(
+    names: tuple[str, str], expected: type[Object] | None
+) -> None:
     served = kinds.kind_of(*names)
 
     assert (served and served.type) == expected
@@ -67,7 +69,9 @@ WORDS: dict[str, type[Object] | None] = {
 
 
 @pytest.mark.parametrize(("word", "expected"), WORDS.items())
-def test_names_that_kubectl_accepts(word: str, expected: type[Object] | None) -> None:
+def test_kind_is_found_by_the_names_that_kubectl_accepts(
+    word: str, expected: type[Object] | None
+) -> None:
     named = kinds.find_kind(word)
 
     assert (named and named.type) == expected
@@ -83,7 +87,7 @@ NAMES: dict[str, tuple[type[Object], str]] = {
 
 
 @pytest.mark.parametrize(("text", "expected"), NAMES.items())
-def test_object_names(text: str, expected: tuple[type[Object], str]) -> None:
+def test_object_name_is_parsed(text: str, expected: tuple[type[Object], str]) -> None:
     assert kinds.parse_object_name(text, "team") == expected
 
 
@@ -99,7 +103,7 @@ REFUSED = {
 
 
 @pytest.mark.parametrize(("text", "expected"), REFUSED.items())
-def test_refused_object_names(text: str, expected: tuple[str, str]) -> None:
+def test_invalid_object_name_is_a_usage_error(text: str, expected: tuple[str, str]) -> None:
     with pytest.raises(KschedxError) as refused:
         kinds.parse_object_name(text)
 

@@ -30,7 +30,7 @@ def test_an_old_pod_that_is_not_ready_is_deleted_too(shop):
     assert shop.rules(workload("StatefulSet", "db", 2, "2", own=ON_DELETE)) == []
 
 
-def test_several_workloads_are_a_list(shop):
+def test_several_changed_workloads_are_listed_with_their_outcomes(shop):
     shop.has(stored(db("1"), HELM), stored(db("1", name="cache"), HELM))
     arguments = ("simulate-upgrade", "--to", "new.yaml", "-o", "json")
 
@@ -49,7 +49,7 @@ def test_several_workloads_are_a_list(shop):
         ({"minReplicaCount": 2}, {"autoscaling.keda.sh/paused-replicas": "1"}, []),
     ],
 )
-def test_the_minimum_of_keda(shop, spec, annotations, rules):
+def test_check_uses_the_minimum_replicas_of_keda(shop, spec, annotations, rules):
     shop.has()
     spec = {"scaleTargetRef": {"kind": "StatefulSet", "name": "db"}, **spec}
     scaler = document(
@@ -67,7 +67,7 @@ def test_the_minimum_of_keda(shop, spec, annotations, rules):
         ({"minAvailable": 1}, []),
     ],
 )
-def test_a_budget_that_selects_the_pods_of_a_job(shop, limit, rules):
+def test_budget_that_selects_the_pods_of_a_job_is_checked(shop, limit, rules):
     shop.has(budget("all", "setup", **limit))
     assert shop.rules(job()) == rules
 
@@ -95,7 +95,7 @@ def test_only_custom_resources_that_make_pods_are_listed(shop):
     )
 
 
-def test_nothing_makes_the_first_line_say_no_problems(shop):
+def test_headline_never_says_no_problems_if_an_object_is_not_checked(shop):
     shop.has()
     larger = DATABASE.replace("3", "5")
 
@@ -110,7 +110,7 @@ def test_nothing_makes_the_first_line_say_no_problems(shop):
 
 @pytest.mark.parametrize("command", [("check",), ("simulate-upgrade", "--to")])
 @pytest.mark.parametrize(("level", "code"), [("error", 0), ("not-checked", 1), ("never", 0)])
-def test_fail_on_not_checked(shop, command, level, code):
+def test_fail_on_not_checked_sets_the_exit_code(shop, command, level, code):
     shop.has(stored(db(), HELM))
     arguments = (*command, "new.yaml", "--fail-on", level)
 
@@ -119,7 +119,7 @@ def test_fail_on_not_checked(shop, command, level, code):
 
 
 @pytest.mark.parametrize(("level", "code"), [("error", 0), ("not-checked", 1)])
-def test_a_drain_that_is_not_checked(shop, level, code):
+def test_fail_on_sets_the_exit_code_of_a_drain_that_is_not_checked(shop, level, code):
     unread = running("db-0", "1", "a", ("StatefulSet", "db"), schedulerName="other")
     shop.has(workload("StatefulSet", "db", 1, "1", schedulerName="other"), unread)
 
@@ -152,7 +152,7 @@ def test_a_drain_that_is_not_checked(shop, level, code):
         ),
     ],
 )
-def test_the_command_that_renders_it(shop, group, kind, spec, command):
+def test_unrendered_input_gets_the_command_that_renders_it(shop, group, kind, spec, command):
     shop.has()
     manifest = document(f"{group}/v1", kind, PROD, spec=spec)
 

@@ -14,7 +14,7 @@ MAX_NOT_CHECKED = 0.05
 
 
 @pytest.mark.slow
-def test_no_false_pass_and_no_false_error(tmp_path):
+def test_check_has_no_false_pass_and_no_false_error_on_recorded_upgrades(tmp_path):
     records = [json.loads(line) for line in gzip.decompress(FILE.read_bytes()).splitlines()]
     verdicts = [
         (record["seed"], how, verdict(record, report))

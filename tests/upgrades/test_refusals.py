@@ -25,7 +25,7 @@ def claims(size="1Gi", metadata=None, **spec):
         (claims(metadata={"annotations": {"backup": "daily"}}), REFUSED),
     ],
 )
-def test_any_change_of_a_claim_template(shop, saved, new, rules):
+def test_any_change_of_a_claim_template_is_rejected(shop, saved, new, rules):
     shop.has(claims(), saved=saved)
 
     assert shop.rules(new, base=claims()) == rules
@@ -50,7 +50,7 @@ def rolling(**limits):
         document("scheduling.k8s.io/v1", "PriorityClass", {"name": "high"}, value=2) + db("1"),
     ],
 )
-def test_their_kin(shop, new):
+def test_change_of_another_immutable_field_is_rejected(shop, new):
     shop.has(document("scheduling.k8s.io/v1", "PriorityClass", {"name": "high"}, value=1))
 
     assert shop.rules(new) == REFUSED
@@ -60,7 +60,9 @@ def test_their_kin(shop, new):
     ("operation", "rules"), [("Apply", REFUSED), ("Update", []), (None, ["not-checked"])]
 )
 @pytest.mark.parametrize("null", [{}, {"rollingUpdate": None}])
-def test_recreate_beside_a_default(shop, operation, rules, null):
+def test_recreate_strategy_can_conflict_with_a_defaulted_rolling_update(
+    shop, operation, rules, null
+):
     old = workload("Deployment", "web", 0, "1")
     owners = managed(old, "helm", operation) if operation else {}
     strategy = {"strategy": rolling(maxSurge="25%", maxUnavailable="25%")}
@@ -74,7 +76,7 @@ def test_recreate_beside_a_default(shop, operation, rules, null):
 @pytest.mark.parametrize(
     ("manager", "rules"), [("helm", ["field-conflict"]), ("argocd-controller", [])]
 )
-def test_a_field_that_somebody_else_has_set(shop, saved, manager, rules):
+def test_field_owned_by_another_manager_can_conflict(shop, saved, manager, rules):
     scaled = workload("StatefulSet", "db", 2, "1")
     shop.has(stored(db("1"), managed(db("1"), manager, "Apply", {"replicas": 1})), saved=saved)
 
@@ -121,7 +123,7 @@ FLUX_FORCE = {"kustomize.toolkit.fluxcd.io/force": "enabled"}
         (HELM, job(serviceAccountName="other"), REFUSED),
     ],
 )
-def test_a_job_that_exists(shop, marks, new, rules):
+def test_existing_job_is_checked_for_immutable_changes(shop, marks, new, rules):
     shop.has(stored(job(), marks))
 
     assert shop.rules(new) == rules
@@ -145,21 +147,21 @@ def test_force_and_replace_recreate_a_workload(shop):
         (argo_cd(), "post-install", ["not-created"]),
     ],
 )
-def test_a_hook_that_its_delete_policy_keeps(shop, marks, event, rules):
+def test_hook_kept_by_its_delete_policy_is_checked_as_existing(shop, marks, event, rules):
     hook = {"helm.sh/hook": event, "helm.sh/hook-delete-policy": "hook-failed"}
     shop.has(stored(db(), marks), stored(job(annotations=hook)))
 
     assert shop.rules(db() + job(annotations=hook, image="app:2")) == rules
 
 
-def test_the_base_does_not_excuse_a_hook(shop):
+def test_unschedulable_hook_is_reported_even_if_the_base_has_it(shop):
     shop.has(stored(db(), HELM))
     both = db() + job("2", {"helm.sh/hook": "pre-upgrade"})
 
     assert shop.rules(both, base=both) == ["unschedulable"]
 
 
-def test_a_hook_after_the_rollouts_gets_what_they_free(shop):
+def test_post_upgrade_hook_can_use_the_capacity_that_rollouts_free(shop):
     shop.has(stored(db(), HELM))
 
     assert shop.rules(db("1") + job("2", {"helm.sh/hook": "post-upgrade"})) == []

@@ -29,7 +29,7 @@ either_way = pytest.mark.parametrize("saved", [False, True], ids=["dump", "snaps
         ({"labels": {"app.kubernetes.io/managed-by": "Helm"}}, ["not-checked"]),
     ],
 )
-def test_a_field_goes_if_it_was_applied(shop, saved, marks, rules):
+def test_omitted_field_is_removed_if_it_was_applied_before(shop, saved, marks, rules):
     shop.has(stored(PINNED, marks), saved=saved)
     outcomes = {"rollout-deadlock": "deadlock", "not-checked": "not-checked"}
 
@@ -38,7 +38,7 @@ def test_a_field_goes_if_it_was_applied(shop, saved, marks, rules):
 
 
 @either_way
-def test_the_base_says_what_was_applied(shop, saved):
+def test_base_shows_which_fields_were_applied_before(shop, saved):
     shop.has(stored(PINNED), saved=saved)
 
     assert shop.rules(FREE, base=PINNED) == []
@@ -110,7 +110,9 @@ RENAMED = db(name="store")
         ([], [], ["not-checked"]),
     ],
 )
-def test_a_workload_that_only_the_base_has(shop, saved, marks, options, rules):
+def test_deletion_of_a_workload_that_only_the_base_has_depends_on_the_deliverer(
+    shop, saved, marks, options, rules
+):
     shop.has(stored(db(), *marks), saved=saved)
     outcome = {"unschedulable": "deadlock", "not-checked": "not-checked"}
 
@@ -142,7 +144,7 @@ def test_a_passing_check_names_what_it_deletes(shop):
 
 
 @pytest.mark.parametrize("smaller", [db("1"), workload("StatefulSet", "db", 0, "3")])
-def test_a_new_workload_gets_what_another_one_frees(shop, smaller):
+def test_new_workload_can_use_the_capacity_that_another_one_frees(shop, smaller):
     shop.has(stored(db(), HELM))
 
     assert shop.rules(smaller + RENAMED) == []
@@ -159,7 +161,7 @@ def test_helm_owns_a_selector_as_a_whole(shop, saved, selector):
     assert shop.rules(db(nodeSelector=selector)) == []
 
 
-def test_a_workload_that_is_newer_than_the_snapshot(shop):
+def test_workload_newer_than_the_snapshot_is_checked_on_top_of_the_base(shop):
     shop.has(saved=True)
     old, new = (workload("Deployment", "web", 1, "3", image=f"app:{n}") for n in (1, 2))
 
@@ -168,7 +170,7 @@ def test_a_workload_that_is_newer_than_the_snapshot(shop):
     assert shop.rules(db(own={"serviceName": "new"}), base=db()) == ["immutable-field"]
 
 
-def test_a_quota_of_the_same_release(shop):
+def test_quota_in_the_same_release_is_considered(shop):
     metadata = {"name": "cpu", "namespace": "prod", **HELM}
     quota = document("v1", "ResourceQuota", metadata, spec={"hard": {"requests.cpu": "1"}})
     shop.has(stored(db("1"), HELM), quota)

@@ -16,7 +16,7 @@ FOLDER = Path(__file__).parents[1] / "fixtures" / "upgrades"
 
 
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.toml")), ids=lambda path: path.stem)
-def test_the_answer_is_the_truth(path, monkeypatch, capsys):
+def test_answer_matches_the_reported_outcome(path, monkeypatch, capsys):
     case = tomllib.loads(path.read_text())
     monkeypatch.chdir(FOLDER)
 

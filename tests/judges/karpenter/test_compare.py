@@ -64,18 +64,18 @@ DIFFERENT: Final[dict[str, tuple[Object, str]]] = {
 
 
 @pytest.mark.parametrize("outcome", SAME.values(), ids=SAME)
-def test_equal(outcome: Object) -> None:
+def test_equivalent_verdicts_have_no_differences(outcome: Object) -> None:
     assert list(differences(VERDICT, VERDICT | {"outcomes": [outcome]})) == []
 
 
 @pytest.mark.parametrize(("outcome", "field"), DIFFERENT.values(), ids=DIFFERENT)
-def test_different(outcome: Object, field: str) -> None:
+def test_changed_field_is_reported_as_a_difference(outcome: Object, field: str) -> None:
     found = differences(VERDICT, VERDICT | {"outcomes": [outcome]})
 
     assert [name for name, _, _ in found] == [field]
 
 
-def test_what_all_runs_share_is_compared_too() -> None:
+def test_fields_common_to_all_runs_are_compared() -> None:
     got = {"id": "c", "nodePools": ["spot"], "rejected": {"default/y": "no"}, "outcomes": [OUTCOME]}
 
     assert [name for name, _, _ in differences(VERDICT, got)] == ["nodePools", "rejected"]

@@ -13,7 +13,7 @@ RECORDED: Final = Path(__file__).parents[2] / "fixtures" / "conformance" / "karp
 
 
 @pytest.mark.parametrize("family", FAMILIES)
-def test_recorded_cases_are_those_of_their_seed(family: str) -> None:
+def test_generator_reproduces_the_recorded_cases_from_their_seed(family: str) -> None:
     for recorded in lines(str(RECORDED / f"{family}.cases.jsonl.gz")):
         own_family, seed, number = recorded["id"].split("/")
 

@@ -91,12 +91,12 @@ def _changed(change: Object) -> Object:
 
 
 @pytest.mark.parametrize("change", SAME.values(), ids=SAME)
-def test_equal(change: Object) -> None:
+def test_equivalent_verdicts_have_no_differences(change: Object) -> None:
     assert list(differences(CASE, VERDICT, _changed(change))) == []
 
 
 @pytest.mark.parametrize(("change", "field"), DIFFERENT.values(), ids=DIFFERENT)
-def test_different(change: Object, field: str) -> None:
+def test_changed_field_is_reported_as_a_difference(change: Object, field: str) -> None:
     assert [found for found, _, _ in differences(CASE, VERDICT, _changed(change))] == [field]
 
 

@@ -31,7 +31,7 @@ PROGRAMS: Final = {
 @pytest.mark.parametrize(
     "family", [each for each in FAMILIES | DEVICE_FAMILIES if each != "devices"]
 )
-def test_recorded_cases_are_those_of_seed_a(family: str) -> None:
+def test_generator_reproduces_the_recorded_cases_from_seed_a(family: str) -> None:
     with gzip.open(RECORDED / f"{family.replace('/', '-')}.cases.jsonl.gz", "rt") as file:
         recorded = [json.loads(line) for _, line in zip(range(FIRST), file, strict=False)]
 
@@ -54,7 +54,7 @@ def _startless_or_equal(objects: list[Object], node: str) -> tuple[int, int]:
 
 
 @pytest.mark.parametrize("family", _ORDERED)
-def test_victims_have_one_order(family: str) -> None:
+def test_generated_victims_have_no_ties(family: str) -> None:
     for case in cases(family, _ORDERED[family], "order", FIRST):
         nodes = [each["metadata"]["name"] for each in case["objects"] if each["kind"] == "Node"]
         for node in nodes:
@@ -71,7 +71,7 @@ def test_no_two_programs_share_a_family() -> None:
 
 @pytest.mark.parametrize("program", PROGRAMS)
 @pytest.mark.parametrize("as_module", [False, True])
-def test_same_seed_same_bytes(program: str, as_module: bool) -> None:
+def test_same_seed_gives_the_same_bytes(program: str, as_module: bool) -> None:
     family = next(iter(PROGRAMS[program]))
     command = (
         ["-m", f"tests.judges.kube_scheduler.{program}"]

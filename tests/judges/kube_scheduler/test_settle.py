@@ -34,20 +34,22 @@ def _cases(count: int) -> tuple[list[Object], list[Object], list[Object]]:
 
 
 @pytest.mark.parametrize(("said", "count"), [(["n0", "n1"], 2), (["n0"], 0)])
-def test_asked_until_it_agrees(tmp_path: Path, said: list[str], count: int) -> None:
+def test_verdict_is_replaced_if_a_repeated_run_agrees_with_the_replay(
+    tmp_path: Path, said: list[str], count: int
+) -> None:
     cases, want, got = _cases(2)
 
     assert settled(_oracle(tmp_path, *said), cases, want, got) == count
     assert [verdict["selected"] for verdict in want] == [["n1"] if count else ["n0"]] * 2
 
 
-def test_too_many_differences_are_nothing_to_settle(tmp_path: Path) -> None:
+def test_scheduler_is_not_asked_again_if_too_many_cases_differ(tmp_path: Path) -> None:
     cases, want, got = _cases(MOST + 1)
 
     assert settled(_oracle(tmp_path, "n1"), cases, want, got) == 0
 
 
-def test_a_case_without_a_verdict_stays_open(tmp_path: Path) -> None:
+def test_case_without_a_replayed_verdict_is_not_settled(tmp_path: Path) -> None:
     cases, want, _ = _cases(1)
 
     assert settled(_oracle(tmp_path, "n1"), cases, want, []) == 0

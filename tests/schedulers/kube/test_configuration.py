@@ -19,7 +19,7 @@ def configuration(**fields: Any) -> dict[str, Any]:
     return {"apiVersion": API_VERSION, "kind": KIND, **fields}
 
 
-def test_nothing_configured_is_one_default_profile() -> None:
+def test_empty_configuration_has_one_default_profile() -> None:
     assert parse_configuration(configuration()) == Configuration((ProfileSpec(),), ())
 
 
@@ -103,7 +103,7 @@ UNREADABLE = {
 
 
 @pytest.mark.parametrize(("value", "message"), UNREADABLE.values(), ids=UNREADABLE)
-def test_what_cannot_be_read_is_named_with_its_place(value: object, message: str) -> None:
+def test_invalid_value_is_an_error_with_its_path(value: object, message: str) -> None:
     with pytest.raises(KschedxError) as error:
         parse_configuration(value)
 
@@ -209,10 +209,10 @@ ACCEPTED: dict[str, dict[str, Any]] = {
 
 
 @pytest.mark.parametrize(("configuration", "paths"), REFUSED.values(), ids=REFUSED)
-def test_refused(configuration: dict[str, Any], paths: list[str]) -> None:
+def test_unknown_fields_are_listed_by_path(configuration: dict[str, Any], paths: list[str]) -> None:
     assert [field.path for field in unknown_fields(configuration)] == paths
 
 
 @pytest.mark.parametrize("configuration", ACCEPTED.values(), ids=ACCEPTED)
-def test_accepted(configuration: dict[str, Any]) -> None:
+def test_valid_configuration_has_no_unknown_fields(configuration: dict[str, Any]) -> None:
     assert list(unknown_fields(configuration)) == []

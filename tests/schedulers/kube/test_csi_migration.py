@@ -62,7 +62,7 @@ HANDLES: dict[str, tuple[dict[str, Any], dict[str, str], InTreePlugin, str]] = {
 
 
 @pytest.mark.parametrize("case", HANDLES)
-def test_handles(case: str) -> None:
+def test_persistent_volume_is_translated_to_plugin_and_handle(case: str) -> None:
     source, labels, plugin, handle = HANDLES[case]
     persistent = volume(spec=source, labels=labels)
 
@@ -70,7 +70,7 @@ def test_handles(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", [case for case in HANDLES if not HANDLES[case][1]])
-def test_inline_handles(case: str) -> None:
+def test_inline_volume_is_translated_to_plugin_and_handle(case: str) -> None:
     source, _, plugin, handle = HANDLES[case]
     inline = msgspec.convert({"name": "v", **source}, Volume)
 
@@ -92,7 +92,7 @@ ERRORS = {
 
 
 @pytest.mark.parametrize("text", ERRORS)
-def test_volumes_that_upstream_cannot_translate(text: str) -> None:
+def test_untranslatable_volume_gives_the_upstream_error(text: str) -> None:
     source, labels = ERRORS[text]
 
     with pytest.raises(TranslationError) as error:
@@ -153,7 +153,7 @@ AFFINITIES: dict[str, tuple[InTreePlugin, Places | None, dict[str, str], list[st
 
 
 @pytest.mark.parametrize("case", AFFINITIES)
-def test_node_affinity(case: str) -> None:
+def test_node_affinity_of_a_volume_is_translated(case: str) -> None:
     plugin, places, labels, expected = AFFINITIES[case]
     terms = driver_affinity(volume(places=places, labels=labels), plugin)
 
@@ -161,13 +161,13 @@ def test_node_affinity(case: str) -> None:
 
 
 @pytest.mark.parametrize("minor", [30, 35, 36, 37])
-def test_limits_count_ebs_with_every_csi_node(minor: int) -> None:
+def test_ebs_counts_as_csi_on_every_node_with_a_csi_node(minor: int) -> None:
     assert counts_as_csi(EBS, csi_node(), Release(minor))
     assert not counts_as_csi(EBS, None, Release(minor))
 
 
 @pytest.mark.parametrize("plugin", [EBS, PORTWORX])
-def test_binding_goes_by_the_annotation(plugin: InTreePlugin) -> None:
+def test_volume_binding_reads_migration_from_the_csi_node_annotation(plugin: InTreePlugin) -> None:
     annotated = csi_node(migrated=["kubernetes.io/cinder", plugin.name])
 
     assert migrated_on(plugin, annotated, Release(37))
@@ -175,7 +175,7 @@ def test_binding_goes_by_the_annotation(plugin: InTreePlugin) -> None:
     assert not migrated_on(plugin, None, Release(37))
 
 
-def test_portworx_moves_from_1_31_on() -> None:
+def test_portworx_is_migrated_from_1_31() -> None:
     annotated = csi_node(migrated=[PORTWORX.name])
 
     assert not migrated_on(PORTWORX, annotated, Release(30))

@@ -8,13 +8,13 @@ from tests.builders import cluster, node, pod, pod_view
 
 
 @pytest.mark.parametrize("minor", range(OLDEST, NEWEST + 1))
-def test_a_version_that_was_never_compared_says_so(minor: int) -> None:
+def test_scheduler_name_marks_an_untested_version(minor: int) -> None:
     mark = " (replay not tested)" if minor < 34 else ""
 
     assert KubeScheduler(Release(minor, 2)).name == f"kube-scheduler 1.{minor}.2{mark}"
 
 
-def test_a_version_that_another_one_stands_in_for_is_named() -> None:
+def test_scheduler_name_shows_a_substituted_version() -> None:
     assert KubeScheduler(parse_release("v1.41.2")).name == (
         "kube-scheduler 1.38 in place of 1.41.2 (replay not tested)"
     )
@@ -32,7 +32,7 @@ def test_a_version_that_another_one_stands_in_for_is_named() -> None:
         ),
     ],
 )
-def test_a_pinned_pod_is_told_about_the_other_nodes(
+def test_message_for_a_pinned_pod_counts_the_other_nodes(
     version: str, reasons: str, nominated: str
 ) -> None:
     """From 1.32 on; the plugin that rejects the nominated node is listed there, too."""

@@ -73,7 +73,7 @@ def remembered_and_fresh(scheduler: KubeScheduler, steps: list[Step]) -> tuple[l
 
 
 @pytest.mark.parametrize("steps", CASES.values(), ids=CASES)
-def test_nothing_outdated_is_remembered(steps: list[Step]) -> None:
+def test_cached_decisions_equal_fresh_ones_after_changes(steps: list[Step]) -> None:
     remembered, fresh = remembered_and_fresh(KubeScheduler(RELEASE), steps)
 
     assert remembered == fresh

@@ -22,7 +22,7 @@ def dry_run(waiting: PodView, *uids: str, version: str) -> Preemption:
     return preemption
 
 
-def test_equally_important_pods_are_named_as_open_until_1_37() -> None:
+def test_choice_among_equal_victims_is_reported_as_open_until_1_37() -> None:
     waiting = pod_view(requests={"cpu": "1"}, priority=1)
 
     (candidate,) = dry_run(waiting, "2", "1", "4", "3", version="1.37").candidates.values()
@@ -31,7 +31,7 @@ def test_equally_important_pods_are_named_as_open_until_1_37() -> None:
     assert [other.name for other in candidate.equals] == ["a", "b", "c"]
 
 
-def test_from_1_38_the_last_uid_goes() -> None:
+def test_victim_with_the_last_uid_is_chosen_from_1_38() -> None:
     waiting = pod_view(requests={"cpu": "1"}, priority=1)
 
     (candidate,) = dry_run(waiting, "2", "1", "4", "3", version="1.38").candidates.values()
@@ -40,7 +40,7 @@ def test_from_1_38_the_last_uid_goes() -> None:
     assert candidate.equals == ()
 
 
-def test_nobody_is_said_to_be_evicted_for_a_pod_that_another_rule_may_reject() -> None:
+def test_no_node_is_nominated_if_an_unchecked_rule_may_reject_the_pod() -> None:
     profile = {"plugins": {"filter": {"enabled": [{"name": "Coscheduling"}]}}}
     configuration = parse_configuration(
         {"apiVersion": API_VERSION, "kind": KIND, "profiles": [profile]}

@@ -131,7 +131,7 @@ ALL_POINTS = {
 }
 
 
-def test_what_is_not_replayed_has_its_extension_points() -> None:
+def test_unmodelled_plugin_keeps_its_extension_points() -> None:
     own = {"enabled": [{"name": "Own"}]}
 
     assert profile(score=own, permit=own).unknown == {"Own": {"score", "permit"}}
@@ -141,7 +141,7 @@ def test_what_is_not_replayed_has_its_extension_points() -> None:
     ).unknown == {"Own": ALL_POINTS - {"filter", "score"}}
 
 
-def test_another_order_of_the_queue_counts_in_play_only() -> None:
+def test_custom_queue_sort_plugin_matters_only_in_simulations() -> None:
     sort = {"disabled": [{"name": "PrioritySort"}], "enabled": [{"name": "Own"}]}
     built = profile(queueSort=sort)
 
@@ -149,7 +149,7 @@ def test_another_order_of_the_queue_counts_in_play_only() -> None:
     assert built.not_modelled_in_play == ("Own",)
 
 
-def test_who_binds_has_no_say() -> None:
+def test_custom_bind_plugins_are_ignored() -> None:
     own = {"enabled": [{"name": "Own"}]}
 
     assert profile(bind=own, postBind=own).unknown == {}
@@ -170,6 +170,6 @@ def test_post_filters_follow_the_profile() -> None:
         {"minCandidateNodesPercentage": 0, "minCandidateNodesAbsolute": 0},
     ],
 )
-def test_arguments_of_preemption_that_kube_scheduler_rejects(args: dict[str, Any]) -> None:
+def test_invalid_preemption_arguments_are_an_error(args: dict[str, Any]) -> None:
     with pytest.raises(KschedxError, match="arguments of DefaultPreemption"):
         build_profile(ProfileSpec(args={"DefaultPreemption": args}), Release(35))

@@ -40,7 +40,7 @@ def _freed() -> PodEvent:
     return PodEvent(Change.DELETED, _view("gone", node="n1"))
 
 
-def test_higher_priority_goes_first_then_who_came_first() -> None:
+def test_pods_are_popped_by_priority_then_by_arrival() -> None:
     queue = _queue()
     for name, priority, now in (("a", 0, 0), ("b", 10, 1), ("c", 0, 2), ("d", 10, 3)):
         queue.add(_view(name, priority), now)
@@ -136,7 +136,7 @@ def test_after_five_minutes_a_pod_is_tried_without_an_event() -> None:
     assert _popped(queue, 330) == ["a"]
 
 
-def test_no_flush_is_due_where_nothing_has_changed_since() -> None:
+def test_no_flush_is_scheduled_if_nothing_has_changed() -> None:
     queue = _queue()
     _failed(queue, _view("a"), 5)
 

@@ -173,7 +173,7 @@ DELETED = {
 
 
 @pytest.mark.parametrize("case", DELETED)
-def test_a_pod_that_is_gone_wakes(case: str) -> None:
+def test_pod_deletion_requeues_the_pods_that_it_may_help(case: str) -> None:
     plugin, waiting, gone, version, woken = DELETED[case]
     event = PodEvent(Change.DELETED, _view("gone", node="n1", **gone))
 
@@ -191,7 +191,7 @@ ADDED = {
 
 
 @pytest.mark.parametrize("case", ADDED)
-def test_a_pod_that_is_bound_wakes(case: str) -> None:
+def test_pod_binding_requeues_the_pods_that_it_may_help(case: str) -> None:
     plugin, spec, woken = ADDED[case]
     event = PodEvent(Change.ADDED, _view("new", node="n1", labels=WEB))
 
@@ -200,7 +200,7 @@ def test_a_pod_that_is_bound_wakes(case: str) -> None:
     assert found == (plugin if woken else None)
 
 
-def test_one_plugin_that_wants_it_is_enough() -> None:
+def test_hint_of_one_plugin_is_enough_to_requeue() -> None:
     event = PodEvent(Change.DELETED, _view("gone", node="n1"))
     rejected_by = ["NodeAffinity", "NodeResourcesFit"]
 

@@ -16,14 +16,16 @@ LINE = UtilizationShape(((20, 100), (50, 99), (80, 0)))
     ("utilization", "score"),
     [(0, 100), (20, 100), (21, 100), (49, 100), (50, 99), (51, 96), (65, 50), (80, 0), (100, 0)],
 )
-def test_a_broken_line_rounds_towards_its_left_point(utilization: int, score: int) -> None:
+def test_piecewise_linear_score_rounds_towards_its_left_point(utilization: int, score: int) -> None:
     assert LINE.at(utilization) == score
 
 
 @pytest.mark.parametrize(
     ("requested", "capacity", "score"), [(1, 5, 100), (1, 0, 0), (6, 5, 0), (5, 5, 0), (0, 5, 100)]
 )
-def test_of_a_capacity(requested: int, capacity: int, score: int) -> None:
+def test_score_is_computed_from_request_and_capacity(
+    requested: int, capacity: int, score: int
+) -> None:
     assert LINE.of(requested, capacity) == score
 
 
@@ -52,6 +54,6 @@ def test_scores_stay_between_their_neighbours(
 @pytest.mark.parametrize(
     "points", [[], [(0, 0), (0, 1)], [(50, 0), (10, 1)], [(0, 11)], [(101, 0)], [(-1, 0)]]
 )
-def test_shapes_that_the_scheduler_refuses(points: list[tuple[int, int]]) -> None:
+def test_invalid_utilization_shape_is_an_error(points: list[tuple[int, int]]) -> None:
     with pytest.raises(KschedxError):
         utilization_shape("X", [UtilizationShapePoint(u, s) for u, s in points])

@@ -21,5 +21,7 @@ from kschedx.schedulers.kube.scoring import nodes_sought
         (10000, None, 500),
     ],
 )
-def test_nodes_sought(nodes: int, percentage: int | None, sought: int) -> None:
+def test_number_of_nodes_to_find_follows_the_percentage(
+    nodes: int, percentage: int | None, sought: int
+) -> None:
     assert nodes_sought(nodes, percentage) == sought

@@ -317,7 +317,7 @@ TEXTS: list[tuple[Cause, str, str]] = [
     TEXTS,
     ids=[f"{cause.code} in {version}" for cause, version, _ in TEXTS],
 )
-def test_text_of_a_cause(cause: Cause, version: str, text: str) -> None:
+def test_cause_has_the_upstream_text_of_the_version(cause: Cause, version: str, text: str) -> None:
     assert text_of(cause, parse_release(version)) == text
 
 

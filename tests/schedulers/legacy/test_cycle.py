@@ -89,7 +89,7 @@ def test_an_error_after_a_rejection_counts_if_all_predicates_are_checked() -> No
 @pytest.mark.parametrize(
     "predicates", [None, [{"name": "GeneralPredicates"}], [{"name": "PodFitsResources"}]], ids=str
 )
-def test_resources_that_the_scheduler_leaves_to_an_extender(predicates: object) -> None:
+def test_resources_managed_by_an_extender_can_be_ignored(predicates: object) -> None:
     managed = [{"name": "example.com/a", "ignoredByScheduler": True}, {"name": "example.com/b"}]
     policy = {
         "predicates": predicates,

@@ -27,7 +27,7 @@ def predicates(*entries: dict[str, Any]) -> list[str]:
     return [p.name for p in parse_policy(policy(predicates=list(entries))).predicates]
 
 
-def test_what_a_policy_leaves_out_has_its_default() -> None:
+def test_omitted_policy_fields_have_defaults() -> None:
     assert parse_policy(policy()) == Policy()
     assert parse_policy(policy(predicates=None, priorities=None, extenders=None)) == Policy()
 
@@ -40,7 +40,7 @@ def test_predicates_keep_upstreams_order_and_the_mandatory_one_is_added() -> Non
     assert predicates() == ["CheckNodeCondition"]
 
 
-def test_predicates_with_arguments() -> None:
+def test_predicates_with_arguments_are_parsed() -> None:
     shelves = {"serviceAffinity": {"labels": ["shelf"]}}
     retiring = {"labelsPresence": {"labels": ["retiring"]}}
     parsed = parse_policy(
@@ -65,7 +65,7 @@ def test_a_predicate_whose_name_has_no_place_in_the_order_never_runs() -> None:
     assert predicates(*named) == ["CheckNodeCondition"]
 
 
-def test_priorities_with_weights_and_arguments() -> None:
+def test_priorities_with_weights_and_arguments_are_parsed() -> None:
     shape = [{"utilization": 0, "score": 0}, {"utilization": 100, "score": 10}]
     ratio = {"requestedToCapacityRatioArguments": {"shape": shape}}
     parsed = parse_policy(
@@ -93,14 +93,14 @@ def test_priorities_with_weights_and_arguments() -> None:
     ]
 
 
-def test_the_weight_of_required_affinity() -> None:
+def test_hard_pod_affinity_weight_is_read() -> None:
     parsed = parse_policy(policy(hardPodAffinitySymmetricWeight=7))
 
     assert [entry.name for entry in parsed.priorities] == [e.name for e in DEFAULT_PRIORITIES]
     assert InterPodAffinity(7) in [entry.priority for entry in parsed.priorities]
 
 
-def test_extenders_are_read_in_any_case() -> None:
+def test_extender_fields_are_case_insensitive() -> None:
     managed = [{"Name": "example.com/a", "ignoredByScheduler": True}, {"name": "example.com/b"}]
     hook = {
         "urlPrefix": "http://x",
@@ -205,7 +205,7 @@ REFUSED = {
 
 
 @pytest.mark.parametrize(("value", "message"), REFUSED.values(), ids=REFUSED)
-def test_what_the_scheduler_refuses_is_an_error(value: object, message: str) -> None:
+def test_invalid_policy_is_an_error(value: object, message: str) -> None:
     with pytest.raises(KschedxError) as error:
         parse_policy(value, "policy.json")
 
@@ -213,7 +213,7 @@ def test_what_the_scheduler_refuses_is_an_error(value: object, message: str) -> 
     assert error.value.hint
 
 
-def test_near_names_are_offered() -> None:
+def test_error_suggests_similar_names() -> None:
     with pytest.raises(KschedxError) as error:
         parse_policy(policy(predicates=[{"name": "PodFitsResource"}]))
 

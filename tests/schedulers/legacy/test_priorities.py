@@ -77,7 +77,9 @@ HALF = {"cpu": "2", "memory": "4Gi"}
         ),
     ],
 )
-def test_usage_with_the_pod_on_the_node(rule: Priority, expected: dict[str, int]) -> None:
+def test_resource_priorities_include_the_requests_of_the_pod(
+    rule: Priority, expected: dict[str, int]
+) -> None:
     nodes = node("free"), node("full"), node("none", allocatable={"cpu": "0", "memory": "0"})
 
     assert rated(rule, pod(requests=HALF), *nodes, pod("a", requests=HALF, node="full")) == expected
@@ -105,7 +107,7 @@ def test_a_service_or_controller_spreads_over_nodes_and_zones() -> None:
     assert set(rated(SelectorSpread(), waiting, *nodes, *running).values()) == {10}
 
 
-def test_zones_are_those_of_the_old_labels() -> None:
+def test_selector_spread_uses_the_old_zone_labels() -> None:
     labels = {"app": "web"}
     new = "topology.kubernetes.io/zone"
     nodes = node("a1", labels={new: "a"}), node("a2", labels={new: "a"})
@@ -116,7 +118,7 @@ def test_zones_are_those_of_the_old_labels() -> None:
     ) == {"a1": 0, "a2": 10}  # fmt: skip
 
 
-def test_pods_that_leave_are_not_spread_over() -> None:
+def test_selector_spread_ignores_terminating_pods() -> None:
     leaving = pod(
         "p",
         labels={"app": "web"},
@@ -184,7 +186,7 @@ def _requiring(app: str) -> dict[str, Any]:
         ),
     ],
 )
-def test_pods_near_each_other(
+def test_inter_pod_affinity_scores_nodes_by_their_pods(
     waiting: dict[str, Any], running: dict[str, Any], expected: dict[str, int]
 ) -> None:
     nodes = node("a", labels={ZONE: "a"}), node("b", labels={ZONE: "b"})
@@ -232,7 +234,7 @@ def test_soft_taints_cost_points() -> None:
     ("size", "expected"),
     [(23 * MB - 1, 0), (23 * MB, 1), (500 * MB, 5), (1000 * MB - 1, 10), (1000 * MB, 10)],
 )
-def test_images_on_the_node(size: int, expected: int) -> None:
+def test_image_locality_scores_nodes_by_their_images(size: int, expected: int) -> None:
     image = {"names": ["web:latest"], "sizeBytes": size}
     waiting = pod(spec={"containers": [{"name": "main", "image": "web"}]})
 
@@ -256,7 +258,7 @@ def _avoiding(annotation: str) -> Node:
         pytest.param(None, "ReplicaSet", 10, id="unreadable"),
     ],
 )
-def test_nodes_that_a_controller_should_avoid(
+def test_prefer_avoid_pods_lowers_the_score_for_the_named_controller(
     annotation: dict[str, str] | None, kind: str, expected: int
 ) -> None:
     entry = {"podSignature": {"podController": annotation}}
@@ -268,12 +270,12 @@ def test_nodes_that_a_controller_should_avoid(
     }
 
 
-def test_a_label_whatever_its_value() -> None:
+def test_node_label_priority_scores_the_presence_of_a_label() -> None:
     nodes = node("has", labels={"gpu": ""}), node("lacks")
 
     assert rated(NodeLabel("gpu", presence=True), pod(), *nodes) == {"has": 10, "lacks": 0}
     assert rated(NodeLabel("gpu", presence=False), pod(), *nodes) == {"has": 0, "lacks": 10}
 
 
-def test_all_nodes_are_equal() -> None:
+def test_equal_priority_gives_every_node_the_same_score() -> None:
     assert rated(Equal(), pod(), node("n1"), node("n2")) == {"n1": 1, "n2": 1}

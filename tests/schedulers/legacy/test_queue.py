@@ -37,7 +37,7 @@ def _failed(queue: LegacyQueue, view: PodView, now: Fraction | int) -> None:
     queue.fail(entry, view, frozenset({"MatchNodeSelector"}), now)
 
 
-def test_higher_priority_goes_first_then_who_waited_longest() -> None:
+def test_pods_are_popped_by_priority_then_by_waiting_time() -> None:
     queue = LegacyQueue()
     for name, priority, now in (("a", 0, 0), ("b", 10, 1), ("c", 0, 2), ("d", 10, 3)):
         queue.add(pod_view(name, priority=priority), now)
@@ -73,7 +73,7 @@ def test_a_deletion_wakes_every_pod_whatever_rejected_it_and_at_once() -> None:
         pytest.param("prod", "db", [], id="namespaceSelector counts for nothing"),
     ],
 )
-def test_a_new_neighbour_wakes_those_that_must_be_near_it(
+def test_added_pod_requeues_the_pods_with_affinity_to_it(
     namespace: str, app: str, woken: list[str]
 ) -> None:
     queue = LegacyQueue()

@@ -79,7 +79,7 @@ def test_only_fields_that_are_set_are_named(spec: dict[str, Any], fields: list[s
     assert list(unknown_fields(pod(spec=spec))) == fields
 
 
-def test_every_answer_names_them() -> None:
+def test_every_answer_names_the_ignored_fields() -> None:
     spec = {"topologySpreadConstraints": SPREAD, "schedulingGates": [{"name": "g"}]}
     held = snapshot(node("a"), node("b"), pod(spec=spec))
     ignored = "kube-scheduler 1.11 ignores spec.schedulingGates, spec.topologySpreadConstraints"
@@ -94,7 +94,7 @@ def test_every_answer_names_them() -> None:
     assert ignored in every
 
 
-def test_a_rollout_names_them() -> None:
+def test_rollout_names_the_ignored_fields() -> None:
     own = stateful_set("web", "1", "n1", topologySpreadConstraints=SPREAD)
     held = cluster(simulated_node("n1"), *own)
     report = simulate_upgrade(held, [touched(workload_in(held, "web"))], SETUP)
@@ -102,7 +102,7 @@ def test_a_rollout_names_them() -> None:
     assert "kube-scheduler 1.11 ignores spec.topologySpreadConstraints" in report.assumptions
 
 
-def test_check_names_them() -> None:
+def test_check_names_the_ignored_fields() -> None:
     new = manifests(workload("Deployment", "x", 1, "1", topologySpreadConstraints=SPREAD))
     (finding,) = check(snapshot(node("a"), node("b")), ManifestChange(new), SETUP).findings
 

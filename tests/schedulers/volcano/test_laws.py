@@ -85,7 +85,7 @@ def played(objects: list[Object], shares: str) -> Session:
 
 @LAWS
 @given(clusters(), SHARES)
-def test_no_node_gets_more_than_it_holds(objects: list[Object], shares: str) -> None:
+def test_no_node_is_overcommitted(objects: list[Object], shares: str) -> None:
     session = played(objects, shares)
 
     for host in session.nodes.values():
@@ -112,7 +112,7 @@ def test_no_gang_starts_below_its_minimum(objects: list[Object], shares: str) ->
 
 @conditional_law(examples=40)
 @given(clusters(), SHARES)
-def test_no_queue_gets_beyond_its_capability(objects: list[Object], shares: str) -> None:
+def test_no_queue_exceeds_its_capability(objects: list[Object], shares: str) -> None:
     session = played(objects, shares)
     grown = {
         task.job.queue
@@ -136,7 +136,7 @@ class Forgetful(Memory):
 
 @LAWS
 @given(clusters(), SHARES)
-def test_what_is_remembered_changes_nothing(objects: list[Object], shares: str) -> None:
+def test_cache_does_not_change_the_decisions(objects: list[Object], shares: str) -> None:
     session = played(objects, shares)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("kschedx.schedulers.volcano.world.Memory", Forgetful)

@@ -37,7 +37,7 @@ CASES = {
 
 
 @pytest.mark.parametrize(("objects", "configuration", "name"), CASES.values(), ids=CASES)
-def test_it_is_named(objects: list[Object], configuration: str, name: str) -> None:
+def test_unmodelled_feature_is_named(objects: list[Object], configuration: str, name: str) -> None:
     scheduler = VolcanoScheduler(parse_text(configuration))
     batch = scheduler.batch(cluster_of([node("n1"), queue("q"), *objects]))
 

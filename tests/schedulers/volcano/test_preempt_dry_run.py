@@ -46,7 +46,7 @@ def test_a_pod_without_start_time_counts_as_the_latest() -> None:
     assert evicted(["4"], node("n1"), node("n2"), *pods) == ["a-worker-0"]
 
 
-def test_it_does_not_hide_an_older_victim_on_its_node() -> None:
+def test_pod_without_start_time_does_not_hide_an_older_victim_on_its_node() -> None:
     first = running("a", "n1", ("2", 0, LATE), ("2", 0, LATE))
     second = running("b", "n2", ("2", 0, None), ("2", 0, EARLY))
     assert evicted(["4"], node("n1"), node("n2"), *first, *second) == ["a-worker-0", "a-worker-1"]

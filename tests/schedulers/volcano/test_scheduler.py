@@ -10,7 +10,7 @@ from tests.schedulers.volcano.objects import gang, node, queue
 TWO_GANGS = [queue("q"), *gang("one", "1"), *gang("two", "1")]
 
 
-def test_it_tells_how_far_it_is() -> None:
+def test_session_reports_its_progress() -> None:
     told: list[tuple[str, int, int]] = []
     VolcanoScheduler(Configuration()).batch(
         cluster_of([node("n1"), *TWO_GANGS]), lambda *progress: told.append(progress)
@@ -20,7 +20,7 @@ def test_it_tells_how_far_it_is() -> None:
     assert told == each_action * 2
 
 
-def test_one_of_equal_nodes_is_a_draw() -> None:
+def test_choice_among_equal_nodes_is_marked_as_random() -> None:
     scheduler = VolcanoScheduler(Configuration())
 
     assert scheduler.batch(cluster_of([node("n1"), node("n2"), *TWO_GANGS])).by_chance

@@ -65,11 +65,11 @@ def test_a_stored_pod_is_unchanged() -> None:
     assert the_pod(snapshot).spec.priority is None
 
 
-def test_default_tolerations() -> None:
+def test_new_pod_gets_the_default_tolerations() -> None:
     assert the_pod(admitted(pod())).spec.tolerations == WAITS
 
 
-def test_phases() -> None:
+def test_new_pod_is_pending_unless_it_has_a_phase() -> None:
     running = made(Pod, "p", metadata={"namespace": "default"}, status={"phase": "Running"})
 
     assert the_pod(admitted(pod())).status.phase == "Pending"
@@ -100,7 +100,7 @@ PRIORITIES: dict[
 @pytest.mark.parametrize(
     ("spec", "classes", "expected"), PRIORITIES.values(), ids=PRIORITIES.keys()
 )
-def test_priority(
+def test_new_pod_gets_its_priority_from_its_class(
     spec: dict[str, Any],
     classes: tuple[Object, ...],
     expected: tuple[int | None, str, str | None],
@@ -110,7 +110,7 @@ def test_priority(
     assert (given.priority, given.priority_class_name, given.preemption_policy) == expected
 
 
-def test_runtime_class() -> None:
+def test_runtime_class_adds_overhead_selector_and_tolerations() -> None:
     wanted = pod(runtimeClassName="kata", nodeSelector={"disk": "ssd"})
     given = the_pod(admitted(wanted, KATA)).spec
 
@@ -181,11 +181,13 @@ REMARKS: dict[str, tuple[Object, tuple[Object, ...], bool, str]] = {
 @pytest.mark.parametrize(
     ("wanted", "others", "complete", "remark"), REMARKS.values(), ids=REMARKS.keys()
 )
-def test_notes(wanted: Object, others: tuple[Object, ...], complete: bool, remark: str) -> None:
+def test_pod_that_the_server_would_reject_gets_a_note(
+    wanted: Object, others: tuple[Object, ...], complete: bool, remark: str
+) -> None:
     assert admitted(wanted, *others, complete=complete).notes == (f"Pod default/p: {remark}",)
 
 
-def test_limit_ranges_by_name_and_only_of_the_namespace() -> None:
+def test_limit_ranges_of_the_namespace_apply_in_name_order() -> None:
     def limits(name: str, namespace: str, **item: Any) -> Object:
         return made(
             LimitRange,
@@ -277,7 +279,9 @@ CLASSES: dict[str, tuple[Object, tuple[Object, ...], str | None]] = {
 
 
 @pytest.mark.parametrize(("wanted", "classes", "expected"), CLASSES.values(), ids=CLASSES.keys())
-def test_storage_class(wanted: Object, classes: tuple[Object, ...], expected: str | None) -> None:
+def test_new_claim_gets_the_default_storage_class(
+    wanted: Object, classes: tuple[Object, ...], expected: str | None
+) -> None:
     (given,) = admitted(wanted, *classes).all(PersistentVolumeClaim).values()
 
     assert given.spec.storage_class_name == expected

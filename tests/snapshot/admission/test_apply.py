@@ -46,7 +46,7 @@ def _stored(value: dict[str, Any]) -> dict[str, Any]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("how", ["apply", "create", "server"])
-def test_as_kubectl_does_it(how: str) -> None:
+def test_apply_gives_the_same_object_as_kubectl(how: str) -> None:
     """`create`: without a last-applied configuration; `server`: with --server-side."""
     release = Release()
     different = []

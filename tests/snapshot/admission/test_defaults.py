@@ -214,7 +214,7 @@ CASES: dict[str, tuple[type[Object], Any, Any]] = {
 
 
 @pytest.mark.parametrize(("kind", "raw", "expected"), CASES.values(), ids=CASES.keys())
-def test_defaults(kind: type[Object], raw: Any, expected: Any) -> None:
+def test_object_gets_the_server_defaults(kind: type[Object], raw: Any, expected: Any) -> None:
     assert defaulted(msgspec.convert(raw, kind), RELEASE) == msgspec.convert(expected, kind)
 
 
@@ -243,7 +243,7 @@ def test_a_complete_pod_is_not_copied() -> None:
 
 
 @pytest.mark.parametrize(("minor", "derived"), {33: False, 34: True, 36: True, 37: False}.items())
-def test_pod_level_requests_by_version(minor: int, derived: bool) -> None:
+def test_pod_level_requests_are_derived_by_version(minor: int, derived: bool) -> None:
     """1.37 derives them when a pod is created, not whenever it is read."""
     pod = msgspec.convert({"spec": {"resources": {"limits": {"cpu": "2"}}}}, Pod)
     resources = defaulted(pod, Release(minor)).spec.resources

@@ -69,5 +69,7 @@ CASES: dict[str, tuple[int, Any, Any]] = {
 
 
 @pytest.mark.parametrize(("minor", "spec", "expected"), CASES.values(), ids=CASES.keys())
-def test_label_keys(minor: int, spec: Any, expected: Any) -> None:
+def test_match_label_keys_are_merged_into_selectors_by_version(
+    minor: int, spec: Any, expected: Any
+) -> None:
     assert with_label_keys(pod(spec), Release(minor)) == pod(expected)

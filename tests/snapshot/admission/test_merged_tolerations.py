@@ -41,7 +41,9 @@ CASES: dict[str, tuple[list[Any], list[Any], list[Any]]] = {
 
 
 @pytest.mark.parametrize(("first", "second", "expected"), CASES.values(), ids=CASES.keys())
-def test_merged(first: list[Any], second: list[Any], expected: list[Any]) -> None:
+def test_tolerations_are_merged_without_redundant_ones(
+    first: list[Any], second: list[Any], expected: list[Any]
+) -> None:
     one, two, three = (
         tuple(msgspec.convert(t, Toleration) for t in side) for side in (first, second, expected)
     )

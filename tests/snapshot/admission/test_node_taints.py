@@ -49,7 +49,9 @@ CASES: dict[str, tuple[dict[str, str], dict[str, Any], list[str]]] = {
 
 
 @pytest.mark.parametrize(("conditions", "spec", "expected"), CASES.values(), ids=CASES.keys())
-def test_taints(conditions: dict[str, str], spec: dict[str, Any], expected: list[str]) -> None:
+def test_node_conditions_become_taints(
+    conditions: dict[str, str], spec: dict[str, Any], expected: list[str]
+) -> None:
     raw = {
         "spec": spec,
         "status": {"conditions": [{"type": t, "status": s} for t, s in conditions.items()]},

@@ -82,7 +82,9 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any]]] = {
 
 
 @pytest.mark.parametrize(("spec", "requests"), CASES.values(), ids=CASES.keys())
-def test_requests(spec: dict[str, Any], requests: dict[str, Any]) -> None:
+def test_pod_level_requests_are_derived_once(
+    spec: dict[str, Any], requests: dict[str, Any]
+) -> None:
     pod = with_pod_level_requests(msgspec.convert({"spec": spec}, Pod))
 
     assert pod.spec.resources is not None
@@ -93,7 +95,9 @@ def test_requests(spec: dict[str, Any], requests: dict[str, Any]) -> None:
 @pytest.mark.parametrize(
     ("from_requests", "expected"), {False: {"cpu": "1"}, True: {"cpu": "1", "memory": "5"}}.items()
 )
-def test_without_limits(from_requests: bool, expected: dict[str, str]) -> None:
+def test_without_limits_option_derives_requests_for_a_pod_that_has_no_limits(
+    from_requests: bool, expected: dict[str, str]
+) -> None:
     spec = {"resources": {"requests": {"cpu": "1"}}, "containers": [container(memory="5")]}
     pod = with_pod_level_requests(
         msgspec.convert({"spec": spec}, Pod), without_limits=from_requests

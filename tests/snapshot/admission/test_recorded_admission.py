@@ -99,7 +99,7 @@ def test_a_stored_object_is_unchanged(
 
 
 @pytest.mark.parametrize(("cluster", "raw", "stored"), cases())
-def test_rules_derive_the_same_from_both(
+def test_manifest_and_stored_object_give_the_same_scheduling_inputs(
     cluster: list[dict[str, Any]], raw: dict[str, Any], stored: dict[str, Any]
 ) -> None:
     if raw["kind"] != "Pod":

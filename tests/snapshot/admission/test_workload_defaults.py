@@ -154,7 +154,7 @@ CASES: dict[str, tuple[type[Object], Any, Any]] = {
 
 
 @pytest.mark.parametrize(("kind", "raw", "expected"), CASES.values(), ids=CASES.keys())
-def test_defaults(kind: type[Object], raw: Any, expected: Any) -> None:
+def test_workload_gets_the_server_defaults(kind: type[Object], raw: Any, expected: Any) -> None:
     full = defaulted(msgspec.convert({"spec": raw}, kind), Release(35))
 
     assert full == msgspec.convert({"spec": expected}, kind)
@@ -170,7 +170,7 @@ def test_replication_controller_selects_its_template() -> None:
     assert full.spec.replicas == 1
 
 
-def test_max_unavailable_of_a_stateful_set_where_its_gate_is_on() -> None:
+def test_stateful_set_gets_a_default_max_unavailable_if_its_gate_is_on() -> None:
     full = defaulted(StatefulSet(), Release(37))
 
     assert full.spec.update_strategy.rolling_update is not None

@@ -184,7 +184,9 @@ EXPECTED = {
 
 @pytest.mark.parametrize("form", FORMS, ids=lambda form: form.__name__)
 @pytest.mark.parametrize("bundle", BUNDLES)
-def test_read(bundle: str, form: Callable[[Files, Path], Path], tmp_path: Path) -> None:
+def test_bundle_is_read_in_every_form(
+    bundle: str, form: Callable[[Files, Path], Path], tmp_path: Path
+) -> None:
     snapshot = read_files([str(form(BUNDLES[bundle], tmp_path))])
 
     keys = names(snapshot)
@@ -237,7 +239,7 @@ def refused(
 @pytest.mark.parametrize(
     "path", ["../pods.json", "/etc/pods.json", "a/../../pods.json", "..\\p.json"]
 )
-def test_paths_that_leave_the_archive(path: str, tmp_path: Path) -> None:
+def test_path_that_leaves_the_archive_is_an_error(path: str, tmp_path: Path) -> None:
     code, message = refused(packed({path: PLAIN["pods.json"]}), tmp_path)
 
     assert (code, message) == (
@@ -247,7 +249,7 @@ def test_paths_that_leave_the_archive(path: str, tmp_path: Path) -> None:
     assert refused(zipped({path: PLAIN["pods.json"]}), tmp_path)[0] == "unsafe-archive"
 
 
-def test_cut_off(tmp_path: Path) -> None:
+def test_truncated_archive_is_an_error(tmp_path: Path) -> None:
     whole = gzip.compress(packed({"pods.json": listed("PodList", *[POD] * 500)}))
 
     assert refused(whole[: len(whole) // 2], tmp_path)[0] == "broken-archive"
@@ -275,7 +277,9 @@ def packed_bytes(name: str, content: bytes) -> bytes:
     return made.getvalue()
 
 
-def test_bombs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_archive_that_unpacks_beyond_the_limit_is_an_error(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     bomb = gzip.compress(packed({"logs/a.log": "0" * 100_000, **PLAIN}))
     monkeypatch.setattr(archives, "SKIPPED_FACTOR", 5)
     assert refused(bomb, tmp_path, max_bytes=10_000)[0] == "too-large"
@@ -289,7 +293,7 @@ def test_bombs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert refused(zipped({"a.log": "", **PLAIN}), tmp_path)[0] == "too-large"
 
 
-def test_other_encodings(tmp_path: Path) -> None:
+def test_utf_16_file_is_read_and_latin_1_file_is_an_error(tmp_path: Path) -> None:
     path = tmp_path / "dump" / "pods.json"
     path.parent.mkdir()
     path.write_bytes(PLAIN["pods.json"].encode("utf-16"))
@@ -373,7 +377,9 @@ MISSING_PODS: dict[str, tuple[Files, str]] = {
 
 
 @pytest.mark.parametrize(("files", "note"), MISSING_PODS.values(), ids=MISSING_PODS.keys())
-def test_namespaces_that_were_not_read(files: Files, note: str, tmp_path: Path) -> None:
+def test_note_names_the_namespaces_that_were_not_read(
+    files: Files, note: str, tmp_path: Path
+) -> None:
     notes = read_files([str(as_folder(files, tmp_path))]).notes
 
     assert notes == ((f"{note} have less room than shown",) if note else ())
@@ -387,7 +393,7 @@ def test_an_empty_list_in_a_bundle_means_that_there_are_none(tmp_path: Path) -> 
     assert not snapshot.read(PodDisruptionBudget)
 
 
-def test_the_output_of_cluster_info_dump_in_one_file(tmp_path: Path) -> None:
+def test_cluster_info_dump_in_one_file_is_read(tmp_path: Path) -> None:
     log = "==== START logs for container c of pod shop/p1 ====\n{\n==== END logs for container c ====\n"
     path = tmp_path / "dump.txt"
     path.write_text(

@@ -45,11 +45,11 @@ CONVERTED: dict[str, tuple[Any, Any]] = {
 
 
 @pytest.mark.parametrize(("value", "expected"), CONVERTED.values(), ids=CONVERTED.keys())
-def test_converted(value: Any, expected: Any) -> None:
+def test_values_are_converted_as_the_api_server_does(value: Any, expected: Any) -> None:
     assert json.loads(msgspec.json.encode(convert(value, Pod))) == expected
 
 
-def test_numbers_and_percentages() -> None:
+def test_int_or_string_field_accepts_numbers_and_percentages() -> None:
     rolling = {"maxSurge": "25%", "maxUnavailable": 1}
     value = {"spec": {"strategy": {"rollingUpdate": rolling}, "paused": None}}
 
@@ -98,7 +98,7 @@ def test_wrong_type_names_the_field(value: Any, expected: str) -> None:
     assert str(refused.value) == expected
 
 
-def test_fraction_for_a_number_or_percentage() -> None:
+def test_fraction_in_an_int_or_string_field_is_an_error() -> None:
     value = {"spec": {"strategy": {"rollingUpdate": {"maxSurge": 0.5}}}}
 
     with pytest.raises(WrongTypeError, match="expected an integer or a string, found a number"):
@@ -106,13 +106,13 @@ def test_fraction_for_a_number_or_percentage() -> None:
 
 
 @pytest.mark.parametrize("quantity", ["1", "-1", "1e3", "0.5Gi", 3, -0.5, 1e300, "9999999999E"])
-def test_quantities(quantity: Any) -> None:
+def test_valid_quantity_is_kept(quantity: Any) -> None:
     overhead = {"cpu": quantity}
 
     assert convert({"spec": {"overhead": overhead}}, Pod).spec.overhead == overhead
 
 
 @pytest.mark.parametrize("quantity", ["", "x", "1 Gi", "1e9999999999"])
-def test_invalid_quantities(quantity: str) -> None:
+def test_invalid_quantity_is_an_error(quantity: str) -> None:
     with pytest.raises(WrongTypeError, match="is not a quantity"):
         convert({"spec": {"overhead": {"cpu": quantity}}}, Pod)

@@ -90,7 +90,9 @@ DOCUMENTS: dict[str, tuple[str, Any, dict[str, list[str]]]] = {
 
 @pytest.mark.parametrize(("name", "value", "expected"), DOCUMENTS.values(), ids=DOCUMENTS.keys())
 @pytest.mark.parametrize("form", ["compact JSON", "indented JSON", "YAML"])
-def test_documents(name: str, value: Any, expected: dict[str, list[str]], form: str) -> None:
+def test_documents_are_decoded_to_objects(
+    name: str, value: Any, expected: dict[str, list[str]], form: str
+) -> None:
     text = json.dumps(value, indent=2 if form == "indented JSON" else None)
     if form == "YAML":
         name, text = "f.yaml", f"# JSON is YAML\n---\n{text}\n"
@@ -360,7 +362,9 @@ MISTAKES: dict[str, tuple[str, str | bytes, str, str]] = {
 @pytest.mark.parametrize(
     ("name", "content", "code", "message"), MISTAKES.values(), ids=MISTAKES.keys()
 )
-def test_mistakes(name: str, content: str | bytes, code: str, message: str) -> None:
+def test_common_mistake_gets_its_error_code_and_message(
+    name: str, content: str | bytes, code: str, message: str
+) -> None:
     with pytest.raises(KschedxError) as refused:
         read(content, name)
 

@@ -62,7 +62,7 @@ def test_several_sources_become_one_snapshot(tmp_path: Path) -> None:
     assert snapshot.sources[Pod, "default/b"] == Source(second, 1, 2)
 
 
-def test_folder(tmp_path: Path) -> None:
+def test_folder_is_loaded_as_one_snapshot(tmp_path: Path) -> None:
     (tmp_path / "nested").mkdir()
     written(tmp_path / "a.json", pod("a"))
     (tmp_path / "nested" / "b.yaml.gz").write_bytes(gzip.compress(json.dumps(pod("b")).encode()))
@@ -109,7 +109,7 @@ def test_objects_are_removed_before_admission(tmp_path: Path) -> None:
     assert not snapshot.all(PriorityClass)
 
 
-def test_removing_an_unknown_object(tmp_path: Path) -> None:
+def test_removing_an_unknown_object_is_an_error_with_a_hint(tmp_path: Path) -> None:
     snapshot = read_files([written(tmp_path / "a.json", pod("api-7"))])
 
     with pytest.raises(KschedxError) as refused:
@@ -137,7 +137,9 @@ def test_the_release_can_depend_on_the_files(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("complete", [False, True])
-def test_kinds_without_objects(tmp_path: Path, complete: bool) -> None:
+def test_kind_without_objects_counts_as_read_only_if_complete(
+    tmp_path: Path, complete: bool
+) -> None:
     snapshot = load([written(tmp_path / "a.json", pod("a"))], complete=complete, release=RELEASE)
 
     assert snapshot.read(Pod)
@@ -145,7 +147,9 @@ def test_kinds_without_objects(tmp_path: Path, complete: bool) -> None:
 
 
 @pytest.mark.parametrize(("node_name", "read"), [("", True), ("n", False)])
-def test_a_pod_that_runs_has_its_device_claims(tmp_path: Path, node_name: str, read: bool) -> None:
+def test_device_kinds_count_as_unread_if_claims_of_a_running_pod_are_missing(
+    tmp_path: Path, node_name: str, read: bool
+) -> None:
     """So files without any do not hold everything, whatever --complete says."""
     claims = [{"name": "gpu", "resourceClaimName": "gpu"}]
     source = written(tmp_path / "a.json", pod("a", nodeName=node_name, resourceClaims=claims))
@@ -172,7 +176,7 @@ def test_a_complete_list_with_another_file_is_complete(tmp_path: Path) -> None:
     assert snapshot.read(Node)
 
 
-def test_no_object_that_affects_scheduling(tmp_path: Path) -> None:
+def test_input_without_a_relevant_object_is_an_error(tmp_path: Path) -> None:
     source = written(
         tmp_path / "a.json",
         {"apiVersion": "v1", "kind": "ConfigMap"},
@@ -189,12 +193,12 @@ def test_no_object_that_affects_scheduling(tmp_path: Path) -> None:
     )
 
 
-def test_no_sources() -> None:
+def test_empty_list_of_sources_is_an_error() -> None:
     with pytest.raises(KschedxError, match="no file: no object that affects scheduling"):
         load([], release=RELEASE)
 
 
-def test_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_snapshot_is_loaded_from_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(json.dumps(pod("a")).encode())))
 
     assert list(load(["-"], release=RELEASE).all(Pod)) == ["default/a"]

@@ -67,19 +67,19 @@ def text_of(value: Any) -> bytes:
 
 @fuzzed
 @given(content=st.binary(max_size=200), name=st.sampled_from(NAMES))
-def test_random_bytes(tmp_path: Path, content: bytes, name: str) -> None:
+def test_loader_survives_random_bytes(tmp_path: Path, content: bytes, name: str) -> None:
     loads_or_refuses(tmp_path, content, name)
 
 
 @fuzzed
 @given(content=st.text(max_size=200), name=st.sampled_from(NAMES))
-def test_random_text(tmp_path: Path, content: str, name: str) -> None:
+def test_loader_survives_random_text(tmp_path: Path, content: str, name: str) -> None:
     loads_or_refuses(tmp_path, content.encode(errors="surrogatepass"), name)
 
 
 @fuzzed
 @given(value=json_values, name=st.sampled_from(NAMES))
-def test_random_json(tmp_path: Path, value: Any, name: str) -> None:
+def test_loader_survives_random_json(tmp_path: Path, value: Any, name: str) -> None:
     loads_or_refuses(tmp_path, text_of(value), name)
 
 
@@ -92,7 +92,7 @@ def test_random_json(tmp_path: Path, value: Any, name: str) -> None:
     ),
     name=st.sampled_from(NAMES),
 )
-def test_random_objects_of_known_kinds(
+def test_loader_survives_random_objects_of_known_kinds(
     tmp_path: Path, kind: str, api_version: str, fields: dict[str, Any], name: str
 ) -> None:
     loads_or_refuses(tmp_path, text_of({"apiVersion": api_version, "kind": kind, **fields}), name)
@@ -118,7 +118,9 @@ def mutated(value: Any, path: tuple[Any, ...], new: Any) -> Any:
 
 @fuzzed
 @given(data=st.data(), name=st.sampled_from(NAMES))
-def test_objects_with_one_field_changed(tmp_path: Path, data: st.DataObject, name: str) -> None:
+def test_loader_survives_objects_with_one_field_changed(
+    tmp_path: Path, data: st.DataObject, name: str
+) -> None:
     original = data.draw(st.sampled_from(OBJECTS))
     path = data.draw(st.sampled_from(paths_of(original)))
     changed = mutated(original, path, data.draw(json_values))
@@ -132,7 +134,9 @@ def test_objects_with_one_field_changed(tmp_path: Path, data: st.DataObject, nam
     share=st.floats(0, 1),
     name=st.sampled_from(NAMES),
 )
-def test_truncated_files(tmp_path: Path, content: bytes, share: float, name: str) -> None:
+def test_loader_survives_truncated_files(
+    tmp_path: Path, content: bytes, share: float, name: str
+) -> None:
     start = content[: 1 + int(min(len(content), 6000) * share)]
 
     loads_or_refuses(tmp_path, start, name)
@@ -145,7 +149,7 @@ def test_truncated_files(tmp_path: Path, content: bytes, share: float, name: str
     changes=st.integers(1, 5),
     name=st.sampled_from(NAMES),
 )
-def test_files_with_damaged_bytes(
+def test_loader_survives_files_with_damaged_bytes(
     tmp_path: Path, original: Any, seed: int, changes: int, name: str
 ) -> None:
     chance = random.Random(seed)
@@ -157,7 +161,7 @@ def test_files_with_damaged_bytes(
 
 
 @pytest.mark.parametrize("cut", range(1, 60, 4))
-def test_gzip_cut_anywhere(tmp_path: Path, cut: int) -> None:
+def test_gzip_file_truncated_anywhere_is_an_error(tmp_path: Path, cut: int) -> None:
     path = tmp_path / "f.json.gz"
     path.write_bytes(gzip.compress(text_of(OBJECTS[0]))[:-cut])
 

@@ -67,7 +67,9 @@ CASES: dict[str, tuple[type[Object], str, dict[str, Any], dict[str, Any]]] = {
 
 
 @pytest.mark.parametrize(("kind", "version", "old", "new"), CASES.values(), ids=CASES.keys())
-def test_read(kind: type[Object], version: str, old: dict[str, Any], new: dict[str, Any]) -> None:
+def test_old_api_version_gives_the_same_object_as_v1(
+    kind: type[Object], version: str, old: dict[str, Any], new: dict[str, Any]
+) -> None:
     name = kind.__name__
 
     read = read_text(item(version, name, old))

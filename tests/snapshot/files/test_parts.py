@@ -125,7 +125,9 @@ def test_a_damaged_list_gives_the_same_error_whatever_its_size(
     assert outcome(path, 0) == outcome(path, 1 << 20)
 
 
-def test_managed_fields_are_no_items(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_managed_fields_are_not_taken_for_list_items(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(decode, "PART_BYTES", 1000)
     manager = {"apiVersion": "v1", "fieldsType": "FieldsV1", "manager": "kubelet"}
     items = [pod(number) for number in range(50)]
@@ -136,7 +138,7 @@ def test_managed_fields_are_no_items(tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert decode.read_long_file(str(path), 1 << 20, SnapshotBuilder())
 
 
-def test_a_compressed_file(tmp_path: Path) -> None:
+def test_compressed_file_is_read_in_parts_within_the_size_limit(tmp_path: Path) -> None:
     path = tmp_path / "cluster.json.gz"
     packed = gzip.compress(json.dumps(KUBECTL).encode())
     path.write_bytes(packed)
@@ -179,7 +181,7 @@ def test_text_that_is_not_utf_8_is_named_with_its_place(
     assert refused.value.message == f"{place}: not JSON: invalid UTF-8 encoded string"
 
 
-def test_a_support_bundle_tells_the_kind_of_items_that_do_not() -> None:
+def test_items_without_a_kind_get_it_from_the_support_bundle() -> None:
     pods = [{"metadata": {"name": f"p{number}"}} for number in range(20)]
     text = json.dumps({"kind": "List", "items": pods}).encode()
     builder = SnapshotBuilder()
@@ -188,6 +190,6 @@ def test_a_support_bundle_tells_the_kind_of_items_that_do_not() -> None:
     assert len(builder.snapshot().all(Pod)) == 20
 
 
-def test_a_pipe_is_not_opened_to_look_at_it(tmp_path: Path) -> None:
+def test_pipe_is_not_read_in_parts(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
     assert not decode.read_long_file(str(tmp_path / "pipe"), 1 << 20, SnapshotBuilder())

@@ -69,7 +69,7 @@ def test_only_relevant_annotations_are_kept() -> None:
     assert b"secret" not in b"".join(encoded(trimmed(snapshot(seen))))
 
 
-def test_gzip_by_suffix_and_the_same_bytes_every_time(tmp_path: Path) -> None:
+def test_gz_suffix_gives_a_reproducible_gzip_file(tmp_path: Path) -> None:
     one, two = tmp_path / "a.json.gz", tmp_path / "b.json.gz"
     write(encoded(taken()), one)
     write(encoded(taken()), two)
@@ -78,7 +78,7 @@ def test_gzip_by_suffix_and_the_same_bytes_every_time(tmp_path: Path) -> None:
     assert gzip.decompress(one.read_bytes()) == b"".join(encoded(taken()))
 
 
-def test_size_of_the_compressed_file(tmp_path: Path) -> None:
+def test_write_returns_the_compressed_size(tmp_path: Path) -> None:
     path = tmp_path / "s.json.gz"
 
     assert write(encoded(taken()), path) == path.stat().st_size
@@ -114,7 +114,7 @@ def test_links_and_file_modes_are_kept(tmp_path: Path) -> None:
     assert stat.S_IMODE(target.stat().st_mode) == 0o600
 
 
-def test_writing_to_a_pipe(tmp_path: Path) -> None:
+def test_snapshot_can_be_written_to_a_pipe(tmp_path: Path) -> None:
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     reader = os.open(pipe, os.O_RDONLY | os.O_NONBLOCK)
@@ -126,7 +126,7 @@ def test_writing_to_a_pipe(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", [".", "no/such/folder/s.json"])
-def test_files_that_cannot_be_written(tmp_path: Path, name: str) -> None:
+def test_unwritable_file_is_an_error(tmp_path: Path, name: str) -> None:
     with pytest.raises(KschedxError) as caught:
         write([b""], tmp_path / name)
 

@@ -38,13 +38,13 @@ ENCODED = {
 
 
 @pytest.mark.parametrize("content", ENCODED.values(), ids=ENCODED.keys())
-def test_file_comes_as_utf_8(tmp_path: Path, content: bytes) -> None:
+def test_file_is_converted_to_utf_8(tmp_path: Path, content: bytes) -> None:
     name = written(tmp_path / "f.json", content)
 
     assert list(documents(name)) == [Document(name, TEXT)]
 
 
-def test_folder_is_read_in_order_and_hidden_files_are_not(tmp_path: Path) -> None:
+def test_folder_is_read_in_order_without_hidden_files(tmp_path: Path) -> None:
     for name in ("b/x.yaml", "b/.git/y.yaml", "a.json", "notes.txt", "c/z.YML.gz", "b.tar.gz"):
         written(tmp_path / name)
 
@@ -58,14 +58,14 @@ def test_folder_is_read_in_order_and_hidden_files_are_not(tmp_path: Path) -> Non
     assert all(document.discovered for document in read)
 
 
-def test_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_dash_reads_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(TEXT)))
 
     assert list(documents("-")) == [Document("standard input", TEXT)]
 
 
 @pytest.mark.parametrize("name", example_names())
-def test_examples_ship(name: str) -> None:
+def test_bundled_examples_can_be_read(name: str) -> None:
     (document,) = documents(f"example:{name}")
 
     assert document.name == f"example:{name}"
@@ -79,13 +79,13 @@ def test_an_unknown_example_lists_all_examples() -> None:
     assert refused.hint == "examples: " + ", ".join(example_names())
 
 
-def test_missing_file(tmp_path: Path) -> None:
+def test_missing_file_is_an_error(tmp_path: Path) -> None:
     assert (
         refusal(f"{tmp_path}/nope.json").message == f"{tmp_path}/nope.json: no such file or folder"
     )
 
 
-def test_an_invalid_file_name() -> None:
+def test_invalid_file_name_is_an_error() -> None:
     assert refusal("a\0b").code == "no-such-file"
 
 
@@ -93,13 +93,13 @@ def test_an_empty_file_name_is_not_the_current_folder() -> None:
     assert refusal("").code == "empty-file-name"
 
 
-def test_folder_without_manifests(tmp_path: Path) -> None:
+def test_folder_without_manifests_is_an_error(tmp_path: Path) -> None:
     written(tmp_path / "notes.txt")
 
     assert refusal(str(tmp_path)).code == "empty-folder"
 
 
-def test_broken_link_in_a_folder(tmp_path: Path) -> None:
+def test_broken_link_in_a_folder_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "gone.json").symlink_to(tmp_path / "nowhere")
 
     assert refusal(str(tmp_path)).code == "no-such-file"
@@ -128,7 +128,7 @@ BROKEN = {
 
 
 @pytest.mark.parametrize(("content", "problem"), BROKEN.values(), ids=BROKEN.keys())
-def test_broken_gzip(tmp_path: Path, content: bytes, problem: str) -> None:
+def test_broken_gzip_is_an_error(tmp_path: Path, content: bytes, problem: str) -> None:
     name = written(tmp_path / "f.json.gz", content)
 
     refused = refusal(name)
@@ -137,13 +137,13 @@ def test_broken_gzip(tmp_path: Path, content: bytes, problem: str) -> None:
     assert refused.message.startswith(f"{name}: {problem}")
 
 
-def test_gzip_bomb(tmp_path: Path) -> None:
+def test_gzip_bomb_exceeds_the_size_limit(tmp_path: Path) -> None:
     name = written(tmp_path / "f.json.gz", gzip.compress(bytes(3 << 20)))
 
     assert refusal(name, 1 << 20).code == "too-large"
 
 
-def test_a_text_of_tiny_values(tmp_path: Path) -> None:
+def test_file_of_many_tiny_values_exceeds_the_size_limit(tmp_path: Path) -> None:
     name = written(tmp_path / "f.json", b"[" + b"{}," * 50_000 + b"{}]")
 
     assert refusal(name, 200_000).code == "too-large"
@@ -159,5 +159,5 @@ def test_the_limit_counts_all_files_of_a_folder(tmp_path: Path) -> None:
     assert refused.message == f"{tmp_path}/b.json: too much text, the limit is 29"
 
 
-def test_broken_utf_16(tmp_path: Path) -> None:
+def test_broken_utf_16_is_an_error(tmp_path: Path) -> None:
     assert refusal(written(tmp_path / "f.json", b"\xff\xfe{\x00\x00\xd8")).code == "not-utf-8"

@@ -62,7 +62,7 @@ def test_every_field_comes_back_in_the_same_order(seed: int) -> None:
 @pytest.mark.parametrize(
     "dump", [yaml.safe_dump, json.JSONEncoder(sort_keys=True, indent=1).encode]
 )
-def test_another_program_may_format_the_file(dump: Any) -> None:
+def test_reformatted_file_gives_the_same_objects(dump: Any) -> None:
     before = read_files(["example:pending"])
 
     assert read(dump(json.loads(with_tables(before)))).objects == before.objects
@@ -74,7 +74,9 @@ def test_a_kind_without_objects_needs_no_table() -> None:
 
 @pytest.mark.parametrize("option", ["", "--redact"])
 @pytest.mark.parametrize("command", ["why", "verify", "simulate-upgrade --all"])
-def test_answers_are_those_of_a_plain_snapshot(command: str, option: str, capsys: Captured) -> None:
+def test_snapshot_with_tables_gives_the_same_answers_as_a_plain_one(
+    command: str, option: str, capsys: Captured
+) -> None:
     assert "use --plain" in output(f"snapshot t.json -f example:pending {option}", capsys)
     output(f"snapshot p.json -f example:pending --plain {option}", capsys)
 

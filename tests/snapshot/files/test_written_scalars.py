@@ -37,7 +37,7 @@ def test_a_text_field_takes_the_scalar_as_written(text: str, tmp_path: Path) -> 
     assert pod.spec.containers[0].resources.requests == {"cpu": 1.5, "memory": 1000}
 
 
-def test_a_manifest_is_refused(tmp_path: Path) -> None:
+def test_number_in_a_text_field_of_a_manifest_is_an_error(tmp_path: Path) -> None:
     file = tmp_path / "pod.yaml"
     file.write_text(POD.replace("TEXT", "455343e38"))
 

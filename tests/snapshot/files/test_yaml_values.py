@@ -84,12 +84,12 @@ SCALARS: dict[str, Scalar] = {
 
 
 @pytest.mark.parametrize(("text", "value"), SCALARS.items(), ids=repr)
-def test_scalar(text: str, value: Scalar) -> None:
+def test_scalar_is_resolved_as_in_go(text: str, value: Scalar) -> None:
     assert resolve(text) == value
     assert type(resolve(text)) is type(value)
 
 
-def test_not_a_number_is_a_float() -> None:
+def test_nan_is_a_float() -> None:
     value = resolve(".nan")
 
     assert isinstance(value, float)
@@ -110,11 +110,11 @@ def test_not_a_number_is_a_float() -> None:
         "'on'": "on",
     }.items(),
 )
-def test_key(text: str, key: str) -> None:
+def test_mapping_key_is_resolved_as_in_go(text: str, key: str) -> None:
     assert values(f"{text}: x") == [{key: "x"}]
 
 
-def test_boolean_words_of_yaml_1_1() -> None:
+def test_all_boolean_words_of_yaml_1_1_are_known() -> None:
     assert len(BOOLEAN_WORDS) == 16
     assert BOOLEAN_WORDS["Yes"]
     assert not BOOLEAN_WORDS["OFF"]
@@ -144,7 +144,7 @@ VALUES: dict[str, tuple[str, list[Any]]] = {
 
 
 @pytest.mark.parametrize(("text", "expected"), VALUES.values(), ids=VALUES.keys())
-def test_values(text: str, expected: list[Any]) -> None:
+def test_documents_are_parsed_to_values(text: str, expected: list[Any]) -> None:
     assert values(text) == expected
 
 
@@ -185,7 +185,7 @@ REFUSED: dict[str, tuple[str, str]] = {
 
 
 @pytest.mark.parametrize(("text", "message"), REFUSED.values(), ids=REFUSED.keys())
-def test_refused_with_its_line(text: str, message: str) -> None:
+def test_invalid_yaml_is_an_error_with_its_line(text: str, message: str) -> None:
     with pytest.raises(KschedxError) as refused:
         values(text)
 
@@ -226,7 +226,7 @@ def test_alias_expansion_is_limited() -> None:
         values("\n".join(lines))
 
 
-def test_lines_where_objects_begin() -> None:
+def test_line_of_each_object_is_recorded() -> None:
     text = "kind: Pod\n---\n\nkind: List\nitems:\n- kind: A\n-\n  kind: B\n"
     first, second = documents(text, "f.yaml")
 
@@ -234,20 +234,20 @@ def test_lines_where_objects_begin() -> None:
     assert [second.places[id(item)] for item in second.value["items"]] == [(6, 3), (8, 3)]
 
 
-def test_the_first_value_of_a_file(tmp_path: Path) -> None:
+def test_read_value_returns_the_first_document(tmp_path: Path) -> None:
     (tmp_path / "config.yaml").write_text("---\n# nothing\n---\na: [1, x]\n---\nb: 2\n")
 
     assert read_value(str(tmp_path / "config.yaml")) == {"a": [1, "x"]}
 
 
-def test_json(tmp_path: Path) -> None:
+def test_read_value_reads_json(tmp_path: Path) -> None:
     (tmp_path / "config.json").write_text('{"a": {"b": null}}')
 
     assert read_value(str(tmp_path / "config.json")) == {"a": {"b": None}}
 
 
 @pytest.mark.parametrize(("content", "code"), [(b"a: [", "not-yaml"), (b"a: \x80b", "not-utf-8")])
-def test_refused(tmp_path: Path, content: bytes, code: str) -> None:
+def test_read_value_reports_an_unreadable_file(tmp_path: Path, content: bytes, code: str) -> None:
     (tmp_path / "config.yaml").write_bytes(content)
 
     with pytest.raises(KschedxError) as raised:
@@ -267,7 +267,9 @@ TWICE = {
 
 
 @pytest.mark.parametrize(("content", "line", "key"), TWICE.values(), ids=TWICE)
-def test_duplicate_keys(tmp_path: Path, content: str, line: int, key: str) -> None:
+def test_duplicate_key_is_an_error_if_unique_keys_are_required(
+    tmp_path: Path, content: str, line: int, key: str
+) -> None:
     path = tmp_path / "config.yaml"
     path.write_text(content)
 
@@ -278,7 +280,7 @@ def test_duplicate_keys(tmp_path: Path, content: str, line: int, key: str) -> No
     assert raised.value.message == f"{path}, line {line}: duplicate key {key!r}"
 
 
-def test_equal_keys_in_different_mappings(tmp_path: Path) -> None:
+def test_equal_keys_in_different_mappings_are_allowed(tmp_path: Path) -> None:
     (tmp_path / "config.yaml").write_text("a: &x {b: 1}\nc:\n- b: 2\n- <<: *x\n  d: 3\n")
 
     value = read_value(str(tmp_path / "config.yaml"), unique_keys=True)

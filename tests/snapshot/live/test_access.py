@@ -26,7 +26,7 @@ def ask(chosen: Access) -> None:
         cluster.close()
 
 
-def test_new_credentials_count_but_no_other_context_or_server(tmp_path: Path) -> None:
+def test_reconnect_uses_new_credentials_but_keeps_context_and_server(tmp_path: Path) -> None:
     path = tmp_path / "config"
     with tls_server(empty_lists) as (first, requests), tls_server(empty_lists) as (other, others):
         write_kubeconfig(path, {"server": first, **TRUSTED}, {"token": "old"})
@@ -72,7 +72,7 @@ def test_a_plugin_runs_again_only_after_its_token_is_rejected(tmp_path: Path) ->
         ),
     ],
 )
-def test_what_to_do_about_rejected_credentials(
+def test_rejected_credentials_get_a_matching_hint(
     user: dict[str, Any], hint: str, tmp_path: Path
 ) -> None:
     with tls_server(lambda handler: handler.answer(401, b"{}")) as (address, _):
@@ -84,7 +84,7 @@ def test_what_to_do_about_rejected_credentials(
 
 
 @pytest.mark.parametrize("kubeconfig", [None, "", "kind: Config\ncontexts: null\n"])
-def test_in_a_pod_without_a_context_the_service_account_counts(
+def test_service_account_is_used_in_a_pod_without_a_context(
     kubeconfig: str | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     files = {"namespace": "ci\n", "token": "own", "ca.crt": CERTIFICATE.read_text()}
@@ -104,7 +104,7 @@ def test_in_a_pod_without_a_context_the_service_account_counts(
     assert (chosen.target.shown, chosen.target.namespace) == ("this pod's cluster", "ci")
 
 
-def test_nothing_is_used_that_windows_lacks(
+def test_connecting_needs_no_feature_that_windows_lacks(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """There, select takes only sockets, and a temporary file cannot be opened twice."""

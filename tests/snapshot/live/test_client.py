@@ -53,14 +53,14 @@ def nowhere(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
         monkeypatch.delenv(name, raising=False)
 
 
-def test_the_current_context(tmp_path: Path) -> None:
+def test_current_context_is_used_by_default(tmp_path: Path) -> None:
     cluster = connect(ClusterOptions(kubeconfig=str(kubeconfig(tmp_path))))
 
     assert (cluster.shown, cluster._target.namespace) == ("context dev", "default")
     assert repr(cluster) == "Cluster(context dev)"
 
 
-def test_another_context_and_its_namespace(tmp_path: Path) -> None:
+def test_named_context_is_used_with_its_namespace(tmp_path: Path) -> None:
     cluster = connect(ClusterOptions("prod", str(kubeconfig(tmp_path))))
 
     assert (cluster.shown, cluster._target.namespace) == ("context prod", "shop")
@@ -83,14 +83,14 @@ def refused(target: ClusterOptions) -> tuple[str, str, str | None]:
     return caught.value.code, caught.value.message, caught.value.hint
 
 
-def test_no_cluster() -> None:
+def test_missing_kubeconfig_is_an_error() -> None:
     code, message, _ = refused(ClusterOptions())
 
     assert code == "no-cluster"
     assert message == "no kubeconfig, and this is not a pod with a service account"
 
 
-def test_no_such_context(tmp_path: Path) -> None:
+def test_unknown_context_is_an_error_that_lists_the_contexts(tmp_path: Path) -> None:
     path = kubeconfig(tmp_path)
 
     assert refused(ClusterOptions("test", str(path))) == (
@@ -113,7 +113,7 @@ INVALID = {
 
 
 @pytest.mark.parametrize(("content", "problem"), INVALID.values(), ids=INVALID)
-def test_an_invalid_kubeconfig(tmp_path: Path, content: str, problem: str) -> None:
+def test_invalid_kubeconfig_is_an_error(tmp_path: Path, content: str, problem: str) -> None:
     path = tmp_path / "config"
     path.write_text(content)
 
@@ -131,7 +131,7 @@ def asked(cluster: dict[str, Any], user: dict[str, Any], folder: Path) -> dict[s
     return {name: value for name, value in requests[0].headers.items() if name != "Host"}
 
 
-def test_the_server_is_trusted_by_its_authority_and_learns_who_asks(tmp_path: Path) -> None:
+def test_client_verifies_the_server_and_sends_token_and_impersonation(tmp_path: Path) -> None:
     user = {"token": "t", "as": "guest", "as-groups": ["readers"], "as-user-extra": {"a/b": ["c"]}}
 
     headers = asked({"certificate-authority": str(CERTIFICATE)}, user, tmp_path)
@@ -172,7 +172,7 @@ REDIRECTS = {
 
 
 @pytest.mark.parametrize(("host", "trust", "followed"), REDIRECTS.values(), ids=REDIRECTS)
-def test_a_redirect_leads_credentials_to_no_other_server(
+def test_credentials_are_not_sent_to_another_server_after_a_redirect(
     host: str, trust: dict[str, Any], followed: bool, tmp_path: Path
 ) -> None:
     with tls_server(empty_lists) as (elsewhere, requests):
@@ -188,7 +188,7 @@ def test_a_redirect_leads_credentials_to_no_other_server(
     assert [request.headers["Authorization"] for request in requests] == ["Bearer t"] * followed
 
 
-def test_redirects_without_end(tmp_path: Path) -> None:
+def test_endless_redirects_are_an_error(tmp_path: Path) -> None:
     with tls_server(lambda handler: handler.answer(307, b"", Location="/again")) as (address, _):
         path = write_kubeconfig(tmp_path / "c", {"server": address, **TRUSTED}, {})
         with pytest.raises(KschedxError, match="redirects without end"):
@@ -196,7 +196,7 @@ def test_redirects_without_end(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_an_answer_without_end(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_oversized_response_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A few compressed bytes can unpack to any size."""
     monkeypatch.setattr(client, "MAX_ANSWER_BYTES", 2**22)
     bomb = gzip.compress(b" " * 2**26)

@@ -47,7 +47,7 @@ def test_a_token_file_is_trimmed_and_read_again(
     assert authorization(120) == "Bearer second"
 
 
-def test_a_token_file_without_a_token(tmp_path: Path) -> None:
+def test_empty_token_file_is_an_error(tmp_path: Path) -> None:
     empty = tmp_path / "empty"
     empty.write_text(" \n")
 
@@ -66,7 +66,7 @@ def answer(**status: str) -> str:
     return f"echo '{json.dumps(credential)}'"
 
 
-def test_a_plugin_learns_what_it_needs_and_has_no_input() -> None:
+def test_plugin_gets_its_environment_and_no_input() -> None:
     script = """
     [ "$EXTRA" = 1 ] && ! read line && case $KUBERNETES_EXEC_INFO in
       *'"interactive":false'*'"server":"https://a"'*) %s ;;
@@ -108,7 +108,7 @@ FAILING = {
 
 
 @pytest.mark.parametrize(("script", "problem"), FAILING.values(), ids=FAILING)
-def test_a_plugin_that_is_no_use(
+def test_failing_plugin_is_an_error(
     script: str, problem: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for limit in ("PLUGIN_SECONDS", "LOGIN_SECONDS"):
@@ -119,7 +119,7 @@ def test_a_plugin_that_is_no_use(
     assert refused(plugin(script)) == f"the credentials plugin sh {problem}"
 
 
-def test_a_plugin_that_is_missing() -> None:
+def test_missing_plugin_is_an_error() -> None:
     assert refused(User(exec=Plugin(command="no-such-plugin"))) == (
         "the credentials plugin no-such-plugin cannot be started: no such file or directory"
     )

@@ -57,7 +57,7 @@ REPLIES: dict[str, tuple[Reply, int]] = {
 
 
 @pytest.mark.parametrize(("reply", "status"), REPLIES.values(), ids=REPLIES)
-def test_an_answer_or_one_sentence(
+def test_hostile_response_gives_an_answer_or_a_safe_error(
     reply: Reply,
     status: int,
     tmp_path: Path,

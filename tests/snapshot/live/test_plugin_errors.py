@@ -46,7 +46,7 @@ def test_ordinary_errors_are_shown(text: str) -> None:
 
 
 @pytest.mark.parametrize(("text", "shown"), HIDDEN.items())
-def test_what_may_be_a_secret_is_hidden(text: str, shown: str) -> None:
+def test_possible_secrets_are_hidden(text: str, shown: str) -> None:
     assert plain_words(text.encode(), PLUGIN) == shown
 
 

@@ -28,7 +28,9 @@ NO_PROXY = {
 
 
 @pytest.mark.parametrize(("server", "excluded", "expected"), NO_PROXY.values(), ids=NO_PROXY)
-def test_no_proxy(server: str, excluded: str, expected: str) -> None:
+def test_no_proxy_variable_excludes_matching_servers(
+    server: str, excluded: str, expected: str
+) -> None:
     assert proxy_for(urlsplit(server), {"HTTPS_PROXY": PROXY, "NO_PROXY": excluded}) == expected
 
 
@@ -41,5 +43,7 @@ VARIABLES = {
 
 
 @pytest.mark.parametrize(("variables", "expected"), VARIABLES.values(), ids=VARIABLES)
-def test_variables(variables: dict[str, str], expected: str) -> None:
+def test_proxy_is_chosen_from_environment_variables(
+    variables: dict[str, str], expected: str
+) -> None:
     assert proxy_for(urlsplit("https://example.com"), variables) == expected

@@ -112,7 +112,7 @@ READ: dict[str, tuple[Sequence[Scripted], Sequence[str], Sequence[str], Sequence
 
 
 @pytest.mark.parametrize(("answers", "names", "asked", "waits"), READ.values(), ids=READ.keys())
-def test_read(
+def test_list_is_read_with_the_expected_pages_and_retries(
     answers: Sequence[Scripted], names: Sequence[str], asked: Sequence[str], waits: Sequence[float]
 ) -> None:
     script = Script(*answers)
@@ -166,7 +166,7 @@ def test_an_endless_page_does_not_fill_the_memory(monkeypatch: pytest.MonkeyPatc
         Lister(Script(endless, endless)).read(NODES)
 
 
-def test_names_in_a_long_page() -> None:
+def test_names_are_read_from_a_long_page() -> None:
     body = page("a", "b").body
     cluster: Any = Script(Answer(200, {}, body[:30], iter((body[30:50], body[50:]))))
 
@@ -190,7 +190,7 @@ UNREAD = {
 
 
 @pytest.mark.parametrize(("answers", "why"), UNREAD.values(), ids=UNREAD.keys())
-def test_unread(answers: Sequence[Answer], why: str) -> None:
+def test_unreadable_kind_has_no_objects_and_a_reason(answers: Sequence[Answer], why: str) -> None:
     listed = Lister(Script(*answers)).read(NODES)
 
     assert (listed.objects, listed.reason) == (None, why)
@@ -229,7 +229,7 @@ QUEUES_READ: dict[str, tuple[Sequence[Answer], Listed, Sequence[str]]] = {
 @pytest.mark.parametrize(
     ("answers", "expected", "asked"), QUEUES_READ.values(), ids=QUEUES_READ.keys()
 )
-def test_kinds_that_only_some_clusters_have(
+def test_optional_kind_is_read_only_if_the_cluster_has_it(
     answers: Sequence[Answer], expected: Listed, asked: Sequence[str]
 ) -> None:
     script = Script(*answers)
@@ -287,7 +287,7 @@ def test_the_status_of_cluster_autoscaler_is_read_whatever_labels_the_nodes_have
     assert list(read_cluster(server).all(ConfigMap)) == ["/cluster-autoscaler-status"]
 
 
-def test_older_versions_of_an_api_group() -> None:
+def test_lister_falls_back_to_older_versions_of_an_api_group() -> None:
     script = Script(status(404), page())
 
     listed = Lister(script).read(BUDGETS)
@@ -299,7 +299,7 @@ def test_older_versions_of_an_api_group() -> None:
     ]
 
 
-def test_objects_of_an_older_version_have_todays_shape() -> None:
+def test_objects_of_an_older_api_version_are_converted() -> None:
     request = {"name": "gpu", "deviceClassName": "gpu"}
     item = {"metadata": {"name": "c"}, "spec": {"devices": {"requests": [request]}}}
     claims = {"kind": "ResourceClaimList", "apiVersion": "resource.k8s.io/v1beta1", "items": [item]}
@@ -315,7 +315,7 @@ def test_objects_of_an_older_version_have_todays_shape() -> None:
     assert exactly.device_class_name == "gpu"
 
 
-def test_without_the_feature_there_are_no_taint_rules() -> None:
+def test_device_taint_rules_are_empty_if_the_api_is_not_served() -> None:
     listed = Lister(Script(*[status(404)] * 4)).read(BY_TYPE[DeviceTaintRule])
 
     assert listed.objects == {}
@@ -364,7 +364,9 @@ REFUSED: dict[str, tuple[Sequence[Scripted], str, str]] = {
 
 
 @pytest.mark.parametrize(("answers", "code", "message"), REFUSED.values(), ids=REFUSED.keys())
-def test_refused(answers: Sequence[Scripted], code: str, message: str) -> None:
+def test_failed_list_gives_the_expected_error(
+    answers: Sequence[Scripted], code: str, message: str
+) -> None:
     with pytest.raises(KschedxError) as caught:
         Lister(Script(*answers), lambda seconds: None).read(NODES)
 

@@ -58,7 +58,7 @@ def test_no_pseudonym_is_an_original() -> None:
 
 
 @pytest.mark.parametrize("value", ["not valid!", "x" * 64, "-"])
-def test_what_is_refused_stays_refused(value: str) -> None:
+def test_invalid_label_value_stays_invalid(value: str) -> None:
     made = pseudonyms(value)
 
     assert value_complaint(made.text(value, "value")) == value_complaint(value)
@@ -73,7 +73,7 @@ IMAGES = {
 
 
 @pytest.mark.parametrize(("image", "parts"), IMAGES.items())
-def test_split_image(image: str, parts: tuple[str, str, str]) -> None:
+def test_image_name_is_split_into_its_parts(image: str, parts: tuple[str, str, str]) -> None:
     assert split_image(image) == parts
 
 
@@ -81,7 +81,7 @@ def redacted(*objects: Pod | StatefulSet | PersistentVolumeClaim | PersistentVol
     return Redaction(snapshot(node("worker-1"), *objects)).snapshot
 
 
-def test_a_set_its_pods_and_their_claims_stay_together() -> None:
+def test_stateful_set_pods_and_claims_keep_matching_names() -> None:
     owner = {"kind": "StatefulSet", "name": "db", "uid": "u", "controller": True}
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-1"}}]
     claim = {"metadata": {"name": "data-db-1", "namespace": "default"}}
@@ -110,7 +110,7 @@ def test_a_set_its_pods_and_their_claims_stay_together() -> None:
     assert used.claim_name == claimed.name
 
 
-def test_a_kind_of_another_group_stays_one() -> None:
+def test_owner_kind_of_another_group_stays_distinct() -> None:
     owner = {"apiVersion": "apps.kruise.io/v1beta1", "kind": "StatefulSet", "name": "db"}
     made = redacted(pod(metadata={"ownerReferences": [owner | {"controller": True}]}))
     (member,) = made.all(Pod).values()
@@ -119,7 +119,7 @@ def test_a_kind_of_another_group_stays_one() -> None:
     assert member.metadata.controller.kind == "StatefulSet.group-1.example"
 
 
-def test_a_node_is_its_hostname_label() -> None:
+def test_node_name_and_hostname_label_get_the_same_pseudonym() -> None:
     made = Redaction(snapshot(node("worker-1"), pod(node="worker-1"))).snapshot
     (placed,) = made.all(Pod).values()
 
@@ -128,7 +128,7 @@ def test_a_node_is_its_hostname_label() -> None:
     assert placed.spec.node_name == host.name
 
 
-def test_secrets_are_not_there() -> None:
+def test_redacted_snapshot_contains_no_secret() -> None:
     secret = "hunter2"
     container = {
         "name": "main",
@@ -161,7 +161,7 @@ def test_messages_are_dropped_unless_they_are_set_again() -> None:
     assert again.all(Pod)[key].status.conditions[0].message == "0/1 nodes"
 
 
-def test_the_list_of_migrated_plugins_is_public(
+def test_list_of_migrated_plugins_is_not_redacted(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Every real cluster has it."""

@@ -71,7 +71,7 @@ def answer(expression: str, item: ResourceSlice, number: int) -> object:
 
 
 @pytest.mark.parametrize("expression", EXPRESSIONS.values(), ids=EXPRESSIONS.keys())
-def test_same_answers(expression: str) -> None:
+def test_redacted_selector_gives_the_same_answers_and_has_no_names(expression: str) -> None:
     selectors = [{"cel": {"expression": expression}}]
     spec = {"driver": DOMAIN, "pool": {"name": "n1"}, "devices": DEVICES}
     before = snapshot(

@@ -143,7 +143,7 @@ CASES: dict[str, tuple[int, list[Object], str]] = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_why_the_node_has_no_devices(case: str) -> None:
+def test_detail_explains_why_the_devices_of_a_node_do_not_match(case: str) -> None:
     minor, objects, expected = CASES[case]
     node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n1"}, "status": {}}
     capacity = {"cpu": "4", "pods": "10"}

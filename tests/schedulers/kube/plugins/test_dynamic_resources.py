@@ -56,7 +56,7 @@ def test_unread_devices_are_named() -> None:
     assert rejections(rule(35), ASKING, view) == {"n1": (lacks,)}
 
 
-def test_unread_device_classes_are_told_by_the_resources() -> None:
+def test_extended_resource_is_skipped_if_device_classes_were_not_read() -> None:
     view = ClusterView.of(snapshot(node("none"), complete=False))
 
     assert rejections(rule(36), pod(requests={GPU: "1"}), view) == {}
@@ -66,7 +66,7 @@ def test_pods_without_devices_are_not_scored() -> None:
     assert scores(rule(35), pod(), cluster(node("n1"), CLASS, gpus(0))) == {}
 
 
-def test_a_search_that_repeats_itself_ends_at_once_with_the_schedulers_text() -> None:
+def test_repetitive_device_search_ends_at_once_with_the_timeout_cause() -> None:
     view = cluster(node("n1"), CLASS, gpus(*range(3), *[9] * 27), near(28))
 
     (cause,) = rejections(rule(35), ASKING, view)["n1"]
@@ -77,7 +77,7 @@ def test_a_search_that_repeats_itself_ends_at_once_with_the_schedulers_text() ->
 
 @pytest.mark.parametrize("minor", [35, 37])
 @pytest.mark.parametrize("numa", [(0, 0, 1, 1, 2), (0, 1, 0, 1, 0, 1), (0, 0, 0, 1, 1, 1, 2)])
-def test_steps_that_are_not_repeated_are_counted(
+def test_device_search_counts_the_steps_that_it_skips(
     monkeypatch: pytest.MonkeyPatch, minor: int, numa: tuple[int, ...]
 ) -> None:
     last = {"deviceClassName": "gpu", "allocationMode": "ExactCount", "count": len(numa) - 1}

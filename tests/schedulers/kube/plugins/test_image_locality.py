@@ -38,7 +38,7 @@ def using(*images: str, inits: tuple[str, ...] = (), volumes: tuple[str, ...] = 
         pytest.param(5000 * MB, 100, id="more than that"),
     ],
 )
-def test_size(size: int, expected: int) -> None:
+def test_score_grows_with_the_image_size(size: int, expected: int) -> None:
     assert scores(rule(), using("a"), cluster(holding("n1", a=size))) == {"n1": expected}
 
 
@@ -66,7 +66,9 @@ def test_the_size_on_the_first_node_by_name_counts() -> None:
         pytest.param(using(), 35, 0, id="no containers at all"),
     ],
 )
-def test_what_counts(asking: Any, minor: int, expected: int) -> None:
+def test_score_counts_the_expected_images_of_the_pod(
+    asking: Any, minor: int, expected: int
+) -> None:
     view = cluster(holding("n1", a=500 * MB))
 
     assert scores(rule(minor), asking, view) == {"n1": expected}

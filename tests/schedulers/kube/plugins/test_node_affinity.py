@@ -102,7 +102,9 @@ CASES: dict[str, tuple[dict[str, Any], tuple[Cause, ...] | None]] = {
 
 
 @pytest.mark.parametrize(("spec", "expected"), CASES.values(), ids=CASES.keys())
-def test_required(spec: dict[str, Any], expected: tuple[Cause, ...] | None) -> None:
+def test_filter_rejects_nodes_that_miss_the_selector_or_required_affinity(
+    spec: dict[str, Any], expected: tuple[Cause, ...] | None
+) -> None:
     assert rejections(RULE, pod(spec=spec), cluster(N1)).get("n1") == expected
 
 
@@ -140,7 +142,7 @@ def added(required: list[Any] | None = None, preferred: list[Any] | None = None)
     )
 
 
-def test_added_affinity_holds_for_every_pod_and_is_told_first() -> None:
+def test_added_affinity_applies_to_every_pod_and_is_reported_first() -> None:
     rule = added([labels(SSD)])
     enforced = (EnforcedAffinityMismatch((FailedRequirement("disk", "In", ("ssd",), "hdd"),), 1),)
     view = cluster(N1, node("n2", labels={"disk": "ssd"}))
@@ -160,7 +162,7 @@ def test_added_affinity_holds_for_every_pod_and_is_told_first() -> None:
         {REQUIRED: "ssd"},
     ],
 )
-def test_added_affinity_must_be_readable(affinity: dict[str, Any]) -> None:
+def test_invalid_added_affinity_is_an_error(affinity: dict[str, Any]) -> None:
     with pytest.raises(KschedxError, match="arguments of NodeAffinity"):
         NodeAffinity.from_args({"addedAffinity": affinity}, Release())
 
@@ -199,7 +201,9 @@ SCORED = cluster(
         ),
     ],
 )
-def test_preferred(rule: NodeAffinity, spec: dict[str, Any], expected: dict[str, int]) -> None:
+def test_nodes_are_scored_by_preferred_affinity(
+    rule: NodeAffinity, spec: dict[str, Any], expected: dict[str, int]
+) -> None:
     assert scores(rule, pod(spec=spec), SCORED) == expected
 
 

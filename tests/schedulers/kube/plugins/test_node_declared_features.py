@@ -80,13 +80,15 @@ def missing(*features: str) -> tuple[Cause, ...]:
         pytest.param(35, containers(**ACTION), {}, id="1.35: the gate is off"),
     ],
 )
-def test_features(minor: int, spec: dict[str, Any], expected: dict[str, Any]) -> None:
+def test_filter_rejects_nodes_that_lack_a_required_feature(
+    minor: int, spec: dict[str, Any], expected: dict[str, Any]
+) -> None:
     rule = NodeDeclaredFeatures.from_args({}, Release(minor))
 
     assert rejections(rule, pod(spec=spec), NODES) == expected
 
 
-def test_the_gate_of_1_35() -> None:
+def test_gate_enables_only_the_features_of_1_35() -> None:
     rule = NodeDeclaredFeatures.from_args({}, Release(35, None, {"NodeDeclaredFeatures": True}))
 
     assert rejections(rule, pod(spec={**containers(**ACTION), **HOST}), NODES) == {

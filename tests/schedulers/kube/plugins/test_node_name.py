@@ -8,7 +8,7 @@ from tests.builders import cluster, node, pod, rejections
 NODES = cluster(node("n1"), node("n2"))
 
 
-def test_a_named_node_is_the_only_one() -> None:
+def test_filter_accepts_only_the_named_node() -> None:
     rule = NodeName.from_args({}, Release())
 
     assert rejections(rule, pod(), NODES) == {}
@@ -22,7 +22,7 @@ def test_a_named_node_is_the_only_one() -> None:
         pytest.param(37, frozenset({"gone"}), id="from 1.37 on only the named one"),
     ],
 )
-def test_narrowing(minor: int, nodes: frozenset[str] | None) -> None:
+def test_prefilter_narrows_the_nodes_by_version(minor: int, nodes: frozenset[str] | None) -> None:
     rule = NodeName.from_args({}, Release(minor))
 
     assert rule.prepare(NODES.view(pod(node="gone")), NODES).nodes == nodes

@@ -84,7 +84,7 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[HostPortTaken, ...]
 
 
 @pytest.mark.parametrize(("wanted", "held", "expected"), CASES.values(), ids=CASES.keys())
-def test_ports(
+def test_filter_rejects_a_node_with_a_conflicting_host_port(
     wanted: dict[str, Any], held: dict[str, Any], expected: tuple[HostPortTaken, ...] | None
 ) -> None:
     assert asked(35, wanted, held) == expected
@@ -95,6 +95,6 @@ def test_ports(
     [(32, 0, 0), (33, 1, 1)],
     ids=["until 1.32 ports of sidecars do not count", "from 1.33 on they do"],
 )
-def test_sidecars_by_version(minor: int, wanted: int, held: int) -> None:
+def test_host_ports_of_sidecars_count_by_version(minor: int, wanted: int, held: int) -> None:
     assert asked(minor, listening(port(80)), sidecar(port(80))) == (taken(),) * held
     assert (asked(minor, sidecar(port(80)), listening(port(80))) or ()) == (taken(),) * wanted

@@ -51,7 +51,9 @@ def of(empty: int, cpu_heavy: int, full: int, no_memory: int) -> dict[str, int]:
         pytest.param(35, AT_POD_LEVEL, of(87, 62, 100, 100), id="requests at pod level count"),
     ],
 )
-def test_balance_of_cpu_and_memory(minor: int, asking: Pod, expected: dict[str, int]) -> None:
+def test_nodes_are_scored_by_the_balance_of_cpu_and_memory(
+    minor: int, asking: Pod, expected: dict[str, int]
+) -> None:
     assert scores(rule(minor), asking, NODES) == expected
 
 
@@ -63,7 +65,9 @@ def test_balance_of_cpu_and_memory(minor: int, asking: Pod, expected: dict[str, 
         pytest.param(("cpu", "memory", "nvidia.com/gpu"), 75, id="not asked for, not counted"),
     ],
 )
-def test_other_resources(resources: tuple[str, ...], expected: int) -> None:
+def test_configured_resources_count_in_the_balance(
+    resources: tuple[str, ...], expected: int
+) -> None:
     room = {"ephemeral-storage": "10Gi", "nvidia.com/gpu": "1"}
     view = cluster(node("n1", allocatable=room))
     asking = pod(requests={"cpu": "2", "ephemeral-storage": "2Gi"})
@@ -79,6 +83,6 @@ def test_other_resources(resources: tuple[str, ...], expected: int) -> None:
         pytest.param("cpu", id="no list"),
     ],
 )
-def test_arguments_that_the_scheduler_refuses(resources: Any) -> None:
+def test_invalid_plugin_arguments_are_an_error(resources: Any) -> None:
     with pytest.raises(KschedxError, match="arguments of NodeResourcesBalancedAllocation"):
         NodeResourcesBalancedAllocation.from_args({"resources": resources}, Release())

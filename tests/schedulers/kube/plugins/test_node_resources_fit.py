@@ -81,16 +81,16 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str], tuple[Cause, ...]]] = {
 
 
 @pytest.mark.parametrize(("requests", "room", "expected"), CASES.values(), ids=CASES.keys())
-def test_room(requests: dict[str, str], room: dict[str, str], expected: tuple[Cause, ...]) -> None:
+def test_filter_rejects_a_node_with_insufficient_resources(
+    requests: dict[str, str], room: dict[str, str], expected: tuple[Cause, ...]
+) -> None:
     view = cluster(node("n1", allocatable=room), USED)
 
     assert rejections(rule(), pod(requests=requests), view) == {"n1": expected}
 
 
 @pytest.mark.parametrize(("minor", "outcome"), [(33, "UNSCHEDULABLE"), (34, "UNRESOLVABLE")])
-def test_from_1_34_on_eviction_is_hopeless_where_the_node_is_too_small(
-    minor: int, outcome: str
-) -> None:
+def test_too_small_node_is_unresolvable_from_1_34(minor: int, outcome: str) -> None:
     view = cluster(node("n1", allocatable={"pods": "0"}))
     reasons = rejections(rule(minor), pod(requests={"cpu": "5"}), view)["n1"]
 
@@ -102,7 +102,7 @@ def test_from_1_34_on_eviction_is_hopeless_where_the_node_is_too_small(
     [{"ignoredResources": [GPU]}, {"ignoredResourceGroups": ["nvidia.com"]}],
     ids=["by name", "by group"],
 )
-def test_ignored_resources(ignored: dict[str, Any]) -> None:
+def test_ignored_resources_do_not_reject_a_node(ignored: dict[str, Any]) -> None:
     view = cluster(node("n1"))
     asking = pod(requests={GPU: "1", "example.com/fpga": "1"})
 
@@ -120,7 +120,7 @@ def test_only_extended_resources_can_be_ignored() -> None:
     }
 
 
-def test_sidecars_where_their_gate_is_off() -> None:
+def test_pod_with_sidecars_is_rejected_if_their_gate_is_off() -> None:
     spec = {"initContainers": [{"name": "side", "restartPolicy": "Always"}]}
     off = NodeResourcesFit.from_args({}, Release(32, None, {"SidecarContainers": False}))
     view = cluster(node("n1"))
@@ -146,7 +146,9 @@ IMPLICIT = "deviceclass.resource.kubernetes.io/gpus"
         pytest.param(36, "example.com/fpga", (beyond("example.com/fpga", 2, 0, 0),), id="no class"),
     ],
 )
-def test_devices_behind_a_resource(minor: int, resource: str, expected: tuple[Cause, ...]) -> None:
+def test_extended_resource_can_be_left_to_device_classes(
+    minor: int, resource: str, expected: tuple[Cause, ...]
+) -> None:
     view = cluster(
         node("none"), node("one", allocatable={resource: "1"}), device_class("gpus", GPU)
     )
@@ -178,7 +180,9 @@ def test_unread_device_classes_matter_where_no_node_offers_the_resource() -> Non
     room=st.integers(0, 9000),
     more=st.integers(0, 9000),
 )
-def test_more_room_never_rejects(request: int, used: int, room: int, more: int) -> None:
+def test_more_capacity_never_rejects_a_pod_that_fitted(
+    request: int, used: int, room: int, more: int
+) -> None:
     def fits(cpu: int) -> bool:
         there = pod("there", node="n1", requests={"cpu": f"{used}m"})
         view = cluster(node("n1", allocatable={"cpu": f"{cpu}m"}), there)
@@ -246,7 +250,9 @@ SCORED = cluster(
         ),
     ],
 )
-def test_scores(args: dict[str, Any], expected: dict[str, int]) -> None:
+def test_nodes_are_scored_by_the_scoring_strategy(
+    args: dict[str, Any], expected: dict[str, int]
+) -> None:
     assert scores(rule(**args), ASKING, SCORED) == expected
 
 
@@ -269,13 +275,13 @@ def without_requests(**spec: Any) -> Pod:
         ),
     ],
 )
-def test_what_the_pod_adds(minor: int, asking: Pod, expected: int) -> None:
+def test_score_includes_the_requests_of_the_pod(minor: int, asking: Pod, expected: int) -> None:
     view = cluster(node("n1", allocatable={"cpu": "1", "memory": "2000Mi"}))
 
     assert scores(rule(minor), asking, view) == {"n1": expected}
 
 
-def test_pods_without_requests_fill_a_node_for_scoring() -> None:
+def test_pods_without_requests_count_with_defaults_for_scoring() -> None:
     view = cluster(
         node("n1", allocatable={"cpu": "1", "memory": "2000Mi"}), pod("there", node="n1")
     )
@@ -300,6 +306,6 @@ def test_pods_without_requests_fill_a_node_for_scoring() -> None:
         pytest.param({"scoringStragety": {}}, id="unknown field"),
     ],
 )
-def test_arguments_that_the_scheduler_refuses(args: dict[str, Any]) -> None:
+def test_invalid_plugin_arguments_are_an_error(args: dict[str, Any]) -> None:
     with pytest.raises(KschedxError, match="arguments of NodeResourcesFit"):
         rule(**args)

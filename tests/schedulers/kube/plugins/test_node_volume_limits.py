@@ -145,13 +145,13 @@ CASES: dict[str, tuple[list[Any], Said]] = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_limits(case: str) -> None:
+def test_filter_rejects_a_node_over_its_volume_limit(case: str) -> None:
     objects, expected = CASES[case]
 
     assert said(rule(), cluster(node("n1"), *objects), using("c")) == expected
 
 
-def test_every_driver_over_its_limit_is_told() -> None:
+def test_every_driver_over_its_limit_is_reported() -> None:
     objects = [csi_node("n1", {D: 1, "d2": 0}), *bound("c", "a"), *bound("b", driver="d2")]
     view = cluster(node("n1"), *objects)
 
@@ -164,7 +164,7 @@ def inline(source: str, **fields: Any) -> Pod:
     return pod(spec={"volumes": [{"name": "v", source: fields}]})
 
 
-def test_an_inline_volume_counts_where_a_driver_took_its_plugin_over() -> None:
+def test_inline_volume_counts_if_its_plugin_is_migrated_to_csi() -> None:
     view = cluster(node("n1"), node("n2"), csi_node("n1", {EBS: 0}))
 
     assert said(rule(), view, inline("awsElasticBlockStore", volumeID="vol-1")) == full(
@@ -209,7 +209,7 @@ ERRORS = {
 
 
 @pytest.mark.parametrize("case", ERRORS)
-def test_upstream_errors(case: str) -> None:
+def test_filter_fails_with_the_upstream_error(case: str) -> None:
     target, text = ERRORS[case]
     view = cluster(node("n1"), csi_node("n1", {EBS: 1}), claim("p-scratch"))
 
@@ -219,7 +219,7 @@ def test_upstream_errors(case: str) -> None:
     assert str(error.value) == f'running "NodeVolumeLimits" filter plugin: {text}'
 
 
-def test_no_volume_that_counts() -> None:
+def test_filter_is_skipped_without_a_volume_that_counts() -> None:
     assert said(rule(), cluster(node("n1")), pod()) is None
 
 
@@ -262,7 +262,7 @@ DRIVERS: dict[str, tuple[NodeVolumeLimits, list[Any], Said]] = {
 
 
 @pytest.mark.parametrize("case", DRIVERS)
-def test_drivers_that_insist(case: str) -> None:
+def test_driver_can_prevent_scheduling_where_it_is_not_installed(case: str) -> None:
     plugin, objects, expected = DRIVERS[case]
     view = cluster(node("n1"), node("n2"), *bound("c"), *objects)
 
@@ -322,7 +322,7 @@ UNREAD: dict[str, tuple[ClusterView, Said]] = {
 
 
 @pytest.mark.parametrize("case", UNREAD)
-def test_what_was_not_read(case: str) -> None:
+def test_filter_reports_unread_objects(case: str) -> None:
     view, expected = UNREAD[case]
 
     assert said(rule(), view, using("c")) == expected

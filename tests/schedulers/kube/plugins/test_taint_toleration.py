@@ -58,7 +58,7 @@ CASES: dict[str, tuple[list[dict[str, str]], list[dict[str, Any]], list[Untolera
 
 
 @pytest.mark.parametrize(("taints", "tolerations", "expected"), CASES.values(), ids=CASES.keys())
-def test_taints(
+def test_filter_rejects_a_node_with_an_untolerated_taint(
     taints: list[dict[str, str]],
     tolerations: list[dict[str, Any]],
     expected: list[UntoleratedTaint],
@@ -81,7 +81,7 @@ def test_taints(
         ("Gt", "5", "", False),
     ],
 )
-def test_comparison_operators_where_their_gate_is_on(
+def test_comparison_operators_tolerate_if_their_gate_is_on(
     operator: str, bound: str, value: str, *, expected: bool
 ) -> None:
     rule = TaintToleration.from_args(
@@ -102,7 +102,7 @@ def test_comparison_operators_where_their_gate_is_on(
         ("1.34", "node(s) had untolerated taint(s)"),
     ],
 )
-def test_upstream_speaks_of_one_taint_per_node(version: str, text: str) -> None:
+def test_scheduler_message_names_one_taint_per_node(version: str, text: str) -> None:
     found = (untolerated("a", "1"), untolerated("c", first=("a", "1")))
 
     assert texts_of(Verdict("TaintToleration", found), parse_release(version)) == [text]

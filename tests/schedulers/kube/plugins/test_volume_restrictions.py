@@ -76,7 +76,7 @@ DISKS: dict[str, tuple[Pod, Pod, Said]] = {
 
 
 @pytest.mark.parametrize("case", DISKS)
-def test_disks(case: str) -> None:
+def test_filter_rejects_a_node_with_a_conflicting_disk(case: str) -> None:
     target, other, expected = DISKS[case]
 
     assert said(RULE, cluster(node("n1"), node("n2"), other), target) == expected
@@ -103,7 +103,7 @@ CLAIMS: dict[str, tuple[list[Any], Said]] = {
 
 
 @pytest.mark.parametrize("case", CLAIMS)
-def test_claims_for_one_pod(case: str) -> None:
+def test_filter_rejects_a_read_write_once_pod_claim_in_use(case: str) -> None:
     objects, expected = CLAIMS[case]
 
     assert said(RULE, cluster(node("n1"), node("n2"), *objects), using("c")) == expected

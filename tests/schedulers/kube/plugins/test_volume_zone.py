@@ -55,7 +55,7 @@ LABELS: dict[str, tuple[dict[str, str], dict[str, str], Said]] = {
 
 
 @pytest.mark.parametrize("case", LABELS)
-def test_labels(case: str) -> None:
+def test_filter_compares_zone_labels_of_volume_and_node(case: str) -> None:
     on_volume, on_node, expected = LABELS[case]
     view = cluster(node("n1", labels=on_node), claim("c", bound="v"), volume("v", labels=on_volume))
 
@@ -88,13 +88,13 @@ LOOKUPS: dict[str, tuple[list[Any], Said]] = {
 
 
 @pytest.mark.parametrize("case", LOOKUPS)
-def test_lookups(case: str) -> None:
+def test_prefilter_reports_missing_claims_volumes_and_classes(case: str) -> None:
     objects, expected = LOOKUPS[case]
 
     assert said(RULE, cluster(node("n1", labels={ZONE: "a"}), *objects), using("c")) == expected
 
 
-def test_a_claim_without_a_name() -> None:
+def test_claim_without_a_name_is_rejected() -> None:
     assert said(RULE, cluster(node()), using("")) == (ClaimWithoutName(),)
 
 
@@ -119,7 +119,7 @@ UNREAD: dict[str, tuple[list[Any], SnapshotLacks]] = {
 
 
 @pytest.mark.parametrize("case", UNREAD)
-def test_what_was_not_read_is_not_taken_for_missing(case: str) -> None:
+def test_unread_objects_are_not_taken_for_missing(case: str) -> None:
     objects, lacks = UNREAD[case]
     view = cluster(node("n1")).with_snapshot(snapshot(*objects, complete=False))
 

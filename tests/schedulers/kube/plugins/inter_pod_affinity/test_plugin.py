@@ -269,7 +269,7 @@ FILTERED: dict[str, tuple[Any, list[Object], dict[str, tuple[Cause, ...]]]] = {
 
 
 @pytest.mark.parametrize("name", FILTERED)
-def test_filter(name: str) -> None:
+def test_filter_rejects_nodes_that_violate_pod_affinity(name: str) -> None:
     waiting, objects, expected = FILTERED[name]
 
     assert verdicts(plugin(), waiting, cluster(*objects)) == expected
@@ -296,7 +296,7 @@ def test_some_patch_releases_match_every_namespace_with_negative_selectors(
     assert verdicts(rule, waiting, view) == {"a1": (apart("a", "p"),) if everywhere else ()}
 
 
-def test_a_selector_that_wants_a_label_is_always_read_correctly() -> None:
+def test_namespace_selector_that_requires_a_label_works_in_every_release() -> None:
     waiting = target(required(APART, term(namespaceSelector=selected("Exists", "team"))))
     view = cluster(namespace("default"), A, running("p", "a1"))
     rule = InterPodAffinity.from_args({}, parse_release("1.35.0"))
@@ -353,7 +353,7 @@ UNREAD: dict[str, tuple[Any, list[Object], dict[str, tuple[Cause, ...]]]] = {
 
 
 @pytest.mark.parametrize("name", UNREAD)
-def test_namespaces_that_were_not_read(name: str) -> None:
+def test_filter_handles_unread_namespaces(name: str) -> None:
     waiting, objects, expected = UNREAD[name]
     view = ClusterView.of(snapshot(*objects, complete=False))
 
@@ -400,7 +400,7 @@ BROKEN: dict[str, tuple[dict[str, Any], str]] = {
 
 
 @pytest.mark.parametrize("name", BROKEN)
-def test_affinity_that_cannot_be_parsed(name: str) -> None:
+def test_invalid_affinity_is_rejected_by_prefilter_or_fails_prescore(name: str) -> None:
     affinity, complaint = BROKEN[name]
     view = cluster(A)
     waiting = view.view(target(affinity))
@@ -415,7 +415,7 @@ def test_affinity_that_cannot_be_parsed(name: str) -> None:
     )
 
 
-def test_older_versions_complain_in_other_words() -> None:
+def test_parse_errors_use_the_wording_of_the_version() -> None:
     terms = [
         term(None, labelSelector=selected("Exists", "a/b/c")),
         term(None, labelSelector=selected("In", "app", "x" * 64)),
@@ -438,7 +438,7 @@ def test_older_versions_complain_in_other_words() -> None:
     assert text_of(long, Release(34)) == f"{value} characters"
 
 
-def test_an_existing_pod_that_cannot_be_parsed_repels_nobody_by_that_list() -> None:
+def test_invalid_anti_affinity_of_an_existing_pod_is_ignored() -> None:
     broken = required(APART, term("web"), term(None, labelSelector=selected("In", "app")))
     view = cluster(A, running("p", "a1", affinity=broken))
 
@@ -512,7 +512,7 @@ def facts(reasons: Sequence[Cause]) -> list[dict[str, Any]]:
 
 @settings(deadline=None)
 @given(worlds(), st.data(), st.sampled_from([35, 37]))
-def test_the_state_after_a_change_is_that_of_the_changed_cluster(
+def test_incrementally_updated_state_equals_a_fresh_state(
     world: tuple[ClusterView, PodView], data: st.DataObject, minor: int
 ) -> None:
     view, waiting = world
@@ -604,7 +604,9 @@ def definition(waiting: PodView, view: ClusterView, on: NodeView) -> str:
 
 @settings(deadline=None)
 @given(worlds())
-def test_the_verdict_is_what_the_definition_says(world: tuple[ClusterView, PodView]) -> None:
+def test_filter_agrees_with_the_definition_of_pod_affinity(
+    world: tuple[ClusterView, PodView],
+) -> None:
     view, waiting = world
     rule = plugin(37)
     prepared = rule.prepare(waiting, view)
@@ -671,13 +673,13 @@ SCORED: dict[str, tuple[Any, list[Object], tuple[dict[str, int], dict[str, int]]
 
 
 @pytest.mark.parametrize("name", SCORED)
-def test_scores(name: str) -> None:
+def test_nodes_are_scored_by_pod_affinity(name: str) -> None:
     waiting, objects, expected = SCORED[name]
 
     assert scores(plugin(), waiting, cluster(A, B, BARE, *objects)) == expected
 
 
-def test_arguments() -> None:
+def test_plugin_arguments_change_the_scores() -> None:
     waiting = pod("new", labels={"app": "web"})
     view = cluster(
         A,
@@ -694,7 +696,7 @@ def test_arguments() -> None:
 
 
 @pytest.mark.parametrize("weight", [-1, 101])
-def test_a_weight_that_upstream_refuses(weight: int) -> None:
+def test_invalid_hard_pod_affinity_weight_is_an_error(weight: int) -> None:
     with pytest.raises(KschedxError) as refused:
         plugin(hardPodAffinityWeight=weight)
 

@@ -198,7 +198,7 @@ FILTERED: dict[str, tuple[Any, list[Object], dict[str, tuple[Cause, ...]]]] = {
 
 
 @pytest.mark.parametrize("name", FILTERED)
-def test_filter(name: str) -> None:
+def test_filter_rejects_nodes_that_violate_a_spread_constraint(name: str) -> None:
     waiting, objects, expected = FILTERED[name]
 
     assert verdicts(plugin(), waiting, cluster(*objects)) == expected
@@ -314,7 +314,7 @@ SELECTED: dict[str, tuple[Any, list[Object], str]] = {
 
 
 @pytest.mark.parametrize("name", SELECTED)
-def test_default_selector(name: str) -> None:
+def test_default_constraints_get_the_expected_selector(name: str) -> None:
     waiting, objects, expected = SELECTED[name]
     view = cluster(A, *objects)
 
@@ -324,7 +324,7 @@ def test_default_selector(name: str) -> None:
     assert [str(each.selector) for each in constraints] == ([expected] if expected else [])
 
 
-def test_default_constraints_reject() -> None:
+def test_default_constraints_can_reject_a_node() -> None:
     view = cluster(A, B, web("p", "a1"), service("s", app="web"))
 
     assert verdicts(plugin(**LISTED), PLAIN, view) == {"a1": (skew(1, 0, "a"),), "b1": ()}
@@ -348,7 +348,7 @@ UNREAD: dict[str, tuple[Any, list[Object], str]] = {
 
 
 @pytest.mark.parametrize("name", UNREAD)
-def test_hard_defaults_need_to_know_the_siblings(name: str) -> None:
+def test_hard_default_constraints_are_not_checked_if_owners_were_not_read(name: str) -> None:
     waiting, objects, kind = UNREAD[name]
     view = ClusterView.of(snapshot(A, *objects, complete=False))
     lacks = SnapshotLacks(kind, "the selector of the default spread constraints")
@@ -388,7 +388,7 @@ ARGS_REFUSED: dict[str, tuple[dict[str, Any], str]] = {
 
 
 @pytest.mark.parametrize("name", ARGS_REFUSED)
-def test_arguments_that_upstream_refuses(name: str) -> None:
+def test_invalid_plugin_arguments_are_an_error(name: str) -> None:
     args, problem = ARGS_REFUSED[name]
     if not {"defaultingType", "defaultConstraints"} & set(args):
         whole = [{**LISTED["defaultConstraints"][0], **args}]
@@ -405,7 +405,7 @@ def test_arguments_that_upstream_refuses(name: str) -> None:
 # Dry runs.
 
 
-def test_terminating_pods_count_when_they_go() -> None:
+def test_removing_a_terminating_pod_lowers_the_count() -> None:
     """Upstream's RemovePod asks neither for termination nor whether the selector is empty."""
     going = web("q", "b1", metadata={"deletionTimestamp": "2026-01-01T00:00:00Z"})
     view = cluster(A, B, web("p", "a1"), web("r", "b1"), going)
@@ -417,7 +417,7 @@ def test_terminating_pods_count_when_they_go() -> None:
     assert tuple(rule.filter(state, view.nodes["a1"])) == (skew(1, -1, "a"),)
 
 
-def test_pods_under_an_empty_selector_count_when_they_come() -> None:
+def test_adding_a_pod_raises_the_count_of_an_empty_selector() -> None:
     view = cluster(A, B)
     waiting = view.view(target(constraint(labelSelector={})))
     rule = plugin()
@@ -469,7 +469,7 @@ def rejected(rule: PodTopologySpread, state: Spread, view: ClusterView) -> list[
 
 @settings(deadline=None)
 @given(worlds(), st.data(), st.sampled_from([32, 35]))
-def test_the_state_after_a_change_is_that_of_the_changed_cluster(
+def test_incrementally_updated_state_equals_a_fresh_state(
     world: tuple[ClusterView, PodView], data: st.DataObject, minor: int
 ) -> None:
     view, waiting = world
@@ -499,7 +499,7 @@ def test_the_state_after_a_change_is_that_of_the_changed_cluster(
 
 @settings(deadline=None)
 @given(worlds())
-def test_the_skew_is_what_the_definition_says(world: tuple[ClusterView, PodView]) -> None:
+def test_filter_agrees_with_the_definition_of_skew(world: tuple[ClusterView, PodView]) -> None:
     """One domain at a time, over the raw objects, for a single constraint without policies."""
     view, waiting = world
     wanted = waiting.pod.spec.topology_spread_constraints[0]
@@ -587,14 +587,14 @@ SCORED: dict[str, tuple[Any, list[Object], tuple[dict[str, int], dict[str, int]]
 
 
 @pytest.mark.parametrize("name", SCORED)
-def test_scores(name: str) -> None:
+def test_nodes_are_scored_by_soft_constraints(name: str) -> None:
     waiting, objects, expected = SCORED[name]
     view = cluster(*FLEET, *WEBS, *objects)
 
     assert scores(plugin(), waiting, view, ALL) == expected
 
 
-def test_listed_defaults_want_all_keys() -> None:
+def test_listed_default_constraints_require_all_topology_keys() -> None:
     soft = [{**LISTED["defaultConstraints"][0], "whenUnsatisfiable": "ScheduleAnyway"}]
     rule = plugin(defaultingType="List", defaultConstraints=soft)
     view = cluster(*FLEET, *WEBS, service("s", app="web"))

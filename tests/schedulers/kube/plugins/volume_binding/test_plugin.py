@@ -90,13 +90,13 @@ BEFORE_NODES: dict[str, tuple[list[Object], Said]] = {
 
 
 @pytest.mark.parametrize("case", BEFORE_NODES)
-def test_before_any_node(case: str) -> None:
+def test_prefilter_rejects_a_pod_with_an_unusable_claim(case: str) -> None:
     objects, expected = BEFORE_NODES[case]
 
     assert said(RULE, nodes(*objects), using("c")) == expected
 
 
-def test_every_claim_that_is_not_bound_is_told() -> None:
+def test_every_unbound_claim_is_reported() -> None:
     now = storage_class("now", waits=False)
     view = nodes(claim("c", "now"), claim("d", "now"), claim("e", bound="v"), volume("v"), now)
 
@@ -129,13 +129,13 @@ EPHEMERAL: dict[str, tuple[list[Object], Said]] = {
 
 
 @pytest.mark.parametrize("case", EPHEMERAL)
-def test_generic_ephemeral_volumes(case: str) -> None:
+def test_generic_ephemeral_volume_needs_a_claim_owned_by_the_pod(case: str) -> None:
     objects, expected = EPHEMERAL[case]
 
     assert said(RULE, nodes(*objects), pod(spec={"volumes": [ephemeral()]})) == expected
 
 
-def test_a_pod_without_claims() -> None:
+def test_filter_is_skipped_for_a_pod_without_claims() -> None:
     assert said(RULE, nodes(), pod(spec={"volumes": [{"name": "e", "emptyDir": {}}]})) is None
 
 
@@ -190,13 +190,13 @@ BOUND: dict[str, tuple[list[Object], Said]] = {
 
 
 @pytest.mark.parametrize("case", BOUND)
-def test_bound_claims(case: str) -> None:
+def test_bound_claim_restricts_the_pod_to_the_nodes_of_its_volume(case: str) -> None:
     objects, expected = BOUND[case]
 
     assert said(RULE, nodes(claim("c", bound="v"), *objects), using("c")) == expected
 
 
-def test_bound_claims_are_told_as_long_as_they_fail_alike() -> None:
+def test_bound_claims_are_reported_while_they_fail_for_the_same_reason() -> None:
     claims = [claim("c", bound="v"), claim("d", bound="gone"), claim("e", bound="w")]
     view = nodes(*claims, volume("v", places=IN_A), volume("w", places=IN_A))
     gone: list[Cause] = [BoundVolumeMissing("default/d", "gone")]
@@ -217,7 +217,7 @@ def in_tree(*migrated: str) -> ClusterView:
     return cluster(host, claim("c", bound="v"), bound, csi_node("n1", migrated=migrated))
 
 
-def test_an_in_tree_volume_is_where_its_driver_says_once_it_is_migrated() -> None:
+def test_migrated_in_tree_volume_uses_the_topology_of_its_driver() -> None:
     out_of_reach = VolumeOutOfReach("default/c", "v", (f"{ZONE} in (a)",), ())
 
     assert said(RULE, in_tree("kubernetes.io/aws-ebs"), using("c")) == {}
@@ -305,7 +305,7 @@ STATIC: dict[str, tuple[list[Object], Said]] = {
 
 
 @pytest.mark.parametrize("case", STATIC)
-def test_existing_volumes(case: str) -> None:
+def test_unbound_claim_is_matched_with_existing_volumes(case: str) -> None:
     objects, expected = STATIC[case]
 
     assert said(RULE, nodes(claim("c", "local"), LOCAL, *objects), using("c")) == expected
@@ -430,7 +430,7 @@ DYNAMIC: dict[str, tuple[list[Object], Said]] = {
 
 
 @pytest.mark.parametrize("case", DYNAMIC)
-def test_new_volumes(case: str) -> None:
+def test_unbound_claim_is_checked_for_dynamic_provisioning(case: str) -> None:
     objects, expected = DYNAMIC[case]
 
     assert said(RULE, nodes(claim("c"), *objects), using("c")) == expected
@@ -440,14 +440,14 @@ def test_a_claim_without_a_size_needs_no_capacity() -> None:
     assert said(RULE, nodes(claim("c", size=""), storage_class(), TRACKED), using("c")) == {}
 
 
-def test_a_volume_that_is_being_made_for_one_node() -> None:
+def test_claim_with_a_selected_node_rejects_the_other_nodes() -> None:
     chosen = claim("c", annotations={SELECTED: "n1"})
     elsewhere = ProvisionedElsewhere("default/c", "n1")
 
     assert said(RULE, nodes(chosen, storage_class()), using("c")) == {"n2": (elsewhere,)}
 
 
-def test_waiting_claims_are_told_as_long_as_they_fail_alike() -> None:
+def test_unbound_claims_are_reported_while_they_fail_for_the_same_reason() -> None:
     only_b = storage_class("b", topologies=[[(ZONE, ["b"])]])
     claims = [claim("c", "local"), claim("d", "waits"), claim("e", "b")]
     objects = [LOCAL, storage_class(), TRACKED, only_b]
@@ -459,7 +459,7 @@ def test_waiting_claims_are_told_as_long_as_they_fail_alike() -> None:
     }
 
 
-def test_bound_and_waiting_claims_are_both_told() -> None:
+def test_bound_and_unbound_claims_are_both_reported() -> None:
     view = nodes(claim("c", bound="v"), volume("v", places=IN_A), claim("d", "local"), LOCAL)
 
     assert said(RULE, view, using("c", "d")) == {
@@ -525,7 +525,7 @@ UNREAD: dict[str, tuple[ClusterView, Said]] = {
 
 
 @pytest.mark.parametrize("case", UNREAD)
-def test_what_was_not_read(case: str) -> None:
+def test_filter_reports_unread_objects(case: str) -> None:
     view, expected = UNREAD[case]
 
     assert said(RULE, view, using("c")) == expected
@@ -534,7 +534,7 @@ def test_what_was_not_read(case: str) -> None:
 POINTS = [{"utilization": 0, "score": 0}, {"utilization": 100, "score": 10}]
 
 
-def test_arguments() -> None:
+def test_plugin_arguments_set_the_utilization_shape() -> None:
     shaped = VolumeBinding.from_args({"shape": POINTS}, Release(37))
 
     assert shaped.shape == UtilizationShape(((0, 0), (100, 100)))
@@ -551,6 +551,6 @@ def test_arguments() -> None:
         ({"bindTimeout": 1}, 37),
     ],
 )
-def test_arguments_that_the_scheduler_refuses(args: dict[str, Any], minor: int) -> None:
+def test_invalid_plugin_arguments_are_an_error(args: dict[str, Any], minor: int) -> None:
     with pytest.raises(KschedxError):
         VolumeBinding.from_args(args, Release(minor))

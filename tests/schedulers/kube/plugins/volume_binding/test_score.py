@@ -100,7 +100,7 @@ CASES: dict[str, tuple[list[str], list[Object], int]] = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_scores(case: str) -> None:
+def test_node_is_scored_by_storage_utilization(case: str) -> None:
     claims, objects, expected = CASES[case]
 
     assert score(RULE, claims, *objects) == expected
@@ -109,13 +109,13 @@ def test_scores(case: str) -> None:
 STATIC = [claim("c", "local", size="3Gi"), LOCAL, volume("v", "local", size="4Gi")]
 
 
-def test_a_shape_of_its_own() -> None:
+def test_custom_shape_changes_the_score() -> None:
     fuller_is_better = UtilizationShape(((0, 0), (50, 40), (100, 100)))
 
     assert score(VolumeBinding(Release(37), fuller_is_better), ["c"], *STATIC) == 70
 
 
-def test_by_default_only_from_1_37_on() -> None:
+def test_scoring_is_on_by_default_from_1_37() -> None:
     assert score(VolumeBinding(Release(36)), ["c"], *STATIC) is None
     assert (
         score(VolumeBinding(Release(36, None, {"StorageCapacityScoring": True})), ["c"], *STATIC)
@@ -123,5 +123,5 @@ def test_by_default_only_from_1_37_on() -> None:
     )
 
 
-def test_a_pod_without_claims() -> None:
+def test_pod_without_claims_is_not_scored() -> None:
     assert score(RULE, []) is None
