@@ -7,9 +7,9 @@ from functools import partial
 
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
-from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.words import listed
+from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.base import compare_with_base
@@ -24,7 +24,6 @@ from kschedx.gate.unchecked import UncheckedInput
 from kschedx.gate.volcano_jobs import new_jobs
 from kschedx.reports.check import CheckReport
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.snapshot.snapshot import Snapshot, Source
 
 
@@ -42,7 +41,7 @@ def check(
     control_plane = control_plane_of(setup, snapshot)
 
     def simulate(
-        cluster: Snapshot, *steps: Rollable, also: Sequence[Object] = (), with_fixes: bool = False
+        cluster: Snapshot, *steps: Rollable, also: Sequence[Workload] = (), with_fixes: bool = False
     ) -> RolloutReport:
         options = UpgradeOptions(
             also=tuple(also), new_pods=False, undo=with_fixes, fixes=with_fixes, policies=False
@@ -96,7 +95,7 @@ def check(
 def _batch_scheduler_notes(applied: Applied) -> Iterator[str]:
     """Yield a note for each batch scheduler, such as Volcano, that places the manifests' pods."""
     for scheduler in applied.world.batch_schedulers:
-        pods = [live for key, live in applied.world.pods.items() if key in applied.by_pod]
+        pods = [live for key, live in applied.world.store.pods.items() if key in applied.by_pod]
         names = {str(applied.by_pod[p.key].shown) for p in pods if scheduler.serves(p.view)}
         if names:
             yield (

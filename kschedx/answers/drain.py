@@ -138,7 +138,7 @@ def _assumptions(plan: DrainPlan, played: SimulatedMaintenance) -> Iterator[str]
         if plan.options.timeout_seconds:
             then = "it is removed by force" if plan.replacement.by_force else "the upgrade ends"
             yield f"if a node is not empty after {duration(plan.options.timeout_seconds)}, {then}"
-    broken = {str(played.world.top_owner(owner)) for owner, _ in played.broken}
+    broken = {str(played.world.store.top_owner(owner)) for owner, _ in played.broken}
     if broken:
         yield f"new pods of {listed(sorted(broken))} do not become Ready, as those of today"
     if played.world.autoscaling is None:

@@ -13,7 +13,6 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.words import OnProgress, no_progress
-from kschedx.api.workloads import ReplicaSet
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.autoscalers.factory import autoscaler_of
 from kschedx.cluster.attachments import (
@@ -23,7 +22,7 @@ from kschedx.cluster.attachments import (
     attached_elsewhere,
 )
 from kschedx.cluster.device_claims import with_claims
-from kschedx.cluster.ownership import template_owner
+from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.references import TerminatingPod
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Attempt
@@ -146,10 +145,8 @@ class Replay:
 
     def _rolls_out(self, pod: Pod, edits: Edits) -> bool | None:
         """Whether the pod's workload can be changed in this way while it runs; None if unknown."""
-        workload = template_owner(pod, self.snapshot)
-        if workload is None or isinstance(workload, ReplicaSet):
-            return True
-        if Ability.PLAY not in self.scheduler.abilities:
+        workload = rollable_owner(pod, self.snapshot)
+        if workload is None or Ability.PLAY not in self.scheduler.abilities:
             return True
         from kschedx.simulate.scenarios.stopped_rollout import rolls_out
 

@@ -12,9 +12,9 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.volcano import PodGroup, Queue, VolcanoJob
 from kschedx.api.words import counted, listed
-from kschedx.cluster.ownership import WORKLOADS, Workload
+from kschedx.api.workloads.workload import Workload
 from kschedx.fixes.commands import kschedx
-from kschedx.snapshot.kinds import Kind, find_kind, parse_kind
+from kschedx.snapshot.kinds import WORKLOAD_WORDS, WORKLOADS, Kind, find_kind, parse_kind
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _MOST_SIMILAR: Final = 3
@@ -141,13 +141,14 @@ def find_of_kind(
     if kind.type is Pod:
         return _find_pod(snapshot, name, namespace)
     if kind.type not in WORKLOADS:
+        *words, last = WORKLOAD_WORDS
         raise UsageError(
             "not-a-workload",
             f"{kind.name} is not a kind that has pods",
-            hint="these have: deploy, sts, ds, job, rs and rc, such as deploy/web",
+            hint=f"these have: {', '.join(words)} and {last}, such as deploy/web",
         )
     workload = find_named(snapshot, kind, name, namespace)
-    assert isinstance(workload, WORKLOADS)
+    assert isinstance(workload, Workload)
     return workload
 
 

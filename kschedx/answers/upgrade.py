@@ -12,7 +12,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field, replace
 from kschedx.api.spread import Spread, in_parts, one_by_one
 from kschedx.api.words import OnProgress, counted, listed, no_progress
-from kschedx.api.workloads import DaemonSet
+from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.clock import Timing, duration
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
@@ -24,10 +24,8 @@ from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import MOST_RUNS, explore
 from kschedx.simulate.scenarios.rollout.change import (
-    Rollable,
     differences,
     rollables,
-    strategy_words,
     touched,
 )
 from kschedx.simulate.scenarios.rollout.description import amounts, describe
@@ -38,7 +36,7 @@ from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, Search
 from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout
 from kschedx.simulate.scenarios.rollout.room_to_spare import RoomToSpare
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.snapshot.kinds import ROLLED_OUT
+from kschedx.snapshot.kinds import ROLLED_OUT, WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 NO_NEW_PODS = "no other pods are created during the rollout"
@@ -57,7 +55,7 @@ class UpgradeOptions(Record):
     timing: Timing = field(default_factory=Timing)
     never_ready: bool = False
     """The new revision never becomes Ready."""
-    also: tuple[Object, ...] = ()
+    also: tuple[Workload, ...] = ()
     """Workloads that change at the same time, in this order; the first one may be among them."""
     assumptions: tuple[str, ...] = ()
     """What was assumed when the change was made."""
@@ -129,7 +127,7 @@ def simulate_upgrade(
         workload=ObjectName.of(old),
         change=differences(old, steps[-1]) if snapshot.get(type(old), key_of(old)) else ("new",),
         replicas=simulated.wanted,
-        strategy=strategy_words(steps[-1]),
+        strategy=steps[-1].strategy_summary,
         scheduler=scheduler.name,
         version_assumed=setup.version_assumed and scheduler is setup.scheduler,
         outcome=RolloutOutcome.AT_RISK if at_risk else worst.outcome,
@@ -192,11 +190,11 @@ def node_words(setup: Setup, control_plane: ControlPlane) -> Iterator[str]:
 
 def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
     """What the snapshot does not show."""
-    rollout, pods = simulated.rollout, simulated.world.pods
+    rollout, pods = simulated.rollout, simulated.world.store.pods
     changes = [f"{item.namespace}/{item.name}" for item in rollout.first_changes]
     if len(changes) > 1:
         yield f"{listed(changes)} change at the same time, in this order"
-    stored = simulated.world.initial.workloads
+    stored = simulated.world.initial.store.workloads
     for item in rollout.first_changes:
         if waits_for_deletion(item, stored.get(Owner.of(item))):
             name = f"{item.namespace}/{item.name}"
@@ -212,14 +210,14 @@ def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
         if live.ready_since is None
         and live.node
         and not (live.terminal or live.stuck)
-        and key in simulated.world.initial.pods
+        and key in simulated.world.initial.store.pods
     )
     if not_ready:
         yield f"{listed(not_ready)} {'stays' if len(not_ready) == 1 else 'stay'} not Ready"
     for scheduler in simulated.world.batch_schedulers:
         yield from _assumptions_about(scheduler, simulated)
-    if isinstance(simulated.item, DaemonSet):
-        yield "the DaemonSet updates its nodes in alphabetical order"
+    if simulated.controller.assumption:
+        yield simulated.controller.assumption
 
 
 def _assumptions_about(scheduler: Scheduler, simulated: SimulatedRollout) -> Iterator[str]:
@@ -259,9 +257,10 @@ def simulate_all(
     room_to_spare = RoomToSpare(control_plane, snapshot, extra)
     items = rollables(snapshot, namespace)
     if not items and not any(snapshot.read(kind) for kind in ROLLED_OUT):
+        kinds = listed([f"{kind.__name__}s" for kind in WORKLOADS if kind in ROLLED_OUT], "or")
         raise KschedxError(
             "no-workloads",
-            "the snapshot contains no Deployments, StatefulSets or DaemonSets",
+            f"the snapshot contains no {kinds}",
             hint="kschedx snapshot FILE saves them, and all else that affects rollouts",
         )
 
@@ -341,7 +340,7 @@ def _summary(item: Rollable, report: RolloutReport, cluster: ClusterView) -> Rol
     reason = run.reason or (report.strategy if finding else "")
     if report.new_pod is not None:
         reason = f"{report.condition}, {run.reason}"
-    pod = cluster.view(Pod(metadata=ObjectMeta(name="new"), spec=item.spec.template.spec))
+    pod = cluster.view(Pod(metadata=ObjectMeta(name="new"), spec=item.template.spec))
     return RolloutSummary(
         report.workload,
         report.outcome,

@@ -9,6 +9,7 @@ from kschedx.answers.upgrade import UpgradeOptions, simulate_together, simulate_
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.record import Record, replace
 from kschedx.api.words import listed
+from kschedx.api.workloads.workload import Rollable, runs_to_completion
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import with_objects_of
@@ -17,7 +18,7 @@ from kschedx.gate.refusals import conflict_message, refusal_message, refused_fie
 from kschedx.gate.targets import NEW, Target
 from kschedx.gate.unchecked import UncheckedInput
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.simulate.scenarios.rollout.change import Rollable
+from kschedx.simulate.scenarios.rollout.change import ROLLABLE_KINDS
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -72,18 +73,19 @@ def simulate_manifests(
 
 def _run_once(delivery: Delivery) -> list[ObjectName]:
     """The hooks, Jobs and bare pods that the change creates."""
-    new = (t.shown for t in delivery.targets if t.change == NEW and t.shown.kind in ("Job", "Pod"))
+    created = (t for t in delivery.targets if t.change == NEW and t.shown == ObjectName.of(t.item))
+    new = (target.shown for target in created if runs_to_completion(target.item))
     return list(dict.fromkeys((*(ObjectName.of(h.item) for h in delivery.manifests.hooks), *new)))
 
 
 def _written(delivery: Delivery) -> list[Target]:
     """The workloads with rollouts that are created or changed, in the order of the manifests."""
-    return [t for t in delivery.targets if isinstance(t.item, Rollable) and t.item is not t.before]
+    return [t for t in delivery.targets if t.rollable is not None and t.item is not t.before]
 
 
 def _chosen(ways: Sequence[Delivery], change: ManifestChange, selection: Selection) -> list[Owner]:
     """The workloads that the answer is about."""
-    every = [target for target in ways[0].targets if isinstance(target.item, Rollable)]
+    every = [target for target in ways[0].targets if target.rollable is not None]
     if selection.stored is not None:
         owner = Owner.of(selection.stored)
         if owner not in {target.owner for target in every}:
@@ -95,7 +97,7 @@ def _chosen(ways: Sequence[Delivery], change: ManifestChange, selection: Selecti
     if not every or not (stored or change.base or ways[-1].pruned):
         raise KschedxError(
             "no-such-workload",
-            "--to: the cluster contains no StatefulSet, Deployment or DaemonSet of this manifest",
+            f"--to: the cluster contains no {ROLLABLE_KINDS} of this manifest",
             hint="kschedx check FILE checks new workloads",
         )
     written = list(dict.fromkeys(target.owner for way in ways for target in _written(way)))
@@ -126,8 +128,12 @@ def _simulated(
 ) -> Answer:
     cluster = with_objects_of(delivery, setup.server)
     written = {target.owner for target in _written(delivery)}.union(chosen)
-    also = {t.owner: t.item for t in delivery.targets if t.owner in written}
-    items = [item for owner in chosen if isinstance(item := also[owner], Rollable)]
+    also = {
+        t.owner: item
+        for t in delivery.targets
+        if t.owner in written and (item := t.rollable) is not None
+    }
+    items = [also[owner] for owner in chosen]
     if selection.edit is not None:
         items = [selection.edit(items[0])]
         also[chosen[0]] = items[0]

@@ -12,10 +12,11 @@ from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_manifests import Selection, simulate_manifests
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.record import Record
+from kschedx.api.workloads.workload import Rollable
 from kschedx.gate.delivery import ManifestChange
 from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.simulate.scenarios.rollout.change import (
-    Rollable,
+    ROLLABLE_KINDS,
     rollables,
     touched,
     with_image,
@@ -60,7 +61,7 @@ def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rol
         raise UsageError(
             "not-a-workload",
             f"{kind.name} has no rollouts",
-            hint="name a StatefulSet, Deployment or DaemonSet",
+            hint=f"name a {ROLLABLE_KINDS}",
         )
     items = rollables(snapshot, namespace)
     matches = preferred(snapshot, items, target, namespace)
@@ -77,7 +78,7 @@ def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rol
     similar = [known[name] for name in difflib.get_close_matches(target, known, n=3)]
     raise KschedxError(
         "no-such-workload",
-        f"no StatefulSet, Deployment or DaemonSet {target}",
+        f"no {ROLLABLE_KINDS} {target}",
         hint=f"similar names: {', '.join(similar)}" if similar else f"there are {len(items)}",
     )
 

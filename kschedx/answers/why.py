@@ -16,7 +16,8 @@ from kschedx.api.record import Record, replace
 from kschedx.api.selectors import EVERYTHING, Selector
 from kschedx.api.spread import Spread, in_parts, one_by_one
 from kschedx.api.words import OnProgress, no_progress
-from kschedx.cluster.ownership import Workload, pods_of
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.ownership import pods_of
 from kschedx.cluster.references import PodReference
 from kschedx.cluster.workload import lacking_pods, state_of
 from kschedx.explain.agreement import AgreementStatus, compare

@@ -5,6 +5,7 @@ An API server refuses a larger number, and so does decoding.
 
 from __future__ import annotations
 
+import math
 import re
 from typing import Annotated, Final
 
@@ -25,3 +26,16 @@ def parse_integer(text: str) -> int | None:
         return None
     value = int(match[1] + match[2])
     return value if -MAX_INT64 - 1 <= value <= MAX_INT64 else None
+
+
+def scaled_value(value: int | str | None, total: int, *, default: int | str, round_up: bool) -> int:
+    """Return a number as it is, or a percentage such as "25%" of `total`.
+
+    Upstream: apimachinery util/intstr GetScaledValueFromIntOrPercent (v0.35.4).
+    Differences: text that is not a percentage counts as 0.
+    """
+    value = default if value is None else value
+    if isinstance(value, int):
+        return value
+    hundredths = max(parse_integer(value.removesuffix("%")) or 0, 0) * total
+    return math.ceil(hundredths / 100) if round_up else hundredths // 100

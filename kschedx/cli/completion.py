@@ -23,7 +23,6 @@ TIMEOUT_SECONDS: Final = 2.0
 _PLAIN: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
 """Matches every valid Kubernetes name, but no option and nothing that a shell would evaluate."""
 _SCRIPTS: Final = {"bash": "kschedx.bash", "zsh": "_kschedx", "fish": "kschedx.fish"}
-_WORKLOADS: Final = ("deploy", "sts", "ds", "rs", "job")
 
 
 def complete_target(context: typer.Context, incomplete: str) -> list[str]:
@@ -34,7 +33,7 @@ def complete_target(context: typer.Context, incomplete: str) -> list[str]:
     word, slash, _ = incomplete.partition("/")
     if slash and find_kind(word):  # a namespace can have the name of a kind
         return complete_workload(context, incomplete) or complete_pod(context, incomplete)
-    workloads = [f"{kind}/" for kind in _WORKLOADS if incomplete and kind.startswith(incomplete)]
+    workloads = _workload_kinds(incomplete) if incomplete else []
     pending = _spelled(context, _names(context, Pod, pending=True), incomplete)
     return workloads + (pending or complete_pod(context, incomplete))
 
@@ -53,8 +52,15 @@ def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
     word, slash, name = incomplete.partition("/")
     kind = find_kind(word) if slash else None
     if kind is None:
-        return [f"{kind}/" for kind in _WORKLOADS if kind.startswith(incomplete)]
+        return _workload_kinds(incomplete)
     return [f"{word}/{match}" for match in _spelled(context, _names(context, kind.type), name)]
+
+
+def _workload_kinds(incomplete: str) -> list[str]:
+    """Return the matching words such as "deploy/"."""
+    from kschedx.snapshot.kinds import WORKLOAD_WORDS
+
+    return [f"{word}/" for word in WORKLOAD_WORDS if word.startswith(incomplete)]
 
 
 def complete_node(context: typer.Context, incomplete: str) -> list[str]:
@@ -66,8 +72,8 @@ def complete_node(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
     """Complete a namespace. Without Namespace objects, offer the namespaces of the pods."""
+    from kschedx.api.namespace import Namespace
     from kschedx.api.pod import Pod
-    from kschedx.api.workloads import Namespace
 
     namespaces = [name for _, name in _names(context, Namespace)]
     return _matching(namespaces or [ns for ns, _ in _names(context, Pod)], incomplete)

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from kschedx.api.numbers import scaled_value
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from kschedx.api.record import Record
 from kschedx.api.selectors import Selector, SelectorError, parse
 from kschedx.cluster.label_index import LabelIndex, Pin, pin_of
-from kschedx.cluster.replicas import share
 
 _Parsed = tuple[str, PodDisruptionBudget, Selector]
 
@@ -77,10 +77,10 @@ class Health(Record):
 def health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) -> Health:
     """Percentages are rounded up. A budget without a number allows no eviction."""
     if spec.max_unavailable is not None:
-        unavailable = share(spec.max_unavailable, expected, default=0, round_up=True)
+        unavailable = scaled_value(spec.max_unavailable, expected, default=0, round_up=True)
         return Health(healthy, max(expected - unavailable, 0), expected)
     if spec.min_available is not None:
-        desired = share(spec.min_available, expected, default=0, round_up=True)
+        desired = scaled_value(spec.min_available, expected, default=0, round_up=True)
         return Health(healthy, desired, expected)
     return Health(healthy, 0, 0)
 

@@ -14,7 +14,7 @@ from kschedx.api.change import replaced
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node
 from kschedx.api.pod import Container, Pod, Toleration
-from kschedx.api.workloads import DaemonSet
+from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated
 from kschedx.cluster.views import ClusterView, NodeView
 
@@ -74,7 +74,7 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
             yield Pod(metadata=metadata, spec=spec).with_containers(_limits_requested)
     for other in like.pods:
         owner = other.pod.metadata.controller
-        if owner is not None and owner.kind == "DaemonSet" and _set_of(other.pod) not in sets:
+        if owner is not None and (key := _set_of(other.pod)) and key not in sets:
             copy = replaced(other.pod.recreated().metadata, name=f"{owner.name}-{node.name}")
             yield replaced(other.pod.recreated().with_spec(node_name=node.name), metadata=copy)
     for pod in static_pods(node, like):

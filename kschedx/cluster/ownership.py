@@ -14,45 +14,22 @@ from typing import Final, NamedTuple
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.workloads import (
-    DaemonSet,
-    Deployment,
-    Job,
-    ReplicaSet,
-    ReplicationController,
-    StatefulSet,
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.workload import (
+    TEMPLATE_HASH_LABEL,
+    Rollable,
+    Templated,
+    Workload,
+    as_rollable,
 )
+from kschedx.snapshot.kinds import WORKLOADS, WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
 
-Workload = Deployment | StatefulSet | DaemonSet | Job | ReplicaSet | ReplicationController
-"""Everything that creates pods from a template."""
-WORKLOADS: Final[tuple[type[Workload], ...]] = (
-    Deployment,
-    StatefulSet,
-    DaemonSet,
-    Job,
-    ReplicaSet,
-    ReplicationController,
+_TEMPLATED: Final = {kind.__name__: kind for kind in WORKLOADS if issubclass(kind, Templated)}
+_WITH_ORDINALS: Final = frozenset(kind.__name__ for kind in WORKLOADS if kind.has_ordinals)
+ONE_PER_NODE: Final = frozenset(
+    {"Node", *(kind.__name__ for kind in WORKLOADS if kind.one_per_node)}
 )
-
-WORKLOAD_KINDS: Final[Mapping[str, type[Workload]]] = {kind.__name__: kind for kind in WORKLOADS}
-
-Templated = Deployment | StatefulSet | DaemonSet | ReplicaSet
-"""Workloads whose template can be changed while they run."""
-_TEMPLATED: Final[Mapping[str, type[Templated]]] = {
-    kind.__name__: kind for kind in (Deployment, StatefulSet, DaemonSet, ReplicaSet)
-}
-
-WITH_TEMPLATE: Final = (*_TEMPLATED, "Job", "ReplicationController")
-"""Kinds whose pods' spec is at /spec/template/spec."""
-
-REVISION_LABEL: Final = "controller-revision-hash"
-"""Names the revision of a StatefulSet's or DaemonSet's pod."""
-TEMPLATE_HASH_LABEL: Final = "pod-template-hash"
-"""Names the ReplicaSet of a Deployment's pod."""
-
-
-ONE_PER_NODE: Final = frozenset({"DaemonSet", "Node"})
 """Kinds of controllers that keep one pod on each of their nodes; Node stands for static pods."""
 
 
@@ -86,8 +63,10 @@ def is_one_per_node(pod: Pod) -> bool:
     return owner is not None and owner.kind in ONE_PER_NODE
 
 
-def replica_sets_of(snapshot: Snapshot, workload: Deployment) -> tuple[ReplicaSet, ...]:
-    """The ReplicaSets that the Deployment controls, in the snapshot's order."""
+def replica_sets_of(snapshot: Snapshot, workload: Workload) -> tuple[ReplicaSet, ...]:
+    """Return the ReplicaSets that the workload controls, in the snapshot's order."""
+    if not workload.uses_replica_sets:
+        return ()
     owner = Owner.of(workload)
     sets = snapshot.all(ReplicaSet).values()
     return tuple(item for item in sets if owner_of(item.metadata) == owner)
@@ -100,7 +79,7 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
     """
     owner = Owner.of(workload)
     pods = snapshot.all(Pod).values()
-    if not isinstance(workload, Deployment):
+    if not workload.uses_replica_sets:
         return tuple(pod for pod in pods if owner_of(pod.metadata) == owner)
     sets = {Owner.of(item) for item in replica_sets_of(snapshot, workload)}
 
@@ -151,9 +130,9 @@ def source_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
     is recognized by the name of its ReplicaSet.
     """
     top, passed = pod.metadata.controller, set[str]()
-    while top is not None and top.kind in WORKLOAD_KINDS and top.kind not in passed:
+    while top is not None and top.kind in WORKLOADS_BY_NAME and top.kind not in passed:
         passed.add(top.kind)
-        item = snapshot.get(WORKLOAD_KINDS[top.kind], f"{pod.namespace}/{top.name}")
+        item = snapshot.get(WORKLOADS_BY_NAME[top.kind], f"{pod.namespace}/{top.name}")
         suffix = f"-{pod.labels.get(TEMPLATE_HASH_LABEL, '')}"
         if item is None and top.kind == "ReplicaSet" and len(suffix) > 1:
             name = top.name.removesuffix(suffix)
@@ -172,38 +151,27 @@ def _templated_owner(item: Object, snapshot: Snapshot) -> Templated | None:
     return snapshot.get(kind, f"{owner.namespace}/{owner.name}")
 
 
+def rollable_owner(pod: Pod, snapshot: Snapshot) -> Rollable | None:
+    """Return the workload that rolls out the pod's template; None if the snapshot has none."""
+    return as_rollable(template_owner(pod, snapshot))
+
+
 def template_of(item: Object) -> PodTemplate:
-    """What a workload creates its pods from; a bare pod is its own template."""
+    """Return the pod template of a workload. A bare pod is its own template."""
     if isinstance(item, Pod):
         return PodTemplate(metadata=item.metadata, spec=item.spec)
-    template = item.spec.template if isinstance(item, Workload) else None
-    return template or PodTemplate()
+    return item.template if isinstance(item, Workload) else PodTemplate()
 
 
-def replaces_pods(workload: Templated) -> bool:
-    """Whether the workload recreates its pods when its template changes."""
-    if isinstance(workload, ReplicaSet):
-        return False
-    if isinstance(workload, Deployment):
-        return True
-    return workload.spec.update_strategy.type != "OnDelete"
-
-
-def replaces_waiting_pods(workload: Templated) -> bool:
-    """Whether a pod that never became Ready is replaced when the template changes.
-
-    A StatefulSet with podManagementPolicy OrderedReady waits for it instead.
-    """
-    ordered = isinstance(workload, StatefulSet) and (
-        workload.spec.pod_management_policy != "Parallel"
-    )
-    return replaces_pods(workload) and not ordered
+def replicas_of(item: Object) -> int:
+    """Return the number of pods that a workload's spec asks for; 1 for a bare pod."""
+    return item.replicas if isinstance(item, Workload) else int(isinstance(item, Pod))
 
 
 def ordinal(pod: Pod) -> int | None:
     """The number at the end of a StatefulSet pod's name; None for other pods."""
     owner, digits = pod.metadata.controller, pod.name.rpartition("-")[2]
-    if owner is None or owner.kind != "StatefulSet" or not digits.isdecimal():
+    if owner is None or owner.kind not in _WITH_ORDINALS or not digits.isdecimal():
         return None
     return parse_integer(digits)
 
@@ -213,5 +181,5 @@ def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
     owner, own, others = owner_of(pod.metadata), ordinal(pod), ordinal(other)
     if owner is None or own is None or others is None or owner != owner_of(other.metadata):
         return False
-    item = snapshot.get(StatefulSet, f"{owner.namespace}/{owner.name}")
-    return item is not None and item.spec.pod_management_policy != "Parallel" and others < own
+    item = snapshot.get(WORKLOADS_BY_NAME[owner.kind], f"{owner.namespace}/{owner.name}")
+    return item is not None and item.creates_pods_in_order and others < own

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kschedx.api.selectors import from_labels
-from kschedx.api.workloads import Service
+from kschedx.api.service import Service
 from kschedx.cluster.views import PodView
 from kschedx.snapshot.snapshot import Snapshot
 

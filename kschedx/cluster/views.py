@@ -9,12 +9,12 @@ from functools import cached_property
 from typing import Final
 
 from kschedx.api.meta import Object
+from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import PODS, amount
 from kschedx.api.record import Record
 from kschedx.api.selectors import Selector
-from kschedx.api.workloads import Namespace
 from kschedx.cluster.accounting import Accounting, Amounts, counted_requests, nonzero_requests
 from kschedx.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms, required_anti_terms
 from kschedx.cluster.device_claims import given_back, with_claims

@@ -11,19 +11,11 @@ from kschedx.api.published import published
 from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.words import counted
-from kschedx.api.workloads import (
-    DaemonSet,
-    Deployment,
-    Job,
-    ReplicaSet,
-    StatefulSet,
-    WorkloadCondition,
-)
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.ownership import (
-    WORKLOADS,
     Owner,
-    Workload,
     controllers,
     owner_of,
     pods_by_owner,
@@ -31,9 +23,9 @@ from kschedx.cluster.ownership import (
     replica_sets_of,
 )
 from kschedx.cluster.pod_creation import next_pod_of, quota_refusals, refusals
-from kschedx.cluster.replicas import pods_of_job, replicas_of
 from kschedx.cluster.views import PodView
 from kschedx.snapshot.admission.admit import Admission
+from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
 _RECORDED: Final = "creation-refused"
@@ -93,12 +85,12 @@ def _state(
     not_created: tuple[NotCreated, ...] = ()
     if wanted > len(living):
         not_created = tuple(dict.fromkeys(_obstacles(snapshot, workload, living, server)))
-    elif isinstance(workload, Job) and workload.spec.suspend:
-        not_created = (NotCreated("suspended", "the Job is suspended"),)
-    elif isinstance(workload, Deployment):
+    elif workload.suspended:
+        not_created = (NotCreated("suspended", f"the {workload.kind} is suspended"),)
+    elif workload.uses_replica_sets:
         not_created = tuple(_without_replica_set(workload))
     return WorkloadState(
-        kind=type(workload).__name__,
+        kind=workload.kind,
         namespace=workload.namespace,
         name=workload.name,
         wanted=wanted,
@@ -122,7 +114,7 @@ def lacking_pods(
             if namespace not in (None, item.namespace):
                 continue
             own = Owner.of(item)
-            if isinstance(item, Deployment) and own in rolled:
+            if item.uses_replica_sets and own in rolled:
                 continue  # its ReplicaSets say how many pods it lacks
             living = [p for p in pods.get(own, ()) if not p.terminal and not p.terminating]
             if _wanted(snapshot, item) > len(living):
@@ -135,21 +127,13 @@ def lacking_pods(
 
 
 def _wanted(snapshot: Snapshot, workload: Workload) -> int:
-    if isinstance(workload, DaemonSet):
-        return workload.status.desired_number_scheduled
-    if isinstance(workload, Job):
-        return 0 if _has_ended(workload) else pods_of_job(workload, workload.status.succeeded)
-    wanted = replicas_of(workload)
-    if isinstance(workload, Deployment):
-        # In a rollout old and new pods exist side by side.
-        sets = replica_sets_of(snapshot, workload)
-        wanted = max(wanted, sum(map(replicas_of, sets)))
-    return wanted
-
-
-def _has_ended(job: Job) -> bool:
-    conditions = job.status.conditions
-    return any(c.type in ("Complete", "Failed") and c.status == "True" for c in conditions)
+    sets = replica_sets_of(snapshot, workload)
+    # In a rollout old and new pods exist side by side.
+    return (
+        max(workload.desired_pods, sum(item.replicas for item in sets))
+        if sets
+        else workload.desired_pods
+    )
 
 
 def _obstacles(
@@ -167,33 +151,28 @@ def _obstacles(
     exceeded = quota_refusals(PodView.of(pod, accounting), quotas, others, by_status=True)
     for refusal in (*refusals(pod, admission), *exceeded):
         yield NotCreated(refusal.code, refusal.message)
-    if isinstance(workload, StatefulSet) and workload.spec.pod_management_policy != "Parallel":
+    if workload.creates_pods_in_order:
         for pod in living:
             ready = pod.condition("Ready")
             if ready is None or ready.status != "True":
                 message = f"the next pod waits until {pod.name} is Ready (OrderedReady)"
                 yield NotCreated("ordered-ready", message)
                 return
-    if isinstance(workload, Deployment) and workload.spec.paused:
-        yield NotCreated("paused", "the Deployment is paused")
+    if workload.paused:
+        yield NotCreated("paused", f"the {workload.kind} is paused")
 
 
-def _without_replica_set(workload: Deployment) -> Iterator[NotCreated]:
+def _without_replica_set(workload: Workload) -> Iterator[NotCreated]:
     """A rollout that has not begun: the API server refuses the new ReplicaSet."""
-    for condition in workload.status.conditions:
+    for condition in workload.conditions:
         if (condition.type, condition.reason) == ("Progressing", "ReplicaSetCreateError"):
             yield NotCreated("replica-set-refused", condition.message)
 
 
 def _recorded_failures(snapshot: Snapshot, workload: Workload) -> Iterator[NotCreated]:
     """What the controller itself has recorded, such as a refusal of the API server."""
-    holders: list[Workload] = [workload]
-    if isinstance(workload, Deployment):
-        holders += replica_sets_of(snapshot, workload)
-    for holder in holders:
-        status = getattr(holder, "status", None)
-        conditions: tuple[WorkloadCondition, ...] = getattr(status, "conditions", ())
-        for condition in conditions:
+    for holder in (workload, *replica_sets_of(snapshot, workload)):
+        for condition in holder.conditions:
             if condition.type == "ReplicaFailure" and condition.status == "True":
                 message = f"{condition.reason}: {condition.message}".strip(": ")
                 yield NotCreated(_RECORDED, message)

@@ -10,7 +10,7 @@ from typing import Final
 from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplate
 from kschedx.api.quantity import amount
 from kschedx.api.words import listed
-from kschedx.api.workloads import DaemonSet
+from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.daemon_pods import DaemonNodes
 from kschedx.cluster.device_claims import device_claim_name

@@ -13,8 +13,9 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, show_each
 from kschedx.api.selectors import parse
 from kschedx.api.words import counted, listed
+from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.cluster.affinity import AffinityTerm
-from kschedx.cluster.ownership import TEMPLATE_HASH_LABEL, is_one_per_node
+from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.ecosystem.taints import STARTING
 from kschedx.engine.causes.cause import Cause

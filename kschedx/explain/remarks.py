@@ -18,7 +18,6 @@ from kschedx.api.quantity import exact, show
 from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.api.volcano import PodGroup, Queue
 from kschedx.api.words import counted, listed
-from kschedx.api.workloads import Deployment
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt
@@ -113,10 +112,10 @@ def _partners(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Re
 def _paused(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark if the pod's Deployment is paused, so template changes would not apply."""
     workload = template_owner(pod.pod, cluster.snapshot)
-    if isinstance(workload, Deployment) and workload.spec.paused:
+    if workload is not None and workload.paused:
         yield remark(
             "deployment-paused",
-            f"Deployment {workload.name} is paused: a change of its template reaches no pod until "
+            f"{workload.kind} {workload.name} is paused: a change of its template reaches no pod until "
             "its rollout is resumed",
             workload,
             deployment=f"{workload.namespace}/{workload.name}",

@@ -39,7 +39,7 @@ def request_origin(pod: Pod, resource: str, cluster: ClusterView) -> str:
             f"the default of LimitRange {names[0]}" if len(names) == 1 else "a LimitRange's default"
         )
     workload = template_owner(pod, cluster.snapshot)
-    template = workload.spec.template.spec.containers if workload is not None else ()
+    template = workload.template.spec.containers if workload is not None else ()
     written = next((each for each in template if each.name == container.name), None)
     if written is None or _request(written, resource) == _request(container, resource):
         return ""

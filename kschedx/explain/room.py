@@ -8,7 +8,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.published import published
 from kschedx.api.quantity import PODS, show
 from kschedx.api.record import Record
-from kschedx.api.workloads import DaemonSet
+from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, template_owner
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.room import InsufficientResource

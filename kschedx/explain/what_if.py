@@ -8,10 +8,9 @@ from kschedx.api.pod import Pod
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record
 from kschedx.api.words import listed
-from kschedx.api.workloads import Deployment
+from kschedx.api.workloads.deployment import Deployment
 from kschedx.cluster.ownership import owner_of, pods_of, template_owner
 from kschedx.cluster.references import ObjectName, PodReference, TerminatingPod
-from kschedx.cluster.replicas import deployment_limits, replicas_of
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt
 from kschedx.fixes.candidates import affinity_partners, nodes_without_partner
@@ -153,14 +152,14 @@ def _after_terminating(pod: PodView, cluster: ClusterView, place: Place) -> Afte
 def _deadlock(pod: PodView, cluster: ClusterView, place: Place) -> Deadlock | None:
     snapshot = cluster.snapshot
     deployment, own = template_owner(pod.pod, snapshot), owner_of(pod.pod.metadata)
-    if not isinstance(deployment, Deployment) or deployment.spec.strategy.type == "Recreate":
+    if not isinstance(deployment, Deployment) or deployment.recreates:
         return None
     running = [each for each in pods_of(snapshot, deployment) if cluster.runs(each)]
     older = [each for each in running if owner_of(each.metadata) != own]
-    unavailable = deployment_limits(deployment).max_unavailable
+    unavailable = deployment.limits.max_unavailable
     available = sum(not _unready(each) for each in running)
     # With more pods available than necessary, the controller deletes one by itself.
-    if not older or available > replicas_of(deployment) - unavailable:
+    if not older or available > deployment.replicas - unavailable:
         return None
     nodes = place(pod, cluster.without_pods(each.key for each in older))
     if not nodes:

@@ -14,8 +14,9 @@ from kschedx.api.quantity import amount
 from kschedx.api.record import Record
 from kschedx.api.selectors import parse_selector_text, show_node_term
 from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.cluster.claims import claim_name
-from kschedx.cluster.ownership import TEMPLATE_HASH_LABEL, is_one_per_node, ordinal
+from kschedx.cluster.ownership import is_one_per_node, ordinal
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, HOSTNAME, REGION, ZONE
 from kschedx.cluster.views import ClusterView, NodeView, PodView, ports_overlap
 from kschedx.ecosystem.taints import UNHEALTHY

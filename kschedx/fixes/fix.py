@@ -9,7 +9,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record
 from kschedx.api.words import counted, listed
-from kschedx.cluster.ownership import replaces_waiting_pods, template_owner
+from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step
@@ -130,7 +130,7 @@ def steps(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, 
     if (
         patched
         and workload
-        and not replaces_waiting_pods(workload)
+        and not workload.replaces_waiting_pods
         and waiting.key in cluster.waiting
     ):
         made.append(RecreatePods((waiting.key,)).step(waiting, cluster))

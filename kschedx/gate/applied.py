@@ -17,12 +17,10 @@ from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
-from kschedx.api.workloads import Job
 from kschedx.cluster.clock import Timing
-from kschedx.cluster.ownership import WORKLOADS
+from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_creation import Refusal, admitted, next_pod_of, refusals
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.replicas import pods_of_job
 from kschedx.gate.delivery import Delivery
 from kschedx.gate.targets import (
     CHANGED,
@@ -33,6 +31,7 @@ from kschedx.gate.targets import (
     Target,
     changes_only_images,
     only_grows,
+    workloads_of,
 )
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.live_pod import LivePod
@@ -43,6 +42,7 @@ from kschedx.simulate.world import World
 from kschedx.snapshot import kinds
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.defaults import defaulted, with_defaults
+from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
@@ -54,7 +54,7 @@ class _AppliedWorld(World):
 
     def make_ready(self, live: LivePod) -> None:
         super().make_ready(live)
-        if live.owner is not None and live.owner.kind == "DaemonSet":
+        if live.owner is not None and is_one_per_node(live.pod):
             self.dirty.pop(live.owner, None)
 
 
@@ -89,9 +89,9 @@ class Applied(Record, dict=True):
     def pods(self, target: Target) -> list[LivePod]:
         """Return the workload's pods at the end of the simulation, sorted by name."""
         if target.pod:
-            live = self.world.pods.get(key_of(target.item))
+            live = self.world.store.pods.get(key_of(target.item))
             return [] if live is None else [live]
-        return self.world.pods_of_workload(target.owner)
+        return self.world.store.pods_of_workload(target.owner)
 
     @cached_property
     def by_pod(self) -> Mapping[str, Target]:
@@ -100,26 +100,29 @@ class Applied(Record, dict=True):
 
     @property
     def new_or_scaled(self) -> Iterator[Target]:
-        """The new and scaled-up workloads, except those whose pods the API server rejects."""
+        """The new and scaled-up workloads, if their pods are accepted and simulated."""
         for target in self.targets:
-            if target.change in (NEW, SCALED) and target.shown not in self.refused:
+            if target.change in (NEW, SCALED) and self._can_simulate(target):
                 yield target
 
     @property
     def changed(self) -> Iterator[Target]:
-        """The workloads that need a rollout, except those whose pods the API server rejects."""
+        """The workloads that need a rollout, if their pods are accepted and simulated."""
         for target in self.targets:
-            if target.change == CHANGED and target.shown not in self.refused:
+            if target.change == CHANGED and self._can_simulate(target):
                 yield target
+
+    def _can_simulate(self, target: Target) -> bool:
+        return target.shown not in self.refused and not target.why_not_simulated
 
     @cached_property
     def after(self) -> Snapshot:
         """A snapshot of the cluster at the end of the simulation."""
         world = self.world
         objects: dict[type[Object], dict[str, Object]] = {kind: {} for kind in WORKLOADS}
-        for item in world.workloads.values():
+        for item in world.store.workloads.values():
             objects[type(item)][key_of(item)] = item
-        pods: dict[str, Object] = {key: _as_stored(live) for key, live in world.pods.items()}
+        pods: dict[str, Object] = {key: _as_stored(live) for key, live in world.store.pods.items()}
         return replace(world.snapshot, objects={**world.snapshot.objects, **objects, Pod: pods})
 
     @cached_property
@@ -141,7 +144,7 @@ class Applied(Record, dict=True):
 
     def _all_run(self, targets: Iterable[Target]) -> bool:
         """Return whether all pods of these workloads exist and are Ready."""
-        blocked = set(map(self.world.top_owner, self.world.blocked.reasons))
+        blocked = set(map(self.world.store.top_owner, self.world.blocked.reasons))
         return all(
             target.owner not in blocked and all(live.ready for live in self.pods(target))
             for target in targets
@@ -191,17 +194,16 @@ def _simulate(start: Applied, rolling: Sequence[Target] = ()) -> Applied:
     simulation = Simulation(world)
     simulation.start()
     new = list(start.new_or_scaled)
-    jobs = {t.owner: pods_of_job(t.item) for t in new if isinstance(t.item, Job)}
-    world.active_at_first = {**world.active_at_first, **jobs}
+    world.new_workloads.update(target.owner for target in new if target.change == NEW)
     admission = Admission(start.with_non_workloads, release)
     for target in new:
         if isinstance(target.item, Pod):
             world.create(admitted(target.item, admission, f"applied-{target.item.key}"), None)
     smaller = [t for t in start.targets if t.change == SAME and t.item is not t.before]
-    simulation.change(target.item for target in (*smaller, *new) if not target.pod)
+    simulation.change(workloads_of((*smaller, *new)))
     simulation.run()
     if rolling:
-        change_and_delete(simulation, [target.item for target in rolling])
+        change_and_delete(simulation, workloads_of(rolling))
         simulation.run()
     return replace(start, world=world, settled=simulation.settled)
 

@@ -8,7 +8,8 @@ from kschedx.api.change import replaced
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.workloads import ControllerRevision, ReplicaSet
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.cluster.clock import Calendar
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.snapshot.snapshot import Snapshot, key_of

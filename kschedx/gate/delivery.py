@@ -7,13 +7,14 @@ from functools import cached_property
 from typing import Final
 
 from kschedx.api.meta import Object
+from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume
 from kschedx.api.words import listed
-from kschedx.api.workloads import Job, Namespace
+from kschedx.api.workloads.job import Job
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deliverers import ARGO_CD, ARGO_CD_HOOK, UNKNOWN, has_option, release_of
 from kschedx.gate.deletion import delete_objects
@@ -27,7 +28,12 @@ from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _OUTLIVE_DELETION: Final = (Namespace, Node, PersistentVolume)
 """The kinds whose deletion is not simulated."""
-_IN_RELEASES: Final = (*APPLIED, LimitRange, PodDisruptionBudget, ResourceQuota)
+_IN_RELEASES: Final[tuple[type[Object], ...]] = (
+    *APPLIED,
+    LimitRange,
+    PodDisruptionBudget,
+    ResourceQuota,
+)
 """The kinds that are searched for the objects of a Helm release.
 
 Other kinds may carry the release's name only because a controller copied it.

@@ -7,9 +7,7 @@ from functools import cached_property
 
 from kschedx.api.record import Record
 from kschedx.api.words import counted, listed
-from kschedx.api.workloads import DaemonSet, StatefulSet
 from kschedx.cluster.attachments import AttachedElsewhere
-from kschedx.cluster.replicas import replicas_of
 from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.situation import Situation
 from kschedx.fixes.fix import Fix
@@ -18,7 +16,7 @@ from kschedx.gate.explained import Diagnosis, diagnose
 from kschedx.gate.findings import Finding, part_of
 from kschedx.gate.targets import Target
 from kschedx.simulate.autoscaler import node_doubt, why_no_node
-from kschedx.simulate.controllers.daemonset import nodes_for
+from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.live_pod import LivePod
 
 
@@ -124,9 +122,10 @@ class NewPods(Record, dict=True):
         """Return the finding that pods get no node, for the rule with this code."""
         target, diagnosis = pending.target, pending.diagnosis
         wanted, missing = wanted_pods(self.applied, target), len(pending.pods)
-        if target.pod:
+        workload = target.workload
+        if workload is None:
             effect = "the pod gets no node"
-        elif isinstance(target.item, DaemonSet):
+        elif workload.one_per_node:
             effect = f"its pod does not fit {missing} of {counted(wanted, 'node')}"
         else:
             missing += _not_created_yet(self.applied, target, wanted)
@@ -136,7 +135,7 @@ class NewPods(Record, dict=True):
         cause = (diagnosis.shared_reason, *lines)
         if no_node := why_no_node(self.applied.world, list(pending.pods)):
             lines.append(no_node)
-        if isinstance(target.item, StatefulSet) and len(pending.pods) != missing:
+        if workload is not None and workload.has_ordinals and len(pending.pods) != missing:
             names = listed([live.pod.name for live in pending.pods])
             lines.insert(0, f"the other pods are only created once {names} is Ready")
         message = f"{effect}: {diagnosis.explanation.predicate or diagnosis.attempt.error}"
@@ -168,9 +167,7 @@ class NewPods(Record, dict=True):
 
 def wanted_pods(applied: Applied, target: Target) -> int:
     """Return the number of pods that the workload should have."""
-    if isinstance(target.item, DaemonSet):
-        return len(nodes_for(applied.world, target.item))
-    return replicas_of(target.item)
+    return 1 if target.pod else controller_of(applied.world, target.owner).desired_pods()
 
 
 def _not_created_yet(applied: Applied, target: Target, wanted: int) -> int:
@@ -178,7 +175,7 @@ def _not_created_yet(applied: Applied, target: Target, wanted: int) -> int:
 
     A StatefulSet waits for its Pending pod. Other workloads may have too many pods to simulate.
     """
-    if not isinstance(target.item, StatefulSet):
+    if target.workload is None or not target.workload.has_ordinals:
         return applied.world.not_simulated(target.owner)
     if target.owner in applied.world.blocked.reasons:
         return 0

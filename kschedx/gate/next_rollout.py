@@ -13,10 +13,9 @@ from kschedx.api.change import replaced
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, Volume
 from kschedx.api.record import Record, replace
-from kschedx.api.workloads import DaemonSet, Deployment
-from kschedx.cluster.ownership import ONE_PER_NODE, WORKLOADS, Owner
+from kschedx.api.workloads.workload import Rollable
+from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.replicas import deployment_limits, replicas_of
 from kschedx.cluster.views import PodView
 from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import Applied
@@ -24,8 +23,9 @@ from kschedx.gate.findings import Finding
 from kschedx.gate.rollouts import Simulate, first_complete_fix, is_certain_to_roll
 from kschedx.gate.targets import CHANGED, SAME, Target, strategy_of
 from kschedx.simulate.autoscaler import node_doubt, scale_up
-from kschedx.simulate.scenarios.rollout.change import Rollable, touched
+from kschedx.simulate.scenarios.rollout.change import touched
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 NEXT_ROLLOUT: Final = "next rollout"
@@ -52,28 +52,17 @@ def next_rollout_problems(
 ) -> Iterator[NextRolloutProblem]:
     """Yield the workloads whose next rollout may stop, except those that are `stuck` already."""
     for target in applied.targets:
-        item = target.item
+        item = target.rollable
         start = applied if target.change == CHANGED else applied.for_new_pods
         if (
-            isinstance(item, Rollable)
+            item is not None
+            and not target.why_not_simulated
             and (target.change != SAME or strategy_of(item) != strategy_of(target.before))
             and target.shown not in stuck
             and (target.change == CHANGED or all(live.node for live in start.pods(target)))
-            and _needs_extra_pod(item)
+            and item.needs_spare_capacity
         ):
             yield from _check_next_rollout(start, target, item, simulate)
-
-
-def _needs_extra_pod(item: Rollable) -> bool:
-    """Return whether the rollout must start a new pod before it may stop an old one."""
-    if isinstance(item, Deployment):
-        rolls = item.spec.strategy.type != "Recreate" and replicas_of(item) > 0
-        return rolls and deployment_limits(item).max_unavailable == 0
-    if isinstance(item, DaemonSet):
-        limits = item.spec.update_strategy.rolling_update
-        rolls = item.spec.update_strategy.type != "OnDelete"
-        return rolls and limits is not None and limits.max_surge not in (None, 0, "0%")
-    return False
 
 
 def _check_next_rollout(
@@ -116,7 +105,9 @@ def _extra_pod(applied: Applied, target: Target) -> Iterator[PodView]:
 def _why_new_node_is_unknown(applied: Applied, target: Target) -> str:
     """Return why it is unknown whether an autoscaler adds a node for an extra pod, or ""."""
     world = applied.world
-    created = (view for view in _extra_pod(applied, target) if world.quota_refusal(view) is None)
+    created = (
+        view for view in _extra_pod(applied, target) if world.admission.quota_refusal(view) is None
+    )
     return next((node_doubt(world, view) for view in created), "")
 
 
@@ -124,7 +115,7 @@ def _why_no_extra_pod(applied: Applied, target: Target) -> str:
     """Return why an extra pod of the workload is not created or gets no node, or "" if it runs."""
     world, scheduler = applied.world, applied.control_plane.scheduler
     for view in _extra_pod(applied, target):
-        refusal = world.quota_refusal(view)
+        refusal = world.admission.quota_refusal(view)
         if refusal is not None:
             return refusal.message
         if scheduler.serves(view):
@@ -140,18 +131,19 @@ def _why_no_extra_pod(applied: Applied, target: Target) -> str:
 def _without_other_workloads(applied: Applied, owner: Owner) -> Snapshot:
     """Return the cluster with only the pods of this workload and those that run on every node."""
     world, after = applied.world, applied.after
-    owners = {owner, *world.replica_sets.get(owner, ())}
+    owners = set(world.store.with_replica_sets(owner))
     workloads: dict[type[Object], dict[str, Object]] = {
         kind: {
             key: item
             for key, item in after.all(kind).items()
-            if kind is DaemonSet or Owner.of(item) in owners
+            if kind.one_per_node or Owner.of(item) in owners
         }
         for kind in WORKLOADS
     }
     pods: dict[str, Object] = {
         key_of(pod): pod
         for key, pod in after.all(Pod).items()
-        if (by := world.pods[key].owner) is not None and (by in owners or by.kind in ONE_PER_NODE)
+        if (by := world.store.pods[key].owner) is not None
+        and (by in owners or by.kind in ONE_PER_NODE)
     }
     return replace(after, objects={**after.objects, **workloads, Pod: pods})

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kschedx.api.validation import InvalidField
 from kschedx.api.words import listed
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.delivery import Delivery
 from kschedx.gate.targets import WITH_PODS, Target
-from kschedx.snapshot.admission.validation import Refused, immutable_in_other, invalid
+from kschedx.snapshot.admission.validation import immutable_in_other, invalid
 from kschedx.snapshot.snapshot import key_of
 
 
-def refused_fields(delivery: Delivery) -> Iterator[tuple[ObjectName, Refused]]:
+def refused_fields(delivery: Delivery) -> Iterator[tuple[ObjectName, InvalidField]]:
     """Yield each field whose new value the API server rejects, with the name of its object."""
     for target in delivery.targets:
         yield from ((target.shown, field) for field in target.refused)
@@ -24,7 +25,7 @@ def refused_fields(delivery: Delivery) -> Iterator[tuple[ObjectName, Refused]]:
             yield from ((ObjectName.of(item), field) for field in refused)
 
 
-def refusal_message(refused: Refused) -> str:
+def refusal_message(refused: InvalidField) -> str:
     """Return the sentence that says why the API server rejects a field."""
     return f"the API server refuses it: {refused.field} {refused.why}"
 

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, Protocol
 
-from kschedx.api.meta import Object
 from kschedx.api.record import Record
+from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import Applied
 from kschedx.gate.explained import for_manifests
 from kschedx.gate.findings import Finding
-from kschedx.gate.targets import CHANGED, SAME, Target, changes_only_images
-from kschedx.simulate.scenarios.rollout.change import Rollable
+from kschedx.gate.targets import CHANGED, SAME, Target, changes_only_images, workloads_of
 from kschedx.simulate.scenarios.rollout.on_delete import waits_for_deletion
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.simulate.scenarios.rollout.room_to_spare import RoomToSpare
@@ -41,7 +40,7 @@ class Simulate(Protocol):
         self,
         cluster: Snapshot,
         *steps: Rollable,
-        also: Sequence[Object] = (),
+        also: Sequence[Workload] = (),
         with_fixes: bool = False,
     ) -> RolloutResult:
         """Simulate the rollouts to the successive versions of a workload that `steps` gives.
@@ -75,9 +74,9 @@ def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutPr
         uncertain = changed  # the proof ignores the resources that the other rollouts take
     together = len(uncertain) <= MAX_ROLLOUTS_TOGETHER
     for target in uncertain:
-        also = [t.item for t in uncertain] if together else []
-        assert isinstance(target.item, Rollable)
-        result = simulate(applied.after, target.item, also=also, with_fixes=applied.with_fixes)
+        also = workloads_of(uncertain) if together else []
+        assert target.rollable is not None
+        result = simulate(applied.after, target.rollable, also=also, with_fixes=applied.with_fixes)
         if result.outcome is RolloutOutcome.NOT_CHECKED or (
             result.outcome.finding and not _completes_in_manifest_order(applied, target, simulate)
         ):
@@ -96,15 +95,15 @@ def _completes_in_manifest_order(applied: Applied, target: Target, simulate: Sim
     later = in_order[in_order.index(target) :]
     if all(t.change in (CHANGED, SAME) for t in later) or any(t.pod for t in in_order):
         return False
-    assert isinstance(target.item, Rollable)
-    report = simulate(applied.with_non_workloads, target.item, also=[t.item for t in in_order])
+    assert target.rollable is not None
+    report = simulate(applied.with_non_workloads, target.rollable, also=workloads_of(in_order))
     return report.outcome is RolloutOutcome.COMPLETES and not report.worst.displaced
 
 
 def is_certain_to_roll(spare: RoomToSpare, target: Target) -> bool:
     """Return whether a changed workload is certain to complete this and later rollouts."""
-    item = target.item
-    return isinstance(item, Rollable) and changes_only_images(target) and spare.proves(item)
+    item = target.rollable
+    return item is not None and changes_only_images(target) and spare.proves(item)
 
 
 def _lines(run: RolloutRun) -> Iterator[str]:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Any, Final, Literal
+from collections.abc import Iterable, Iterator
+from typing import Final, Literal
 
 from kschedx.api.change import replaced
 from kschedx.api.meta import Object
@@ -11,27 +11,29 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.quantity import nano
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
-from kschedx.api.workloads import (
-    DaemonSet,
-    Deployment,
-    Job,
-    StatefulSet,
+from kschedx.api.validation import InvalidField
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.workload import (
+    Rollable,
+    Scalable,
+    Workload,
+    as_rollable,
+    runs_to_completion,
 )
-from kschedx.cluster.ownership import WORKLOADS, Owner, template_of
+from kschedx.cluster.ownership import Owner, replicas_of, template_of
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.replicas import Scalable, replicas_of
 from kschedx.ecosystem.deliverers import has_option
+from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.snapshot.admission.apply import Applier, Update
 from kschedx.snapshot.admission.defaults import defaulted
 from kschedx.snapshot.admission.validation import (
-    Refused,
     immutable_in_pod,
     immutable_in_workload,
     invalid,
 )
 from kschedx.snapshot.files.custom_resources import ReplicaRange
 from kschedx.snapshot.files.manifests import Manifests
-from kschedx.snapshot.kinds import ROLLED_OUT
+from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Source, key_of
 
 Change = Literal["new", "scaled", "changed", "same"]
@@ -39,7 +41,7 @@ NEW: Final = "new"
 SCALED: Final = "scaled"
 CHANGED: Final = "changed"
 SAME: Final = "same"
-WITH_PODS: Final = (*WORKLOADS, Pod)
+WITH_PODS: Final[tuple[type[Object], ...]] = (*WORKLOADS, Pod)
 
 
 class Target(Record):
@@ -53,7 +55,7 @@ class Target(Record):
     """The kind and name in the manifest. For a CronJob, `item` is the Job of its next run."""
     place: Source | None
     change: Change
-    refused: tuple[Refused, ...] = ()
+    refused: tuple[InvalidField, ...] = ()
     """The fields whose values the API server rejects."""
     overwrites: tuple[str, ...] = ()
     """The fields that the manifest changes although another field manager has set them."""
@@ -75,6 +77,21 @@ class Target(Record):
     def template(self) -> PodTemplate:
         return template_of(self.item)
 
+    @property
+    def workload(self) -> Workload | None:
+        """The item as a workload; None for a bare pod."""
+        return self.item if isinstance(self.item, Workload) else None
+
+    @property
+    def rollable(self) -> Rollable | None:
+        """The item if its kind has rollouts; otherwise None."""
+        return as_rollable(self.item)
+
+    @property
+    def why_not_simulated(self) -> str:
+        """The reason why the target's pods cannot be simulated; empty if they can."""
+        return "" if self.workload is None else why_not_simulated(self.workload)
+
 
 def targets(manifests: Manifests, applier: Applier) -> tuple[Target, ...]:
     """Return all workloads and bare pods of the manifests, in the order of the manifests."""
@@ -87,6 +104,11 @@ def targets(manifests: Manifests, applier: Applier) -> tuple[Target, ...]:
     workloads += _next_jobs(manifests, applier.server)
     places = {(kind.__name__, key): n for n, (kind, key) in enumerate(manifests.written.sources)}
     return tuple(sorted(workloads, key=lambda target: places.get(_key(target.shown), 0)))
+
+
+def workloads_of(targets: Iterable[Target]) -> list[Workload]:
+    """Return the items of these targets, without the bare pods."""
+    return [target.workload for target in targets if target.workload is not None]
 
 
 def _key(name: ObjectName) -> tuple[str, str]:
@@ -112,7 +134,7 @@ def _target(manifest: Object, manifests: Manifests, applier: Applier) -> Target:
         refused or has_option(manifest, deliverer.replace)
     ):
         return new
-    item = before if isinstance(before, Job) else update.item  # its pods stay as they are
+    item = before if runs_to_completion(before) else update.item  # its pods stay as they are
     stops = deliverer.stops_at_conflicts and update.owners.server_side and update.overwrites
     change = _change(before, item)
     return Target(item, before, name, place, change, refused, update.overwrites, bool(stops))
@@ -124,15 +146,10 @@ def _scale_to_range(target: Target, limits: ReplicaRange | None) -> Target:
     if limits is None or not isinstance(item, Scalable):
         return target
     replicas = max(limits.minimum, min(replicas_of(before or item), limits.maximum))
-    sized = _with_replicas(item, replicas)
+    sized: Object = item.with_replicas(replicas)
     if before is not None and sized == before:
         sized = before
     return replace(target, item=sized, change=_change(before, sized))
-
-
-def _with_replicas(item: Object, replicas: int | None) -> Object:
-    spec: Any = getattr(item, "spec", None)
-    return replaced(item, spec=replaced(spec, replicas=replicas))
 
 
 def _change(before: Object | None, item: Object) -> Change:
@@ -141,8 +158,8 @@ def _change(before: Object | None, item: Object) -> Change:
     if item is before:
         return SAME
     if template_of(before) != template_of(item):
-        return CHANGED if isinstance(item, ROLLED_OUT) else SAME
-    if is_rolling(before) and strategy_of(before) != strategy_of(item):
+        return CHANGED if as_rollable(item) is not None else SAME
+    if _is_rolling(before) and strategy_of(before) != strategy_of(item):
         return CHANGED  # pods that a pause, a partition or OnDelete has kept may go now
     was, now = replicas_of(before), replicas_of(item)
     return SCALED if now > was else SAME
@@ -150,21 +167,13 @@ def _change(before: Object | None, item: Object) -> Change:
 
 def strategy_of(item: Object | None) -> object:
     """Return the settings that say how a workload replaces its pods."""
-    if isinstance(item, Deployment):
-        return item.spec.strategy, item.spec.paused
-    return item.spec.update_strategy if isinstance(item, StatefulSet | DaemonSet) else None
+    rollable = as_rollable(item)
+    return None if rollable is None else rollable.strategy
 
 
-def is_rolling(item: Object) -> bool:
-    """Return whether the workload's status shows a rollout in progress."""
-    if isinstance(item, StatefulSet):
-        status = item.status
-        return bool(status.update_revision) and status.update_revision != status.current_revision
-    if isinstance(item, Deployment):
-        return item.status.replicas > 0 and item.status.updated_replicas < replicas_of(item)
-    if isinstance(item, DaemonSet):
-        return 0 < item.status.updated_number_scheduled < item.status.desired_number_scheduled
-    return False
+def _is_rolling(item: Object) -> bool:
+    rollable = as_rollable(item)
+    return rollable is not None and rollable.is_rolling_out
 
 
 def _next_jobs(manifests: Manifests, server: Release) -> Iterator[Target]:
@@ -199,7 +208,7 @@ def only_grows(target: Target) -> bool:
 def _differs_at_most_in(target: Target, *fields: str) -> bool:
     """Return whether the replicas and the pod template change only in these container fields."""
     before = target.before
-    if before is None or is_rolling(before) or replicas_of(before) != replicas_of(target.item):
+    if before is None or _is_rolling(before) or replicas_of(before) != replicas_of(target.item):
         return False
     old, new = template_of(before), target.template
     if len(old.spec.containers) != len(new.spec.containers):

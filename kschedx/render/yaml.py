@@ -8,10 +8,10 @@ import yaml
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.words import CI_COMMAND, has_hidden_characters, printable
-from kschedx.cluster.ownership import WITH_TEMPLATE
 from kschedx.fixes.commands import compact
 from kschedx.fixes.fix import Fix
 from kschedx.render.json import document
+from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 _UNBROKEN: Final = 1_000_000
 """A line width at which the YAML dumper wraps no line."""
@@ -34,7 +34,7 @@ def render_kustomization(fix: Fix) -> str:
             "patch": compact(step.patch),
         }
         for step in fix.steps
-        if step.patch and step.target is not None and step.target.kind in WITH_TEMPLATE
+        if step.patch and step.target is not None and step.target.kind in WORKLOADS_BY_NAME
     ]
     if not patches:
         raise KschedxError(

@@ -30,7 +30,7 @@ MAX_NODES_FOR_ONE_POD: Final = 3
 
 def _cluster_now(world: World) -> ClusterView:
     """With all pods as they are now, not only those that rules look up."""
-    pods = {key: live.pod for key, live in world.pods.items()}
+    pods = {key: live.pod for key, live in world.store.pods.items()}
     snapshot = replace(world.snapshot, objects={**world.snapshot.objects, Pod: pods})
     return world.cluster.with_snapshot(snapshot)
 
@@ -96,7 +96,7 @@ class AutoscalerLoop:
         waiting = self._waiting()
         if waiting and not self._scans and self._state(waiting) != self._seen:
             self._scans = True
-            self._world.at(self._world.now + SCAN_SECONDS, AUTOSCALER, self._scan)
+            self._world.event_queue.add(self._world.now + SCAN_SECONDS, AUTOSCALER, self._scan)
 
     def _state(self, waiting: Mapping[str, LivePod]) -> tuple[object, Seconds]:
         return tuple(live.uid for live in waiting.values()), self._world.pods_changed
@@ -106,7 +106,7 @@ class AutoscalerLoop:
         world = self._world
         expected = {key for own in self._coming.values() for key in own.pods}
         return {
-            key: world.pods[key]
+            key: world.store.pods[key]
             for key, view in world.cluster.waiting.items()
             if key not in expected
             and not view.pod.status.nominated_node_name
@@ -128,17 +128,17 @@ class AutoscalerLoop:
             self._ordered.update(waiting[key].uid for key in ordered.pods if key in waiting)
             self._coming[ordered.node.name] = ordered
             due = world.now + self._autoscaling.node_start_seconds
-            world.at(due, AUTOSCALER, partial(self._join, ordered))
+            world.event_queue.add(due, AUTOSCALER, partial(self._join, ordered))
 
     def _cluster(self) -> ClusterView:
         """The cluster with the nodes that are on their way, and their pods on them."""
         world = self._world
         coming = [own.node for own in self._coming.values()]
         placed = [
-            world.pods[key].pod.with_spec(node_name=own.node.name)
+            world.store.pods[key].pod.with_spec(node_name=own.node.name)
             for own in self._coming.values()
             for key in own.pods
-            if key in world.pods and not world.pods[key].node
+            if key in world.store.pods and not world.store.pods[key].node
         ]
         return _cluster_now(world).with_objects([*coming, *placed])
 
@@ -146,7 +146,9 @@ class AutoscalerLoop:
         """The machine has started."""
         world = self._world
         del self._coming[ordered.node.name]
-        live = next((world.pods[key] for key in ordered.pods if key in world.pods), None)
+        live = next(
+            (world.store.pods[key] for key in ordered.pods if key in world.store.pods), None
+        )
         if live is not None:
             world.record("node-added", live, ordered.node.name)
         nodes.add(world, ordered.node, ordered.like)

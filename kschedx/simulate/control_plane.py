@@ -9,7 +9,6 @@ from functools import cached_property
 from types import MappingProxyType
 from typing import Final
 
-from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
@@ -21,11 +20,13 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.attachments import Attached, attached
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Calendar, Seconds
-from kschedx.cluster.ownership import WORKLOADS, Owner, owner_of
+from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.shared_views import SharedViews
+from kschedx.simulate.store import ObjectStore
+from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
 SIMULATED: Final = "simulated-"
@@ -88,17 +89,13 @@ class ControlPlane:
 
 
 class InitialState(Record, dict=True):
-    """The cluster at second 0. Runs copy the mappings and share their values."""
+    """The cluster at second 0, which all simulations of one snapshot share."""
 
     snapshot: Snapshot
     cluster: ClusterView
     calendar: Calendar
-    pods: Mapping[str, LivePod]
-    owned: Mapping[Owner, Mapping[str, None]]
-    """Controller -> the keys of its pods."""
-    workloads: Mapping[Owner, Object]
-    replica_sets: Mapping[Owner, tuple[Owner, ...]]
-    """Deployment -> its ReplicaSets."""
+    store: ObjectStore
+    """The pods and workloads at the start. Each simulation changes its own copy."""
     active: Mapping[Owner, int]
     """How many active pods a controller has."""
     dead_nodes: frozenset[str]
@@ -107,7 +104,7 @@ class InitialState(Record, dict=True):
     @cached_property
     def last_serial(self) -> int:
         """The snapshot may come from another run: its generated names and uids are taken."""
-        uids = (live.uid for live in self.pods.values() if live.uid.startswith(SIMULATED))
+        uids = (live.uid for live in self.store.pods.values() if live.uid.startswith(SIMULATED))
         return max((parse_integer(uid.removeprefix(SIMULATED)) or 0 for uid in uids), default=0)
 
     @cached_property
@@ -115,7 +112,7 @@ class InitialState(Record, dict=True):
         """Pods that a kubelet may be starting or stopping."""
         return tuple(
             live
-            for live in self.pods.values()
+            for live in self.store.pods.values()
             if live.node and not live.stuck and (live.terminating or not live.ready)
         )
 
@@ -139,11 +136,10 @@ class InitialState(Record, dict=True):
         """
         cluster = ClusterView.of(snapshot, accounting, like.cluster if like is not None else None)
         calendar = Calendar.of(snapshot)
-        known = like.pods if like is not None and like.calendar == calendar else {}
+        known = like.store.pods if like is not None and like.calendar == calendar else {}
         views = cluster.pod_views()
         dead = {name for name, node in snapshot.all(Node).items() if _is_dead(node)}
         pods: dict[str, LivePod] = {}
-        owned: dict[Owner, dict[str, None]] = {}
         active: Counter[Owner] = Counter()
         for key, pod in snapshot.all(Pod).items():
             if pod.spec.node_name and pod.spec.node_name not in cluster.nodes:
@@ -154,27 +150,10 @@ class InitialState(Record, dict=True):
                 live = _live_pod(view, calendar, stuck=stuck)
             pods[key] = live
             if live.owner is not None:
-                owned.setdefault(live.owner, {})[key] = None
                 active[live.owner] += live.active
-        workloads = {
-            Owner.of(item): item for kind in WORKLOADS for item in snapshot.all(kind).values()
-        }
-        replica_sets: dict[Owner, tuple[Owner, ...]] = {}
-        for owner, item in workloads.items():
-            deployment = owner_of(item.metadata)
-            if deployment is not None and owner.kind == "ReplicaSet":
-                replica_sets[deployment] = (*replica_sets.get(deployment, ()), owner)
-        return cls(
-            snapshot,
-            cluster,
-            calendar,
-            pods,
-            owned,
-            workloads,
-            replica_sets,
-            active,
-            frozenset(dead),
-        )
+        workloads = (item for kind in WORKLOADS for item in snapshot.all(kind).values())
+        store = ObjectStore(pods, workloads)
+        return cls(snapshot, cluster, calendar, store, active, frozenset(dead))
 
 
 def _is_dead(node: Node) -> bool:

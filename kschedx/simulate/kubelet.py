@@ -52,7 +52,7 @@ def start(world: World, live: LivePod) -> None:
     """Start the containers, unless a volume is attached to another node."""
     missing = world.attachments.attach(live.pod, world.snapshot)
     if not missing:
-        world.at(world.now + world.timing.start_seconds, STARTED, live.key, live.uid)
+        world.event_queue.add(world.now + world.timing.start_seconds, STARTED, live.key, live.uid)
         return
     sentence = missing[0].sentence(live.pod.namespace)
     world.record("volume-in-use", live, sentence=sentence)
@@ -62,7 +62,7 @@ def start(world: World, live: LivePod) -> None:
 
 def act(world: World, what: str, key: str, uid: str) -> None:
     """A kubelet has started, stopped or removed a pod."""
-    live = world.pods.get(key)
+    live = world.store.pods.get(key)
     if live is None or live.uid != uid:
         return
     if what == ATTACHED and live.active and not live.ready:

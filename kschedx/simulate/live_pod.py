@@ -6,8 +6,9 @@ from functools import cached_property
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
+from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.clock import Seconds
-from kschedx.cluster.ownership import REVISION_LABEL, Owner, ordinal
+from kschedx.cluster.ownership import Owner, ordinal
 from kschedx.cluster.views import PodView
 
 

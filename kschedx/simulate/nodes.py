@@ -12,7 +12,6 @@ from typing import Final
 
 from kschedx.api.change import replaced
 from kschedx.api.node import NO_SCHEDULE, UNSCHEDULABLE, Node, Taint
-from kschedx.api.workloads import DaemonSet
 from kschedx.cluster.daemon_pods import static_pods
 from kschedx.cluster.node_drivers import drivers_objects
 from kschedx.cluster.ownership import owner_of
@@ -35,8 +34,8 @@ def _write(world: World, node: Node) -> None:
 def _changed(world: World, event: NodeEvent) -> None:
     world.last_change = world.pods_changed = world.now
     world.queue.move(event, world.now)
-    for owner, item in world.workloads.items():
-        if isinstance(item, DaemonSet):
+    for owner, item in world.store.workloads.items():
+        if item.one_per_node:
             world.dirty[owner] = None
 
 
@@ -57,7 +56,7 @@ def _open(world: World, node: Node, taint: Taint) -> None:
     """Write the node with a last taint, which goes a moment later."""
     taints = (*node.spec.taints, taint)
     _write(world, replaced(node, spec=replaced(node.spec, taints=taints)))
-    world.at(world.now, CLIENT, partial(_write, world, node))
+    world.event_queue.add(world.now, CLIENT, partial(_write, world, node))
 
 
 def add(world: World, node: Node, like: Node) -> None:
@@ -67,7 +66,7 @@ def add(world: World, node: Node, like: Node) -> None:
     before = world.initial.cluster.nodes.get(like.name)
     for pod in static_pods(node, before) if before is not None else ():
         if world.create(pod, owner_of(pod.metadata)):
-            kubelet.admit(world, world.bind(world.pods[pod.key], node.name))
+            kubelet.admit(world, world.bind(world.store.pods[pod.key], node.name))
 
 
 def remove(world: World, name: str) -> None:
@@ -77,5 +76,5 @@ def remove(world: World, name: str) -> None:
         world.snapshot.without_object(Node, name)
     )
     _changed(world, NodeEvent(old, None))
-    for key in [key for key, live in world.pods.items() if live.node == name]:
+    for key in [key for key, live in world.store.pods.items() if live.node == name]:
         world.remove(key, by_force=True)

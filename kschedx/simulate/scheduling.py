@@ -45,10 +45,10 @@ def run(world: World) -> bool:
 
 def _only_fails(world: World, pod: PodView) -> frozenset[str] | None:
     """The plugins that reject a pod whose failure changes nothing and is not recorded."""
-    live = world.pods.get(pod.key)
+    live = world.store.pods.get(pod.key)
     if live is None or live.node or live.view is not pod:
         return None
-    if live.owner is not None and world.top_owner(live.owner) in world.watched:
+    if live.owner is not None and world.store.top_owner(live.owner) in world.watched:
         return None
     decision = world.decisions.about(pod, world.cluster)
     return None if decision.doubt or _changes_something(decision) else decision.rejected_by
@@ -65,11 +65,11 @@ def _one_of_equals(world: World, entry: QueuedPod) -> QueuedPod:
     ):
         # New pods of changed workloads have the order in which these were written.
         return entry
-    one, another = world.pods.get(entry.key), world.pods.get(other.key)
+    one, another = world.store.pods.get(entry.key), world.store.pods.get(other.key)
     if one is None or another is None or one.owner == another.owner:
         return entry
-    if world.workload_of(one) not in world.watched and (
-        world.workload_of(another) not in world.watched
+    if world.store.workload_of(one) not in world.watched and (
+        world.store.workload_of(another) not in world.watched
     ):
         return entry
     decisions = world.decisions.session((one.view, another.view), world.cluster)
@@ -88,7 +88,7 @@ def _changes_something(decision: Decision) -> bool:
 
 def _waiting(world: World, entry: QueuedPod) -> LivePod | None:
     """The pod, if it still exists and has no node."""
-    live = world.pods.get(entry.key)
+    live = world.store.pods.get(entry.key)
     return None if live is None or live.node else live
 
 
@@ -101,7 +101,7 @@ def _carry_out(world: World, decision: Decision, entry: QueuedPod, live: LivePod
     if decision.doubt:
         world.not_checked[live.key] = decision.doubt
     live = _after_preemption(world, live, decision.preemption)
-    if world.workload_of(live) in world.watched:
+    if world.store.workload_of(live) in world.watched:
         world.record("unschedulable", live, causes=decision.causes, nodes=decision.node_count)
     world.queue.fail(entry, live.view, decision.rejected_by or _ERROR, world.now)
 
@@ -111,7 +111,7 @@ def _pick(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
     if len(winners) == 1:
         return winners[0]
     order = sorted(winners)
-    if world.workload_of(live) not in world.watched:
+    if world.store.workload_of(live) not in world.watched:
         # Least favourable: other pods take the nodes that were freed, the latest first.
         freed = [event.node for event in world.events if event.code == "stopped"]
         latest = {node: index for index, node in enumerate(freed)}
@@ -142,7 +142,7 @@ def _after_preemption(world: World, live: LivePod, preemption: Preemption | None
     for victim in victims:
         world.delete(victim, why=f"preempted by {live.key}", preempted=True)
     for other in outranked(live.view, node, world.cluster):
-        if other.key in world.pods:
-            world.nominate(world.pods[other.key], "")
+        if other.key in world.store.pods:
+            world.nominate(world.store.pods[other.key], "")
             world.queue.wake_one(other.key, world.now)
     return live

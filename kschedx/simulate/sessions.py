@@ -42,7 +42,7 @@ class Sessions:
             waiting = self._waiting()
             if waiting and self._concerned(waiting):
                 # Pods that have waited from the start may get the room before a replacement exists.
-                matters = any(live.key in world.initial.pods for live in waiting)
+                matters = any(live.key in world.initial.store.pods for live in waiting)
                 self._due = world.now + (world.choose(2) if matters else 1)
         return self._due
 
@@ -50,9 +50,9 @@ class Sessions:
         world = self._world
         views = world.cluster.waiting.items()
         return [
-            world.pods[key]
+            world.store.pods[key]
             for key, view in views
-            if self._scheduler.serves(view) and key in world.pods
+            if self._scheduler.serves(view) and key in world.store.pods
         ]
 
     def _concerned(self, waiting: list[LivePod]) -> bool:
@@ -61,13 +61,16 @@ class Sessions:
         return any(map(self._is_asked, waiting)) or any(
             self._scheduler.serves(live.view)
             for owner in world.watched
-            for live in world.pods_of_workload(owner)
+            for live in world.store.pods_of_workload(owner)
         )
 
     def _is_asked(self, live: LivePod) -> bool:
         """The run is about this pod: it is new, or of a watched workload."""
         world = self._world
-        return live.key not in world.initial.pods or world.workload_of(live) in world.watched
+        return (
+            live.key not in world.initial.store.pods
+            or world.store.workload_of(live) in world.watched
+        )
 
     def run(self) -> None:
         """Decide about all pods that wait."""
@@ -88,7 +91,7 @@ class Sessions:
             doubt = decision.doubt or ", ".join(attempt.may_refuse)
             if doubt and self._is_asked(live):
                 world.not_checked[live.key] = doubt
-            if not decision.winners and world.workload_of(live) in world.watched:
+            if not decision.winners and world.store.workload_of(live) in world.watched:
                 world.record(
                     "unschedulable", live, causes=decision.causes, nodes=decision.node_count
                 )
@@ -123,7 +126,7 @@ def _carry_out(world: World, batch: Batch) -> None:
         if phase != groups[key].status.phase
     )
     for key, node in batch.binds.items():
-        live = world.pods[key]
+        live = world.store.pods[key]
         world.bind_claims(live.view, node)
         kubelet.admit(world, world.bind(live, node))
     group_of = {member.pod: key for key, own in batch.groups.items() for member in own.members}

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterable
 from itertools import pairwise
 from typing import Final
 
-from kschedx.api.meta import Object
 from kschedx.api.record import replace
+from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.views import PodView
@@ -67,10 +67,10 @@ class Simulation:
         world = self.world
         waiting = sorted(
             world.cluster.waiting.values(),
-            key=lambda view: (-view.priority, world.pods[view.key].created, view.key),
+            key=lambda view: (-view.priority, world.store.pods[view.key].created, view.key),
         )
         for view in self._in_order_of_failure(waiting):
-            world.enqueue(world.pods[view.key])
+            world.enqueue(world.store.pods[view.key])
         for live in world.initial.unsettled:
             self._resume(live)
         scheduling.run(world)
@@ -93,8 +93,7 @@ class Simulation:
         """
         if one.priority != other.priority:
             return False
-        owners = {self.world.pods[view.key].owner for view in (one, other)}
-        numbered = any(owner is not None and owner.kind == "StatefulSet" for owner in owners)
+        numbered = any(self.world.store.pods[view.key].ordinal is not None for view in (one, other))
         return one.asked != other.asked or numbered
 
     def _resume(self, live: LivePod) -> None:
@@ -104,11 +103,11 @@ class Simulation:
             due = world.initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
             overdue = due is not None and world.initial.calendar.known and due < -_OVERDUE_SECONDS
             if live.pod.metadata.finalizers or overdue:
-                world.pods[live.key] = replace(live, stuck=True)
+                world.store.pods[live.key] = replace(live, stuck=True)
             elif live.terminal:
-                world.at(timing.gone_seconds, GONE, live.key, live.uid)
+                world.event_queue.add(timing.gone_seconds, GONE, live.key, live.uid)
             else:
-                world.at(timing.stop(live.pod), STOPPED, live.key, live.uid)
+                world.event_queue.add(timing.stop(live.pod), STOPPED, live.key, live.uid)
         elif live.pod.status.phase in ("", "Pending"):
             status = live.pod.status
             waiting = [
@@ -118,7 +117,7 @@ class Simulation:
             if not any(state.reason in _START_FAILURES for state in waiting if state is not None):
                 kubelet.start(world, live)
 
-    def change(self, workloads: Iterable[Object]) -> None:
+    def change(self, workloads: Iterable[Workload]) -> None:
         """Write changed workloads one after the other, as kubectl does, and watch them."""
         world = self.world
         world.changes.append((world.now, len(world.events)))
@@ -141,7 +140,7 @@ class Simulation:
 
         `until`: run only until this is true, however long nothing changes.
         """
-        pods = sum(len(self.world.pods_of_workload(owner)) for owner in self.world.watched)
+        pods = sum(len(self.world.store.pods_of_workload(owner)) for owner in self.world.watched)
         for _ in range(MOST_EVENTS + _EVENTS_PER_POD * pods):
             self._settle()
             if until is not None and until():
@@ -170,7 +169,7 @@ class Simulation:
 
     def _next_event_at(self, *, patient: bool) -> Seconds | None:
         world = self.world
-        times = [world.next_event_at(), world.queue.next_event_at(world.pods_changed)]
+        times = [world.event_queue.next_at(), world.queue.next_event_at(world.pods_changed)]
         times += [sessions.next_at() for sessions in self.sessions]
         known = [time for time in times if time is not None]
         if not known:
@@ -181,7 +180,7 @@ class Simulation:
 
     def _advance(self, at: Seconds) -> None:
         world = self.world
-        due = world.next_event_at()
+        due = world.event_queue.next_at()
         if due is None or due > at:
             world.now = at
             world.queue.advance(at)
@@ -190,9 +189,12 @@ class Simulation:
                 if begins is not None and begins <= at:
                     sessions.run()
             return
-        what, subject, uid = world.take_event()
+        # The order of simultaneous stops matters only while pods wait.
+        event = world.event_queue.pop(world.choose if world.cluster.waiting else None)
+        world.now = max(world.now, event.at)
+        what, subject, uid = event.code, event.subject, event.uid
         if what == RESYNC:
-            if subject in world.workloads:
+            if subject in world.store.workloads:
                 world.dirty[subject] = None
         elif what == ARRIVES:
             world.arrive(subject)

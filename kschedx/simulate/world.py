@@ -1,13 +1,12 @@
-"""World: the API objects of a simulated cluster, the scheduler's view of them, and a clock.
+"""World: the state of one simulation, and the life cycle of its pods.
 
-Each run has its own World and changes it. The values in it (pods, views, workloads) are immutable.
+Each simulation has its own World and changes it. The pods, views and workloads in it are immutable.
 """
 
 from __future__ import annotations
 
-import heapq
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from functools import cached_property, partial
 from typing import Any, ClassVar, Final
 
@@ -15,34 +14,32 @@ from kschedx.api.change import replaced
 from kschedx.api.devices import ResourceClaimTemplate
 from kschedx.api.meta import Object
 from kschedx.api.pod import FAILED, SUCCEEDED, Pod, PodCondition
-from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import Record, replace
-from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
-from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
+from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.attachments import holds_volumes
-from kschedx.cluster.claims import claim_name, made_for
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.device_claims import given_back, with_claims
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.pod_creation import QuotaRefusal, admitted, quota_refusals
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.causes.cause import SnapshotLacks
 from kschedx.engine.causes.devices import DeviceClaimPending
 from kschedx.engine.queue import Change, PodEvent
 from kschedx.engine.verdict import Verdict
+from kschedx.simulate.admission import SimulatedAdmission
 from kschedx.simulate.attachments import Attachments
 from kschedx.simulate.backoff import BlockedControllers
-from kschedx.simulate.control_plane import SIMULATED, ControlPlane
+from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.persistent_volumes import (
     bound_claims,
+    delete_claims,
     ephemeral_claims,
     with_volumes,
 )
-from kschedx.simulate.controllers.templates import Revisions
-from kschedx.simulate.events import ARRIVES, ATTACHED, CLIENT, GONE, RESYNC, STOPPED, Event
+from kschedx.simulate.event_queue import EventQueue
+from kschedx.simulate.events import ARRIVES, ATTACHED, GONE, RESYNC, STOPPED, Event
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
-from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
 
 NOTABLE_SECONDS: Final = 10
@@ -52,10 +49,6 @@ MOST_PODS: Final = 1000
 only counted: a manifest may ask for two billion."""
 MOST_FREED: Final = 32
 """How many stopped pods of watched workloads are remembered with the cluster as it was then."""
-
-
-_Planned = tuple[Seconds, str, int, str, Any, str]
-"""When, a name that orders events of one moment, a number, what, the subject and its uid."""
 
 
 class SchedulingPolicy(Record):
@@ -109,15 +102,12 @@ class World:
         self.last_change: Seconds = 0
         self.pods_changed: Seconds = -(10**9)
         """When a pod last changed: what was unschedulable before may fit now."""
-        self.pods: dict[str, LivePod] = dict(initial.pods)
-        self.owned: dict[Owner, Mapping[str, None]] = dict(initial.owned)
-        """Controller -> the keys of its pods."""
-        self.workloads: dict[Owner, Object] = dict(initial.workloads)
-        self.replica_sets: dict[Owner, tuple[Owner, ...]] = dict(initial.replica_sets)
-        """Deployment -> its ReplicaSets."""
-        self.revisions: dict[Owner, Revisions] = {}
+        self.store = initial.store.copy()
+        self.event_queue = EventQueue()
         self.controllers: dict[Owner, object] = {}
-        """What controllers keep between syncs."""
+        """The controller of each workload that has needed one; see `controller_of`."""
+        self.new_workloads: set[Owner] = set()
+        """The workloads that the simulation creates. Their controllers have no history."""
         self.dirty: dict[Owner, None] = {}
         """Controllers that have something to do."""
         self.touched: dict[str, LivePod] = {}
@@ -143,13 +133,7 @@ class World:
         """How often a pod (key, uid) has evicted others from a node."""
         self.refusals: Counter[tuple[Owner, str, Seconds]] = Counter()
         """How many pods of a controller a node's kubelet has refused at one moment."""
-        self.active_at_first: Mapping[Owner, int] = initial.active
-        """How many active pods each controller had in the snapshot."""
-        self._top_owners: dict[Owner, Owner] = {}
-        self._serial = initial.last_serial
-        self._admission = Admission(initial.snapshot, self.server)
-        self._agenda: list[_Planned] = []
-        self._agenda_size = 0
+        self.admission = SimulatedAdmission(initial, self.server, self.store, self.not_checked)
 
     @property
     def snapshot(self) -> Snapshot:
@@ -161,91 +145,39 @@ class World:
         """Where volumes are attached now."""
         return Attachments(self.initial.attached)
 
-    def next_serial(self) -> int:
-        """For generated names."""
-        self._serial += 1
-        return self._serial
-
-    def admitted(self, pod: Pod) -> Pod:
-        """The pod as admission would store it.
-
-        If its priority class was not read, its values come from a pod that has it.
-        """
-        stored = admitted(pod, self._admission, f"{SIMULATED}{self.next_serial()}")
-        name = stored.spec.priority_class_name
-        classes = self.snapshot.all(PriorityClass)
-        if not name or name in SYSTEM_PRIORITIES or name in classes:
-            return stored
-        for live in self.pods.values():
-            spec = live.pod.spec
-            if spec.priority_class_name == name and spec.priority is not None:
-                return stored.with_spec(
-                    priority=spec.priority, preemption_policy=spec.preemption_policy
-                )
-        self.not_checked[stored.key] = f"PriorityClass {name} is not in the snapshot"
-        return stored
-
     def timestamp(self) -> str:
         return self.initial.calendar.timestamp(self.now)
 
     def record(self, code: str, live: LivePod, node: str = "", **facts: Any) -> None:
         """Add an event; `node`: if it is not about the pod's own node."""
-        workload = self.workload_of(live)
+        workload = self.store.workload_of(live)
         self.events.append(Event(self.now, code, live, node or live.node, workload, facts))
 
-    def workload_of(self, live: LivePod) -> Owner | None:
-        """The controller at the top: a Deployment rather than its ReplicaSet."""
-        return None if live.owner is None else self.top_owner(live.owner)
+    def simulates(self, owner: Owner) -> bool:
+        """Whether the owner is a stored workload, so that its controller acts in the simulation."""
+        return owner in self.store.workloads
 
-    def top_owner(self, owner: Owner) -> Owner:
-        """The workload to which a controller belongs."""
-        top = self._top_owners.get(owner)
-        if top is None:
-            item = self.workloads.get(owner)
-            above = owner_of(item.metadata) if item is not None else None
-            top = self._top_owners[owner] = above if above and above in self.workloads else owner
-        return top
-
-    def plays(self, owner: Owner) -> bool:
-        """Whether the simulation creates the controller's pods."""
-        return owner in self.workloads
-
-    def pods_of(self, owner: Owner) -> list[LivePod]:
-        """The controller's pods, by name."""
-        return [self.pods[key] for key in sorted(self.owned.get(owner, ()))]
-
-    def pods_of_workload(self, owner: Owner) -> list[LivePod]:
-        """Like `pods_of`; a Deployment's pods are those of its ReplicaSets."""
-        if owner.kind != "Deployment":
-            return self.pods_of(owner)
-        return [
-            live for each in sorted(self.replica_sets.get(owner, ())) for live in self.pods_of(each)
-        ]
-
-    def simulated(self, owner: Owner, existing: int, missing: int) -> int:
-        """How many of a controller's missing pods to create; the rest is only counted."""
-        item = self.workloads.get(owner)
+    def cap_pods_to_create(self, owner: Owner, existing: int, missing: int) -> int:
+        """Return how many of an owner's missing pods to create, and count the rest."""
+        item = self.store.workloads.get(owner)
         above = owner_of(item.metadata) if item is not None else None
-        together = self.initial.replica_sets.get(above, ()) if above is not None else (owner,)
-        before = sum(self.initial.active.get(each, 0) for each in together)
+        together = self.initial.store.replica_sets_of(above) if above is not None else (owner,)
+        before = sum(self.initial.active.get(member, 0) for member in together)
         many = min(missing, max(MOST_PODS, before) - existing)
         self.only_counted[owner] = missing - many
         return many
 
     def not_simulated(self, owner: Owner) -> int:
-        """How many pods of a workload are only counted."""
-        controllers = (owner, *self.replica_sets.get(owner, ()))
-        return sum(self.only_counted.get(each, 0) for each in controllers)
+        """Return how many pods of a workload are counted but not simulated."""
+        return sum(
+            self.only_counted.get(member, 0) for member in self.store.with_replica_sets(owner)
+        )
 
-    def set_workload(self, item: Object) -> None:
-        """Create or update a workload; its controller will look at it."""
+    def set_workload(self, item: Workload) -> None:
+        """Create or update a workload, and queue it for its controller."""
         owner = Owner.of(item)
-        above = owner_of(item.metadata)
-        if owner not in self.workloads and above is not None:
-            self.replica_sets[above] = (*self.replica_sets.get(above, ()), owner)
-        if self.workloads.get(owner) != item:
-            self.workloads[owner] = item
-            self._top_owners.clear()
+        if self.store.workloads.get(owner) != item:
+            self.store.put_workload(item)
             self._mark(owner)
 
     def set_objects(self, items: Iterable[Object]) -> None:
@@ -257,7 +189,7 @@ class World:
         existing = self.snapshot.all(PersistentVolumeClaim)
         new = [claim for claim in claims if f"{claim.namespace}/{claim.name}" not in existing]
         if new:
-            stored = map(self._admitted_claim, new)
+            stored = (self.admission.admit_claim(claim, self.timestamp()) for claim in new)
             self.set_objects(with_volumes(stored, self.snapshot, self.server))
 
     def bind_claims(self, pod: PodView, node: str) -> None:
@@ -269,50 +201,18 @@ class World:
         if changed:
             self.set_objects(changed)
 
-    def _admitted_claim(self, claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
-        metadata = replaced(
-            claim.metadata,
-            uid=f"{SIMULATED}{self.next_serial()}",
-            creation_timestamp=self.timestamp(),
-        )
-        status = PersistentVolumeClaimStatus(phase="Pending")
-        return self._admission.claim(replaced(claim, metadata=metadata, status=status))
-
-    def user_of(self, claim: PersistentVolumeClaim) -> str | None:
-        """A living pod that uses the claim, whoever made it: then pvc-protection keeps the claim."""
-        for live in self.pods.values():
-            if live.pod.namespace == claim.namespace and not live.terminal:
-                for volume in live.pod.spec.volumes:
-                    if claim_name(live.pod, volume) == claim.name:
-                        return live.key
-        return None
-
     def _free_devices(self, pod: Pod) -> None:
         """The pod has ended, and its devices are free unless other pods use them too."""
         self.cluster = self.cluster.with_snapshot(given_back([pod], self.snapshot))
-
-    def _delete_claims(self, pod: Pod) -> None:
-        """The claims that belong to the pod, and deleted ones that only the pod has kept."""
-        snapshot = self.snapshot
-        for volume in pod.spec.volumes:
-            key = f"{pod.namespace}/{claim_name(pod, volume)}"
-            claim = snapshot.get(PersistentVolumeClaim, key)
-            if claim is None:
-                continue
-            own = volume.ephemeral is not None and made_for(claim, pod)
-            deleted = claim.metadata.deletion_timestamp is not None
-            if own or (deleted and self.user_of(claim) is None):
-                snapshot = snapshot.without_object(PersistentVolumeClaim, key)
-        self.cluster = self.cluster.with_snapshot(snapshot)
 
     def _mark(self, owner: Owner | None) -> None:
         """The controller, and the one above it, have something to do."""
         self.last_change = self.now
         marked: set[Owner] = set()  # owners can form a circle
-        while owner is not None and owner not in marked and owner in self.workloads:
+        while owner is not None and owner not in marked and owner in self.store.workloads:
             marked.add(owner)
             self.dirty[owner] = None
-            owner = owner_of(self.workloads[owner].metadata)
+            owner = owner_of(self.store.workloads[owner].metadata)
 
     def _touch(self, live: LivePod) -> None:
         """The pod has changed."""
@@ -320,39 +220,11 @@ class World:
         self.touched[live.key] = live
         self._mark(live.owner)
 
-    # The agenda
-
-    def at(self, when: Seconds, what: str, subject: Any, uid: str = "") -> None:
-        """Schedule what will happen later; `uid`: only if the pod is still the same one."""
-        # Several kubelets may remove their pods at the same moment: the names decide.
-        name = str(subject) if what == GONE else ""
-        self._agenda_size += 1
-        heapq.heappush(self._agenda, (when, name, self._agenda_size, what, subject, uid))
-
-    def next_event_at(self) -> Seconds | None:
-        return self._agenda[0][0] if self._agenda else None
-
     @property
     def at_rest(self) -> bool:
-        """Nothing happens any more by itself: only clients may try again."""
+        """Whether nothing happens any more, except that clients may try again."""
         waits = self.queue.next_event_at(self.pods_changed) is None
-        return waits and all(event[3] == CLIENT for event in self._agenda)
-
-    def take_event(self) -> tuple[str, Any, str]:
-        """What happens next; the clock moves to it."""
-        event = heapq.heappop(self._agenda)
-        if event[3] == STOPPED and self.cluster.waiting:
-            event = self._one_of_stops(event)
-        when, _, _, what, subject, uid = event
-        self.now = max(self.now, when)
-        return what, subject, uid
-
-    def _one_of_stops(self, first: _Planned) -> _Planned:
-        """Kubelets are independent: of pods that stop at the same moment, any may be the first."""
-        after = self._agenda[0] if self._agenda else None
-        if after is None or (after[0], after[3]) != (first[0], STOPPED) or self.choose(2) == 0:
-            return first
-        return heapq.heapreplace(self._agenda, first)
+        return waits and self.event_queue.has_only_client_events
 
     def resync_when_available(
         self, owner: Owner, pods: Iterable[LivePod], min_ready_seconds: int
@@ -365,7 +237,7 @@ class World:
         ]
         due = [time for time in times if time > self.now]
         if due:
-            self.at(min(due), RESYNC, owner)
+            self.event_queue.add(min(due), RESYNC, owner)
 
     # Pods
 
@@ -373,7 +245,7 @@ class World:
         """A waiting pod reaches the scheduler, which may not serve it."""
         held = self.scheduler.held(live.view, self.cluster)
         served = any(other.serves(live.view) for other in self.batch_schedulers)
-        if held is not None and not served and self.workload_of(live) in self.watched:
+        if held is not None and not served and self.store.workload_of(live) in self.watched:
             unknown = self._unknown(live, held)
             if unknown:
                 self.not_checked[live.key] = unknown
@@ -389,24 +261,22 @@ class World:
 
     def create(self, pod: Pod, owner: Owner | None) -> bool:
         """Create a pod; False if the name is taken or a quota forbids it."""
-        if pod.key in self.pods:
+        if pod.key in self.store.pods:
             return False
         pod, device_claims = with_claims(pod, self.snapshot)
         view = self.views.of(pod)
         live = LivePod(view, owner, self.now)
-        refusal = self.quota_refusal(view)
+        refusal = self.admission.quota_refusal(view)
         if refusal is not None:
             if owner is not None and self.blocked.refuse(owner, refusal):
                 self.record("quota", live, sentence=refusal.message)
             if owner is not None:
                 self.only_counted[owner] = 0  # the quota says how many there can be
             return False
-        if owner is not None:
-            self.owned[owner] = {**self.owned.get(owner, {}), pod.key: None}
         self.create_claims(ephemeral_claims(pod))
         if device_claims:
             self.set_objects(device_claims)
-        self.pods[pod.key] = live
+        self.store.add_pod(live)
         self._touch(live)
         self.record("created", live)
         self.cluster = self.cluster.with_waiting(view)
@@ -415,23 +285,11 @@ class World:
             self.busy_for = None
         return True
 
-    def quota_refusal(self, pod: PodView) -> QuotaRefusal | None:
-        """The first quota that prevents the creation of the pod."""
-        quotas = self.snapshot.all(ResourceQuota)
-        if not quotas:
-            return None
-        others = [
-            live.view
-            for live in self.pods.values()
-            if live.pod.namespace == pod.namespace and not live.terminal
-        ]
-        return next(quota_refusals(pod, quotas.values(), others), None)
-
     def arrive(self, arriving: Pod) -> None:
         """Somebody creates a pod without a controller."""
-        pod = self.admitted(arriving)
+        pod = self.admission.admit_pod(arriving)
         if self.create(pod, None):
-            self.record("arrived", self.pods[pod.key])
+            self.record("arrived", self.store.pods[pod.key])
 
     def delete(
         self, key: str, *, why: str = "", preempted: bool = False, grace_seconds: int | None = None
@@ -440,7 +298,7 @@ class World:
 
         `grace_seconds` replaces the pod's own grace period; 0 removes it at once.
         """
-        live = self.pods.get(key)
+        live = self.store.pods.get(key)
         if live is None or live.terminating:
             return
         self.record("deleted", live, why=why)
@@ -457,22 +315,21 @@ class World:
             pod = replaced(pod, status=replaced(pod.status, conditions=conditions))
         live = self.change(live, pod)
         if live.node not in self.initial.dead_nodes:
-            self.at(self.now + self.timing.stop(pod), STOPPED, key, live.uid)
+            self.event_queue.add(self.now + self.timing.stop(pod), STOPPED, key, live.uid)
         self._touch(live)
 
     def remove(self, key: str, *, by_force: bool = False) -> None:
         """Remove the pod object, unless a finalizer keeps it."""
-        live = self.pods[key]
+        live = self.store.pods[key]
         if live.pod.metadata.finalizers and not by_force:
             return
         self.record("gone", live)
-        del self.pods[key]
-        if live.owner is not None:
-            self.owned[live.owner] = left = dict(self.owned[live.owner])
-            left.pop(key, None)
+        self.store.remove_pod(live)
         self.queue.remove(key)
         self._detach(live)
-        self._delete_claims(live.pod)
+        self.cluster = self.cluster.with_snapshot(
+            delete_claims(live.pod, self.snapshot, self.store)
+        )
         self._free_devices(live.pod)
         on_node = bool(live.node) and not live.terminal
         if not live.terminal:
@@ -486,7 +343,7 @@ class World:
         """Update the pod object; the scheduler's view follows."""
         view = self.views.of(pod)
         changed = replace(live, view=view, **fields)
-        self.pods[live.key] = changed
+        self.store.pods[live.key] = changed
         node = self.cluster.nodes.get(live.node)
         if not live.node:
             self.cluster = self.cluster.with_waiting(view)
@@ -503,7 +360,7 @@ class World:
         view = self.views.of(replaced(pod, status=status))
         fuller = self.views.with_pod(self.cluster.nodes[node], view)
         self.cluster = self.cluster.with_node(fuller).without_waiting(view.key)
-        bound = self.pods[live.key] = replace(live, view=view)
+        bound = self.store.pods[live.key] = replace(live, view=view)
         self.queue.remove(live.key)
         self.policy.on_assumed(self, bound)
         self.record("bound", bound)
@@ -538,16 +395,16 @@ class World:
     def stop(self, live: LivePod) -> None:
         """The containers of a deleted pod have stopped; the object is removed a little later."""
         self.record("stopped", live)
-        self.at(self.now + self.timing.gone_seconds, GONE, live.key, live.uid)
+        self.event_queue.add(self.now + self.timing.gone_seconds, GONE, live.key, live.uid)
         self._end(live, SUCCEEDED)
-        if self.workload_of(live) in self.watched and len(self.freed) < MOST_FREED:
+        if self.store.workload_of(live) in self.watched and len(self.freed) < MOST_FREED:
             self.freed.append((live, self.cluster))
         arriving = self.arrivals.pop(live.key, None)
         if arriving is None:
             return
         # It is created before the scheduler tries the waiting pods, or just after.
         if self.queue.has_work and self.choose(2) == 1:
-            self.at(self.now, ARRIVES, arriving)
+            self.event_queue.add(self.now, ARRIVES, arriving)
         else:
             self.arrive(arriving)
 
@@ -566,7 +423,7 @@ class World:
     def _detach(self, live: LivePod) -> None:
         """The pod's volumes go to pods that wait for them on other nodes."""
         for key in self.attachments.detach(live.pod, self.snapshot, self.choose):
-            self.at(self.now, ATTACHED, key, self.pods[key].uid)
+            self.event_queue.add(self.now, ATTACHED, key, self.store.pods[key].uid)
 
     def _leave(self, live: LivePod) -> None:
         """The scheduler no longer sees the pod."""
@@ -579,7 +436,7 @@ class World:
     def _unblock(self, live: LivePod) -> None:
         """The pod's quotas have room again, which controllers notice when they try again."""
         for owner, at in self.blocked.retries(live.pod.namespace, self.now, self.choose):
-            self.at(at, RESYNC, owner)
+            self.event_queue.add(at, RESYNC, owner)
             if at - self.now >= NOTABLE_SECONDS:
                 self.record("backoff", live, until=at)
 

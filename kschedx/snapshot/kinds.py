@@ -21,11 +21,13 @@ from kschedx.api.devices import (
 from kschedx.api.errors import UsageError
 from kschedx.api.karpenter import EC2NodeClass, NodeClaim, NodePool
 from kschedx.api.meta import Object
+from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
+from kschedx.api.service import Service
 from kschedx.api.storage import (
     CSIDriver,
     CSINode,
@@ -36,17 +38,14 @@ from kschedx.api.storage import (
     VolumeAttachment,
 )
 from kschedx.api.volcano import CONFIG_MAP, PodGroup, Queue, VolcanoJob
-from kschedx.api.workloads import (
-    ControllerRevision,
-    DaemonSet,
-    Deployment,
-    Job,
-    Namespace,
-    ReplicaSet,
-    ReplicationController,
-    Service,
-    StatefulSet,
-)
+from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.replicationcontroller import ReplicationController
+from kschedx.api.workloads.revision import ControllerRevision
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import Rollable, Workload
 
 
 class Kind(Record):
@@ -159,11 +158,26 @@ ALL: Final[tuple[Kind, ...]] = (
 )
 
 OF_DEVICES: Final = tuple(kind for kind in ALL if kind.groups == _DEVICES)
-ROLLED_OUT: Final = (StatefulSet, Deployment, DaemonSet)
-"""The kinds that kubectl rollout knows."""
-APPLIED: Final = (*ROLLED_OUT, Job)
+WORKLOADS: Final = tuple(
+    sorted(
+        (kind.type for kind in ALL if issubclass(kind.type, Workload)),
+        key=lambda kind: (not issubclass(kind, Rollable), kind.one_per_node, kind.__name__),
+    )
+)
+"""The kinds that create pods, in the order in which messages name them."""
+WORKLOADS_BY_NAME: Final = {kind.__name__: kind for kind in WORKLOADS}
+ROLLED_OUT: Final = tuple(kind.type for kind in ALL if issubclass(kind.type, Rollable))
+"""The kinds that roll out a changed pod template."""
+APPLIED: Final[tuple[type[Workload], ...]] = (
+    *ROLLED_OUT,
+    *(kind for kind in WORKLOADS if kind.runs_to_completion),
+)
 """The kinds of which all fields are compared with a manifest, not only those that are read."""
 BY_TYPE: Final[dict[type[Object], Kind]] = {kind.type: kind for kind in ALL}
+WORKLOAD_WORDS: Final = tuple(
+    (*BY_TYPE[kind].short, kind.__name__.lower())[0] for kind in WORKLOADS
+)
+"""The shortest word of kubectl for each workload kind, such as "deploy"."""
 _BY_GROUP: Final[dict[tuple[str, str], Kind]] = {
     (group, kind.kind): kind for kind in ALL for group in kind.groups
 }

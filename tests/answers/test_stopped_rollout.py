@@ -7,7 +7,8 @@ import msgspec
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.meta import Object
 from kschedx.api.release import Release
-from kschedx.api.workloads import Deployment, ReplicaSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.situation import Situation
 from tests.builders import node, pod, snapshot

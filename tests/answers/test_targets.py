@@ -7,7 +7,8 @@ from kschedx.answers.targets import find_node, find_pod_named, find_target
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import ObjectMeta
-from kschedx.api.workloads import Deployment, StatefulSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import node, pod, setup, snapshot
 

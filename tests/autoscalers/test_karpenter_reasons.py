@@ -2,8 +2,9 @@
 
 import pytest
 
+from kschedx.autoscalers.karpenter.compatibility import clash
 from kschedx.autoscalers.karpenter.reasons import _labels
-from kschedx.autoscalers.karpenter.requirements import Requirement, clash, exactly
+from kschedx.autoscalers.karpenter.requirements import Requirement, exactly
 
 OFFERED = {
     "(a, b)": exactly("k", "b", "a"),

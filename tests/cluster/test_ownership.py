@@ -4,8 +4,11 @@ import pytest
 
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod
-from kschedx.api.workloads import Job, ReplicaSet, StatefulSet
-from kschedx.cluster.ownership import TEMPLATE_HASH_LABEL, owner_of, source_of, template_owner
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
+from kschedx.cluster.ownership import owner_of, source_of, template_owner
 from tests.builders import pod, snapshot
 
 

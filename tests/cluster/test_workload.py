@@ -9,8 +9,13 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange, ResourceQuota
 from kschedx.api.scheduling import PriorityClass
-from kschedx.api.workloads import DaemonSet, Deployment, Job, ReplicaSet, StatefulSet
-from kschedx.cluster.ownership import Owner, Workload, pods_by_owner, pods_of
+from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.ownership import Owner, pods_by_owner, pods_of
 from kschedx.cluster.workload import NotCreated, state_of
 from tests.builders import RELEASE, pod, snapshot
 

@@ -114,7 +114,7 @@ def end_of(record: Mapping[str, Any], played: SimulatedMaintenance) -> dict[str,
                 "terminating": live.terminating,
                 "owner": f"{live.owner.kind}/{live.owner.name}" if live.owner is not None else "",
             }
-            for _, live in sorted(played.world.pods.items())
+            for _, live in sorted(played.world.store.pods.items())
         ],
     }
 

@@ -20,10 +20,11 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import amount, exact
 from kschedx.api.record import replace
 from kschedx.api.release import parse_release
+from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.rollout.change import Rollable, rollables
+from kschedx.simulate.scenarios.rollout.change import rollables
 from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
@@ -157,16 +158,16 @@ def _end(record: Mapping[str, Any], played: SimulatedRollout) -> dict[str, Any]:
                 "image": live.pod.spec.containers[0].image,
                 "ready": live.ready,
             }
-            for key, live in sorted(played.world.pods.items())
+            for key, live in sorted(played.world.store.pods.items())
         ],
     }
 
 
 def _deadline_exceeded(played: SimulatedRollout) -> bool:
     """Whether a Deployment says so when the recording ends."""
-    at = played.deadline_exceeded_at
+    missed = played.missed_deadline
     ends_at = played.world.last_change + (STAND_IN.still_seconds or 0)
-    return at is not None and at < ends_at and not played.complete
+    return missed is not None and missed.at < ends_at and not played.complete
 
 
 def main() -> None:

@@ -162,7 +162,7 @@ def test_14_local_volumes_are_lost_if_nodes_get_new_names() -> None:
     lost = "local-volumes-new-names-no-budget"
     assert played(lost).succeeds
     assert readiness(lost, "StatefulSet default/db") == (2, 0, 0)
-    assert sum(not live.node for live in played(lost).world.pods.values()) == 1
+    assert sum(not live.node for live in played(lost).world.store.pods.values()) == 1
 
 
 def test_15_high_priority_pods_preempt_others_despite_their_budget() -> None:
@@ -179,7 +179,7 @@ def test_16_a_pod_that_tolerates_every_taint_comes_back() -> None:
 
 
 def test_17_a_just_evicted_pod_is_scheduled_before_a_long_pending_pod() -> None:
-    pods = played("waiting-pod-takes-the-room").world.pods
+    pods = played("waiting-pod-takes-the-room").world.store.pods
 
     assert not pods["default/hungry"].node
     assert all(pods[f"default/db-{number}"].node for number in (0, 1))

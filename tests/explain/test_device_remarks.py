@@ -11,7 +11,7 @@ from kschedx.api.devices import (
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
-from kschedx.api.workloads import DaemonSet
+from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.engine.causes.devices import SelectorFailed
 from tests.builders import node, pod, replay, snapshot
 

@@ -7,7 +7,7 @@ import msgspec
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
-from kschedx.api.workloads import StatefulSet
+from kschedx.api.workloads.statefulset import StatefulSet
 from tests.builders import node, pod, snapshot
 from tests.builders import replay as replay_of
 from tests.storage_builders import ZONE, claim, storage_class, uses, volume

@@ -8,7 +8,7 @@ from typing import Final
 
 from kschedx.answers.setup import set_up
 from kschedx.api.release import NEWEST
-from kschedx.api.workloads import StatefulSet
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.clock import clock
 from kschedx.engine.queue import Seconds
 from kschedx.schedulers.factory import ENGINES, Request, release_of

@@ -11,6 +11,7 @@ from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import UpgradeOptions
 from kschedx.answers.upgrade_target import find_workload
 from kschedx.api.release import parse_release
+from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.orders import Choices
@@ -20,7 +21,7 @@ from kschedx.simulate.scenarios.drain.maintenance import (
     Replacement,
     SimulatedMaintenance,
 )
-from kschedx.simulate.scenarios.rollout.change import Rollable, touched
+from kschedx.simulate.scenarios.rollout.change import touched
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
 from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout
 from kschedx.simulate.world import TODAY, SchedulingPolicy
@@ -238,4 +239,4 @@ def drained(
 
 def places(rollout: SimulatedRollout) -> dict[str, str]:
     """Pod name -> node at the end; empty for a pod that waits."""
-    return {live.pod.name: live.node for _, live in sorted(rollout.world.pods.items())}
+    return {live.pod.name: live.node for _, live in sorted(rollout.world.store.pods.items())}

@@ -126,7 +126,10 @@ def run(snapshot: Snapshot, control_plane: ControlPlane, policy: SchedulingPolic
     steps = [touched(workload(snapshot, "web"))]
     rollout = Rollout(control_plane, snapshot, steps, TIMING, policy).simulate()
     happens = [f"{m.at}s {m.code} {m.pod.key} {m.facts}" for m in rollout.events]
-    return [*happens, *(f"{key} {live.node}" for key, live in sorted(rollout.world.pods.items()))]
+    return [
+        *happens,
+        *(f"{key} {live.node}" for key, live in sorted(rollout.world.store.pods.items())),
+    ]
 
 
 @LAW

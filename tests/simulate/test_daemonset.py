@@ -5,10 +5,9 @@ from typing import Any
 import pytest
 
 from kschedx.api.change import replaced
-from kschedx.api.workloads import DaemonSet
+from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.simulate import simulation
 from kschedx.simulate.controllers import daemonset
-from kschedx.simulate.scenarios.rollout.change import with_template
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, cluster, daemon_set, node, places, rolled, workload
@@ -29,7 +28,7 @@ def _step(snapshot: Snapshot, label: str, **spec: Any) -> DaemonSet:
     labels = {**template.metadata.labels, "step": label}
     metadata = replaced(template.metadata, labels=labels)
     changed = replaced(template, metadata=metadata, spec=replaced(template.spec, **spec))
-    result = with_template(item, changed)
+    result = item.with_template(changed)
     assert isinstance(result, DaemonSet)
     return result
 
@@ -116,7 +115,7 @@ def test_syncing_changed_nodes_equals_syncing_all_nodes(
         return [(event.at, event.code, event.pod.key, event.node) for event in rollout.events]
 
     remembering = events()
-    monkeypatch.setattr(daemonset._Controller, "is_current", lambda *_: False)
+    monkeypatch.setattr(daemonset._IncrementalSync, "is_current", lambda *_: False)
 
     assert remembering == events()
 

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.cluster.budgets import health
-from kschedx.cluster.replicas import replicas_of
+from kschedx.cluster.ownership import replicas_of
 from kschedx.simulate.scenarios.drain.maintenance import ComesBack, Replacement
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, budget, cluster, deployment, drained, node, stateful_set
@@ -63,7 +63,7 @@ def clusters(draw: Any) -> Snapshot:
 def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: Replacement | None) -> None:
     played = drained(snapshot, *NODES[:2], replacement=how, timeout_seconds=600)
     world = played.world
-    ready = {live.uid: live.pod for live in world.initial.pods.values() if live.ready}
+    ready = {live.uid: live.pod for live in world.initial.store.pods.values() if live.ready}
     evictions = []
     for event in world.events:
         if event.code == "ready":
@@ -88,11 +88,11 @@ def test_no_pod_is_lost(snapshot: Snapshot, how: Replacement | None, deletes: bo
         snapshot, *NODES, replacement=how, timeout_seconds=600, disable_eviction=deletes
     ).world
 
-    for owner, item in world.workloads.items():
-        active = sum(live.active for live in world.pods_of_workload(owner))
+    for owner, item in world.store.workloads.items():
+        active = sum(live.active for live in world.store.pods_of_workload(owner))
         assert active == replicas_of(item), owner
     on_nodes = Counter(pod.key for view in world.cluster.nodes.values() for pod in view.pods)
-    assert on_nodes == Counter(live.key for live in world.pods.values() if live.node)
+    assert on_nodes == Counter(live.key for live in world.store.pods.values() if live.node)
 
 
 @LAWS
@@ -119,4 +119,4 @@ def test_drain_completes_with_a_spare_node_and_budgets_that_allow_one_eviction(
 
     assert played.succeeds
     assert all(node.drained for node in played.drained)
-    assert all(live.ready for live in played.world.pods.values())
+    assert all(live.ready for live in played.world.store.pods.values())

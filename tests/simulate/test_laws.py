@@ -100,7 +100,7 @@ def test_every_run_settles(snapshot: Snapshot, policy: SchedulingPolicy) -> None
 @given(clusters())
 def test_no_pod_is_lost_or_duplicated(snapshot: Snapshot) -> None:
     rollout = rolled(snapshot)
-    pods = rollout.world.pods.values()
+    pods = rollout.world.store.pods.values()
     bare = {live.key for live in pods if live.owner is None}
     evicted = {m.pod.key for m in rollout.events if m.code == "deleted"}
     made = Counter(e.pod.uid for e in rollout.events if e.code == "created")

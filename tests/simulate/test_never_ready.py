@@ -1,8 +1,9 @@
 """A revision that never becomes Ready, and the pods of other workloads."""
 
 from kschedx.api.change import replaced
-from kschedx.api.workloads import StatefulSet
-from kschedx.simulate.scenarios.rollout.change import Rollable, with_image
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import Rollable
+from kschedx.simulate.scenarios.rollout.change import with_image
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import cluster, daemon_set, node, pod, rolled, stateful_set, workload
 
@@ -31,4 +32,4 @@ def test_pods_of_other_workloads_become_ready() -> None:
 
     rollout = rolled(snapshot, _step(snapshot, "app:bad"), never_ready=True)
 
-    assert rollout.world.pods["default/hungry"].ready
+    assert rollout.world.store.pods["default/hungry"].ready

@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from kschedx.simulate.controllers.controller import MissedDeadline
 from kschedx.simulate.scenarios.rollout.change import touched, with_replicas
 from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
@@ -26,16 +27,16 @@ def _stuck(deadline: int | None, **more: Any) -> SimulatedRollout:
 
 
 def test_the_deadline_counts_from_the_last_progress() -> None:
-    assert _stuck(60).deadline_exceeded_at == 60
+    assert _stuck(60).missed_deadline == MissedDeadline(60, 60)
 
 
 def test_the_default_deadline_is_ten_minutes() -> None:
-    assert _stuck(None).deadline_exceeded_at == 600
+    assert _stuck(None).missed_deadline == MissedDeadline(600, 600)
 
 
 def test_max_int32_or_a_paused_deployment_has_no_deadline() -> None:
-    assert _stuck(2**31 - 1).deadline_exceeded_at is None
-    assert _stuck(60, paused=True).deadline_exceeded_at is None
+    assert _stuck(2**31 - 1).missed_deadline is None
+    assert _stuck(60, paused=True).missed_deadline is None
 
 
 def test_scaling_up_after_a_complete_rollout_has_no_deadline() -> None:
@@ -44,7 +45,7 @@ def test_scaling_up_after_a_complete_rollout_has_no_deadline() -> None:
 
     rollout = rolled(snapshot, item, with_replicas(item, 5))
 
-    assert (rollout.complete, rollout.deadline_exceeded_at) == (False, None)
+    assert (rollout.complete, rollout.missed_deadline) == (False, None)
 
 
 @pytest.mark.parametrize(
@@ -60,7 +61,7 @@ def test_ready_and_available_are_progress(deadline: int, exceeded: int | None) -
     rollout = rolled(cluster(node("n1", "8"), deployment("web", "1", "n1", own=own)))
 
     assert rollout.complete
-    assert rollout.deadline_exceeded_at == exceeded
+    assert (rollout.missed_deadline and rollout.missed_deadline.at) == exceeded
 
 
 def test_fewer_old_pods_are_progress() -> None:
@@ -76,22 +77,20 @@ def test_fewer_old_pods_are_progress() -> None:
     rollout = rolled(snapshot)
 
     assert rollout.complete
-    assert rollout.deadline_exceeded_at is None
+    assert rollout.missed_deadline is None
 
 
 def test_a_change_of_size_alone_has_no_deadline() -> None:
     own = _surging(60)
     snapshot = cluster(*FULL, deployment("web", "3", "n1", "n2", own=own))
 
-    assert (
-        rolled(snapshot, with_replicas(workload(snapshot, "web"), 3)).deadline_exceeded_at is None
-    )
+    assert rolled(snapshot, with_replicas(workload(snapshot, "web"), 3)).missed_deadline is None
 
 
 def test_stateful_sets_have_no_deadline() -> None:
     snapshot = cluster(*FULL, stateful_set("web", "3", "n1", "n2"))
 
-    assert rolled(snapshot).deadline_exceeded_at is None
+    assert rolled(snapshot).missed_deadline is None
 
 
 def test_the_report_explains_what_the_deadline_does() -> None:

@@ -12,10 +12,11 @@ from typing import Any
 import pytest
 
 from kschedx.api.change import replaced
-from kschedx.api.workloads import Deployment, ReplicaSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner
-from kschedx.simulate.controllers import deployment
+from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.world import World
 from tests.builders import control_plane
 from tests.simulate.clusters import Raw, cluster, node, pod, scheduler, spec
@@ -137,7 +138,7 @@ def world_of(case: Case, *, paused: bool) -> tuple[World, Deployment]:
 
 
 def sizes_of(world: World) -> dict[str, int | None]:
-    sets = [item for item in world.workloads.values() if isinstance(item, ReplicaSet)]
+    sets = [item for item in world.store.workloads.values() if isinstance(item, ReplicaSet)]
     return {item.name: item.spec.replicas for item in sets}
 
 
@@ -145,7 +146,7 @@ def sizes_of(world: World) -> dict[str, int | None]:
 def test_paused_deployment_scales_its_replica_sets_proportionally(name: str) -> None:
     world, item = world_of(CASES[name], paused=True)
 
-    deployment.sync(world, item)
+    controller_of(world, Owner.of(item)).sync()
 
     assert sizes_of(world) == CASES[name].expected
 
@@ -153,11 +154,11 @@ def test_paused_deployment_scales_its_replica_sets_proportionally(name: str) -> 
 def test_resized_deployment_scales_proportionally_before_the_rollout_continues() -> None:
     world, item = world_of(CASES["7 to 10"], paused=False)
 
-    deployment.sync(world, item)
+    controller_of(world, Owner.of(item)).sync()
 
     assert sizes_of(world) == CASES["7 to 10"].expected
     for version in CASES["7 to 10"].sets:
-        notes = world.workloads[Owner("ReplicaSet", "default", version)].metadata.annotations
+        notes = world.store.workloads[Owner("ReplicaSet", "default", version)].metadata.annotations
         assert notes == {
             "deployment.kubernetes.io/desired-replicas": "10",
             "deployment.kubernetes.io/max-replicas": "10",
@@ -168,11 +169,11 @@ def test_empty_replica_set_does_not_trigger_a_scaling_event() -> None:
     """Its annotation is older than the last change: the rollout goes on."""
     case = Case(3, (3, 1), {"v1": 0, "v2": 3, "v3": 0}, {"v1": 0, "v2": 3, "v3": 1})
     world, item = world_of(case, paused=False)
-    empty = world.workloads[Owner("ReplicaSet", "default", "v1")]
+    empty = world.store.workloads[Owner("ReplicaSet", "default", "v1")]
     notes = {"deployment.kubernetes.io/desired-replicas": "9"}
     world.set_workload(replaced(empty, metadata=replaced(empty.metadata, annotations=notes)))
 
-    deployment.sync(world, item)
+    controller_of(world, Owner.of(item)).sync()
 
     assert sizes_of(world) == case.expected
 
@@ -234,6 +235,6 @@ ROLLING = {
 def test_rolling_update_step_gives_the_expected_sizes(name: str) -> None:
     world, item = world_of(ROLLING[name], paused=False)
 
-    deployment.sync(world, item)
+    controller_of(world, Owner.of(item)).sync()
 
     assert sizes_of(world) == ROLLING[name].expected

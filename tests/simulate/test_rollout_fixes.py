@@ -174,3 +174,15 @@ def test_partition_fix_is_reported_as_incomplete() -> None:
         False,
         "the rollout is held: partition 1 keeps ordinals below 1 at the old revision",
     )
+
+
+def test_priority_is_tried_for_a_workload_that_has_no_pod() -> None:
+    quota = {
+        "apiVersion": "v1",
+        "kind": "ResourceQuota",
+        "metadata": {"name": "none", "namespace": "default"},
+        "spec": {"hard": {"pods": "0"}},
+    }
+    snapshot = cluster(*TWO, stateful_set("web", "3", "n1")[0], pod("huge", "9"), quota)
+
+    assert ("raise-priority",) in [failed.codes for failed in _report(snapshot).failed_edits]

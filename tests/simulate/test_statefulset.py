@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from kschedx.api.change import replaced
-from kschedx.api.workloads import StatefulSet, StatefulSetOrdinals
+from kschedx.api.workloads.statefulset import StatefulSet, StatefulSetOrdinals
 from kschedx.simulate.scenarios.rollout.change import touched, with_replicas
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
@@ -224,7 +224,7 @@ def test_replacement_reuses_the_claims_of_its_ordinal() -> None:
             },
         )
     )
-    made = rollout.world.pods["default/web-0"].pod
+    made = rollout.world.store.pods["default/web-0"].pod
 
     assert rollout.complete
     assert [

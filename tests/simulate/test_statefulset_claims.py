@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.workloads import StatefulSet
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.simulate.scenarios.rollout.change import touched
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
@@ -165,7 +165,7 @@ def test_ordered_set_that_waits_for_a_pod_deletes_no_claim() -> None:
     snapshot = three(SCALED, cpu="3", unready=["web-0"], more=[hungry])
     rollout = rolled(snapshot, of_size(snapshot, 1))
 
-    assert sorted(rollout.world.pods) == ["default/hungry", "default/web-0", "default/web-1"]
+    assert sorted(rollout.world.store.pods) == ["default/hungry", "default/web-0", "default/web-1"]
     assert left(rollout) == ["0", "1", "2"]
 
 

@@ -8,7 +8,7 @@ import msgspec
 import msgspec.inspect as types
 import pytest
 
-from kschedx.api.workloads import ControllerRevision
+from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.snapshot import allow_list
 from kschedx.snapshot.allow_list import TEXTS, Rewriter, allowed, fields_of_types
 from tests.builders import pod

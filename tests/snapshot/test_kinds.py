@@ -4,9 +4,12 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
+from kschedx.api.service import Service
 from kschedx.api.storage import StorageClass
 from kschedx.api.volcano import PodGroup, Queue, VolcanoJob
-from kschedx.api.workloads import Deployment, Job, Service, StatefulSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.snapshot import kinds
 
 

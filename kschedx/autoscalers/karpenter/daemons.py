@@ -14,20 +14,15 @@ from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Affinity, Container, NodeAffinity, Pod, Toleration
-from kschedx.api.workloads import DaemonSet
+from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.compatibility import clash, mismatch
 from kschedx.autoscalers.karpenter.existing import Machinery
 from kschedx.autoscalers.karpenter.host_ports import HostPorts
 from kschedx.autoscalers.karpenter.machines import Machine
 from kschedx.autoscalers.karpenter.market import Daemons
 from kschedx.autoscalers.karpenter.relaxation import without_first_term
-from kschedx.autoscalers.karpenter.requirements import (
-    Requirements,
-    clash,
-    mismatch,
-    of_labels,
-    of_pod,
-)
+from kschedx.autoscalers.karpenter.requirements import Requirements, of_labels, of_pod
 from kschedx.autoscalers.karpenter.topology import untolerated
 from kschedx.ecosystem.karpenter_labels import well_known
 from kschedx.snapshot.snapshot import Snapshot

@@ -14,16 +14,11 @@ from kschedx.api.meta import StringMap
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node, Taint
 from kschedx.api.pod import Pod
 from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.compatibility import mismatch
 from kschedx.autoscalers.karpenter.host_ports import HostPorts
 from kschedx.autoscalers.karpenter.machines import Machine
 from kschedx.autoscalers.karpenter.request import Request
-from kschedx.autoscalers.karpenter.requirements import (
-    Requirements,
-    exactly,
-    mismatch,
-    narrowed,
-    of_labels,
-)
+from kschedx.autoscalers.karpenter.requirements import Requirements, exactly, narrowed, of_labels
 from kschedx.autoscalers.karpenter.room import Room
 from kschedx.autoscalers.karpenter.topology import Topology, untolerated
 from kschedx.autoscalers.karpenter.volumes import (

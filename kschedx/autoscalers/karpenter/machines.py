@@ -13,12 +13,12 @@ from typing import Final
 from kschedx.api import karpenter as api
 from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record
+from kschedx.autoscalers.karpenter.compatibility import mismatch
 from kschedx.autoscalers.karpenter.requirements import (
     Requirement,
     Requirements,
     anything,
     exactly,
-    mismatch,
     narrowed,
     of_selector,
 )

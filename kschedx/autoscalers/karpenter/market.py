@@ -10,15 +10,12 @@ from collections.abc import Mapping, Sequence, Set
 
 from kschedx.api.record import Record
 from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.compatibility import clash
 from kschedx.autoscalers.karpenter.host_ports import HostPorts
 from kschedx.autoscalers.karpenter.machines import Machine, missing_choice
 from kschedx.autoscalers.karpenter.refusals import NoInstanceType, Tests
 from kschedx.autoscalers.karpenter.request import Request
-from kschedx.autoscalers.karpenter.requirements import (
-    Requirement,
-    Requirements,
-    clash,
-)
+from kschedx.autoscalers.karpenter.requirements import Requirement, Requirements
 from kschedx.autoscalers.karpenter.room import Room, Units
 from kschedx.ecosystem.karpenter_labels import HOSTNAME
 

@@ -12,6 +12,7 @@ from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.compatibility import mismatch
 from kschedx.autoscalers.karpenter.machines import Machine
 from kschedx.autoscalers.karpenter.market import Daemons, Load, Market
 from kschedx.autoscalers.karpenter.refusals import (
@@ -25,7 +26,6 @@ from kschedx.autoscalers.karpenter.requirements import (
     Requirement,
     Requirements,
     exactly,
-    mismatch,
     narrowed,
     of_labels,
     of_selector,

@@ -14,11 +14,11 @@ from itertools import count
 from typing import Final
 
 from kschedx.api.karpenter import NodeClaim, NodePool
+from kschedx.api.namespace import Namespace
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, field, replace
-from kschedx.api.workloads import Namespace
 from kschedx.autoscalers.karpenter import candidates, room
 from kschedx.autoscalers.karpenter.daemons import DaemonPods
 from kschedx.autoscalers.karpenter.existing import (

@@ -13,6 +13,7 @@ from kschedx.api.quantity import milli
 from kschedx.api.selectors import NodeSelectorRequirement, show_requirement
 from kschedx.api.words import counted, listed
 from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.compatibility import clash
 from kschedx.autoscalers.karpenter.machines import Machine
 from kschedx.autoscalers.karpenter.planned import Template
 from kschedx.autoscalers.karpenter.refusals import (
@@ -28,7 +29,7 @@ from kschedx.autoscalers.karpenter.refusals import (
     Untolerated,
 )
 from kschedx.autoscalers.karpenter.request import Request
-from kschedx.autoscalers.karpenter.requirements import Requirement, clash
+from kschedx.autoscalers.karpenter.requirements import Requirement
 from kschedx.autoscalers.karpenter.room import Room
 from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, ZONE
 

@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import reduce
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import ClassVar, Final
 
 from kschedx.api.node import Taint
 from kschedx.api.quantity import CPU
 from kschedx.api.record import Record, field
+from kschedx.autoscalers.karpenter.requirements import Requirement
 from kschedx.autoscalers.karpenter.room import (
     Room,
     Units,
@@ -22,9 +23,6 @@ from kschedx.autoscalers.karpenter.room import (
     smallest,
     total,
 )
-
-if TYPE_CHECKING:
-    from kschedx.autoscalers.karpenter.requirements import Requirement
 
 _MOST_COUNTS: Final = 25
 _CPU_LOOKS_LIKE_A_TYPO: Final = 10**9

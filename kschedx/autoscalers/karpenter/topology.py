@@ -21,6 +21,7 @@ from kschedx.api.node import Taint
 from kschedx.api.pod import Pod, PodAffinityTerm, Toleration, TopologySpreadConstraint
 from kschedx.api.record import Record
 from kschedx.api.selectors import EVERYTHING, IN, NOTHING, Selector, SelectorError, parse
+from kschedx.autoscalers.karpenter.compatibility import mismatch
 from kschedx.autoscalers.karpenter.machines import Machine
 from kschedx.autoscalers.karpenter.refusals import NoDomain
 from kschedx.autoscalers.karpenter.requirements import (
@@ -28,7 +29,6 @@ from kschedx.autoscalers.karpenter.requirements import (
     Requirements,
     anything,
     exactly,
-    mismatch,
     narrowed,
     of_labels,
     of_selector,

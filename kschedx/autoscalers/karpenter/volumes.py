@@ -11,13 +11,8 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.autoscalers.karpenter.requirements import (
-    Requirements,
-    clash,
-    exactly,
-    narrowed,
-    of_selector,
-)
+from kschedx.autoscalers.karpenter.compatibility import clash
+from kschedx.autoscalers.karpenter.requirements import Requirements, exactly, narrowed, of_selector
 from kschedx.cluster.claims import claim_name
 from kschedx.ecosystem.karpenter_labels import HOSTNAME
 from kschedx.snapshot.snapshot import Snapshot

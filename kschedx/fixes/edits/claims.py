@@ -21,7 +21,7 @@ from kschedx.api.storage import (
     PersistentVolumeClaimStatus,
     StorageClass,
 )
-from kschedx.api.workloads import StatefulSet
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.claims import class_of, volume_of
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.references import ObjectIdentity

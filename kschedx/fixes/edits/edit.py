@@ -13,10 +13,12 @@ from kschedx.api.meta import OwnerReference
 from kschedx.api.pod import Pod
 from kschedx.api.published import published
 from kschedx.api.record import Record, replace
-from kschedx.cluster.ownership import WITH_TEMPLATE, Templated, source_of, template_owner
+from kschedx.api.workloads.workload import Templated
+from kschedx.cluster.ownership import source_of, template_owner
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import patch_command
+from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
 
 W = TypeVar("W", bound=Templated)
 
@@ -45,7 +47,7 @@ CLAIM_TEMPLATES: Final = "/spec/volumeClaimTemplates"
 _POD_SPEC_PATHS: Final[Mapping[str, str]] = {
     "Pod": "/spec",
     "CronJob": "/spec/jobTemplate/spec/template/spec",
-    **dict.fromkeys(WITH_TEMPLATE, "/spec/template/spec"),
+    **dict.fromkeys(WORKLOADS_BY_NAME, "/spec/template/spec"),
 }
 """JSON pointer to the pod spec in a manifest of each kind. For custom resources it is unknown."""
 _FOLLOW_UP: Final[Mapping[str, str]] = {
@@ -86,7 +88,7 @@ class Step(Record):
         if self.command or self.target is None or self.target.kind == "Node":
             return ""  # a node's command is missing only if kubectl would misread it
         name = f"{self.target.kind} {self.target.name}"
-        if not self.patch and self.target.kind in WITH_TEMPLATE:
+        if not self.patch and self.target.kind in WORKLOADS_BY_NAME:
             return f"not in the template of {name}: something else adds it to the pods"
         if self.target.kind == KUBELET:
             node = self.target.name
@@ -165,7 +167,7 @@ Edits = tuple[Edit, ...]
 
 def _guard_containers(patch: Sequence[Operation], workload: Templated) -> tuple[Operation, ...]:
     """Add tests to a patch, so that it fails if a container is no longer at the expected index."""
-    spec = workload.spec.template.spec
+    spec = workload.template.spec
     lists = {"containers": spec.containers, "initContainers": spec.init_containers}
     places = (operation.get(key, "") for operation in patch for key in ("from", "path"))
     tests = {
@@ -209,18 +211,19 @@ class PodEdit(Edit):
         return self.changed(pod), cluster
 
     def in_workload(self, workload: W) -> W:
-        template = workload.spec.template
+        template = workload.template
         spec = self.changed(Pod(metadata=template.metadata, spec=template.spec)).spec
-        changed = replaced(workload.spec, template=replaced(template, spec=spec))
-        return replaced(workload, spec=changed)
+        return workload.with_template(replaced(template, spec=spec))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         workload = template_owner(pod, cluster.snapshot)
         if workload is None or workload.metadata.controller is not None:
             return self._manifest_step(pod, source_of(pod, cluster.snapshot))
         step = self.workload_step(workload)
-        kind = type(workload).__name__.lower()
-        template = Pod(spec=workload.spec.template.spec)
+        if BY_TYPE[type(workload)].custom:
+            return step  # kubectl set knows only the built-in kinds
+        kind = workload.kind.lower()
+        template = Pod(spec=workload.template.spec)
         command = self.command(template, (f"{kind}/{workload.name}", "-n", workload.namespace))
         return replace(step, command=command) if step.patch and command else step
 

@@ -15,7 +15,7 @@ from kschedx.api.pod import (
     Toleration,
     TopologySpreadConstraint,
 )
-from kschedx.cluster.ownership import TEMPLATE_HASH_LABEL
+from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, PodEdit
 

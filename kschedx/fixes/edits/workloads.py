@@ -9,18 +9,13 @@ from kschedx.api.json_patch import json_patch
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.words import listed
-from kschedx.api.workloads import (
-    DaemonSet,
-    Deployment,
-    DeploymentStrategy,
-    RollingUpdateDeployment,
-    RollingUpdateStatefulSet,
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.statefulset import (
     StatefulSet,
-    StatefulSetUpdateStrategy,
 )
+from kschedx.api.workloads.workload import Scalable
 from kschedx.cluster.ownership import controllers
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.replicas import replicas_of
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import kubectl, patch_command
 from kschedx.fixes.edits.edit import Cost, Edit, Step, W
@@ -42,9 +37,8 @@ class SetStrategy(Edit):
         return f"set {numbers} in Deployment {self.deployment}"
 
     def in_workload(self, workload: W) -> W:
-        rolling = RollingUpdateDeployment(self.max_unavailable, self.max_surge)
-        strategy = DeploymentStrategy("RollingUpdate", rolling)
-        return replaced(workload, spec=replaced(workload.spec, strategy=strategy))
+        assert isinstance(workload, Deployment)
+        return workload.with_limits(self.max_surge, self.max_unavailable)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return self.workload_step(cluster.snapshot.all(Deployment)[self.deployment])
@@ -66,12 +60,8 @@ class SetPartition(Edit):
         )
 
     def in_workload(self, workload: W) -> W:
-        rolling = RollingUpdateStatefulSet(partition=self.partition)
-        if isinstance(workload, StatefulSet) and workload.spec.update_strategy.rolling_update:
-            old = workload.spec.update_strategy.rolling_update
-            rolling = replaced(old, partition=self.partition)
-        strategy = StatefulSetUpdateStrategy("RollingUpdate", rolling)
-        return replaced(workload, spec=replaced(workload.spec, update_strategy=strategy))
+        assert isinstance(workload, StatefulSet)
+        return workload.with_partition(self.partition)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return self.workload_step(cluster.snapshot.all(StatefulSet)[self.stateful_set])
@@ -114,9 +104,9 @@ class ScaleDown(Edit):
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         first, fewer = cluster.snapshot.all(Pod)[self.pods[0]], len(self.pods)
         scaled = [
-            replaced(item, spec=replaced(item.spec, replicas=replicas_of(item) - fewer))
+            item.with_replicas(item.replicas - fewer)
             for item in controllers(first, cluster.snapshot)
-            if not isinstance(item, DaemonSet)
+            if isinstance(item, Scalable)
         ]
         return cluster.without_objects(Pod, self.pods).with_objects(scaled)
 

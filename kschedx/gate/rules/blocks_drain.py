@@ -11,11 +11,11 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record
 from kschedx.api.words import counted, listed
-from kschedx.api.workloads import Job
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.workload import Scalable
 from kschedx.cluster.budgets import BudgetIndex, health, never_allows, rule
-from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, template_of
+from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, replicas_of, template_of
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.replicas import replicas_of
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity, part_of
 from kschedx.gate.rules.rule import CheckContext, CheckRule
@@ -83,19 +83,17 @@ class BlocksDrain(CheckRule):
         budgets = applied.with_non_workloads.all(PodDisruptionBudget)
         index = BudgetIndex(budgets, ())
         in_manifests = {ObjectName.of(budget) for budget in applied.manifest_budgets}
-        new_jobs: dict[ObjectName, Object] = {
-            t.shown: t.item for t in applied.targets if isinstance(t.item, Job)
-        }
-        new_jobs |= {
-            ObjectName.of(hook.item): hook.item for hook in applied.delivery.manifests.hooks
-        }
+        hooks = applied.delivery.manifests.hooks
+        items = {target.shown: target.item for target in applied.targets}
+        items |= {ObjectName.of(hook.item): hook.item for hook in hooks}
+        new_jobs = {name: item for name, item in items.items() if isinstance(item, Job)}
         stored = applied.with_non_workloads.all(Job).values() if in_manifests else ()
         jobs = {
             ObjectName(*(owner_of(job.metadata) or Owner.of(job))): job for job in stored
         } | new_jobs
         selected: dict[str, list[ObjectName]] = {}
         for name, job in jobs.items():
-            for key in index.of(_pod_like(job)) if isinstance(job, Job) else ():
+            for key in index.of(_pod_like(job)):
                 if name in new_jobs or ObjectName.of(budgets[key]) in in_manifests:
                     selected.setdefault(key, []).append(name)
         for key, names in sorted(selected.items()):
@@ -148,12 +146,12 @@ def _budgets(applied: Applied) -> dict[str, _Budget]:
     items = [target.item for target in applied.targets]
     items += [
         item
-        for owner, item in applied.world.workloads.items()
+        for owner, item in applied.world.store.workloads.items()
         if owner not in targets and owner_of(item.metadata) is None
     ]
     covered: dict[str, list[Object]] = {}
     for item in items:
-        if replicas_of(item) and not isinstance(item, Job):
+        if isinstance(item, Pod | Scalable) and replicas_of(item):
             for key in index.of(_pod_like(item)):
                 covered.setdefault(key, []).append(item)
     in_manifests = {ObjectName.of(budget) for budget in applied.manifest_budgets}
@@ -186,7 +184,7 @@ class _Drains:
         """Count the budget's pods on each node that has more than may be evicted at once."""
         state = self._applied.control_plane.initial_state(self._applied.after)
         index, spec = state.budgets, budget.item.spec
-        pods = [state.pods[key] for key in index.pods.get(key_of(budget.item), ())]
+        pods = [state.store.pods[key] for key in index.pods.get(key_of(budget.item), ())]
         pods = [live for live in pods if live.node and live.active]
         healthy = sum(live.ready for live in pods)
         allowed = health(spec, healthy, budget.pods).allowed

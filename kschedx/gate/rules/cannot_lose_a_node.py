@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kschedx.api.pod import Pod
 from kschedx.api.record import Record
-from kschedx.api.workloads import DaemonSet
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity, part_of
@@ -60,7 +58,9 @@ def _losses(applied: Applied, node: str) -> Iterator[tuple[ObjectName, _Loss]]:
     on_node: dict[ObjectName, Target] = {}
     for pod in applied.world.cluster.nodes[node].pods:
         target = applied.by_pod.get(pod.key)
-        if target is not None and not isinstance(target.item, Pod | DaemonSet):
+        if target is None or target.workload is None or target.why_not_simulated:
+            continue
+        if not target.workload.one_per_node:
             on_node[target.shown] = target
     if not on_node:
         return
@@ -68,7 +68,7 @@ def _losses(applied: Applied, node: str) -> Iterator[tuple[ObjectName, _Loss]]:
     for subject, target in on_node.items():
         before = [live for live in applied.pods(target) if live.active]
         here = sum(live.node == node for live in before)
-        new = after.pods_of_workload(target.owner)
+        new = after.store.pods_of_workload(target.owner)
         placed = sum(bool(live.node) or not after.scheduler.serves(live.view) for live in new)
         unplaced = sum(bool(live.node) for live in before) - placed
         yield subject, _Loss(node, here, min(unplaced, here))

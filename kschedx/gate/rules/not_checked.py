@@ -58,8 +58,10 @@ class NotChecked(CheckRule):
                 yield blocked.finding(self.code)
 
     def _unmodelled(self, applied: Applied) -> Iterator[Finding]:
-        """Report unmodelled plugins, unknown classes, and a simulation that does not end."""
+        """Report unmodelled kinds and plugins, unknown classes, and a simulation that does not end."""
         for target in applied.targets:
+            if reason := target.why_not_simulated:
+                yield self._shared_finding(target.shown, reason, "controller")
             pod = Pod(metadata=target.item.metadata, spec=target.template.spec)
             scheduler = applied.control_plane.scheduler_for(pod)
             if plugins := scheduler.not_modelled(applied.world.cluster.view(pod)):

@@ -45,11 +45,13 @@ class PodsNotCreated(CheckRule):
         world = applied.world
         for target in applied.new_or_scaled:
             if isinstance(target.item, Pod) and not applied.pods(target):
-                refusal = world.quota_refusal(world.cluster.view(world.admitted(target.item)))
+                refusal = world.admission.quota_refusal(
+                    world.cluster.view(world.admission.admit_pod(target.item))
+                )
                 message = "the API server refuses it" if refusal is None else refusal.message
                 yield Finding(self.code, target.shown, message, about="quota")
             for owner, why in sorted(world.blocked.reasons.items()):
-                item = world.workloads.get(owner)
+                item = world.store.workloads.get(owner)
                 parent = owner_of(item.metadata) if item is not None else None
                 if target.owner in (owner, parent):
                     wanted = wanted_pods(applied, target)

@@ -60,7 +60,7 @@ def _left_pending(applied: Applied, victims: Collection[str]) -> Iterator[str]:
     } - {None}
     pending = [
         live.key
-        for live in world.pods.values()
+        for live in world.store.pods.values()
         if not live.node and not live.terminal and live.owner in owners and live.created > 0
     ]
     if pending:

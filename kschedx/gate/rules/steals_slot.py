@@ -10,7 +10,6 @@ from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.rollouts import Simulate
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
-from kschedx.gate.targets import is_rolling
 from kschedx.simulate.scenarios.rollout.change import rollables
 from kschedx.simulate.scenarios.rollout.report import RolloutRun
 
@@ -51,10 +50,10 @@ def _stopped_running_rollouts(
     applied: Applied, simulate: Simulate
 ) -> Iterator[tuple[ObjectName, RolloutRun]]:
     """Yield the rollouts in progress in the cluster that a Pending pod of the manifests stops."""
-    if all(applied.world.pods[key].node for key in applied.by_pod):
+    if all(applied.world.store.pods[key].node for key in applied.by_pod):
         return
     in_manifests = {target.owner for target in applied.targets}
-    for item in filter(is_rolling, rollables(applied.with_non_workloads)):
+    for item in (item for item in rollables(applied.with_non_workloads) if item.is_rolling_out):
         if Owner.of(item) in in_manifests:
             continue
         result = simulate(applied.after, item)

@@ -10,31 +10,26 @@ import enum
 from bisect import insort
 from collections.abc import Iterator
 from operator import attrgetter
-from typing import Final
+from typing import ClassVar
 
 from kschedx.api.change import replaced
 from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.pod import Affinity, NodeAffinity, Pod
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
-from kschedx.api.workloads import ControllerRevision, DaemonSet
+from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.api.workloads.revision import ControllerRevision
+from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations
-from kschedx.cluster.ownership import REVISION_LABEL, Owner, owner_of
+from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated
-from kschedx.cluster.replicas import daemon_set_limits
-from kschedx.simulate.controllers.templates import (
-    Revisions,
-    pod_from_template,
-    pod_suffix,
-    template_hash,
-)
+from kschedx.simulate.controllers.revisions import RevisionController, Revisions
+from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix, template_hash
 from kschedx.simulate.controllers.turns import MOST_EQUALS, Turns
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
-ON_DELETE: Final = "OnDelete"
 
-
-def first_revisions(world: World, item: DaemonSet) -> Revisions:
+def _initial_revisions(world: World, item: DaemonSet) -> Revisions:
     """The newest ControllerRevision, or what most pods carry."""
     owner = Owner.of(item)
     own = [
@@ -47,7 +42,7 @@ def first_revisions(world: World, item: DaemonSet) -> Revisions:
         for revision in own
         if revision.data.spec.template is not None
     }
-    labels = [live.revision for live in world.pods_of(owner) if live.revision]
+    labels = [live.revision for live in world.store.pods_of(owner) if live.revision]
     if own:
         update = _hash_of(max(own, key=lambda r: (r.revision, r.name)), item)
     elif labels:
@@ -76,7 +71,7 @@ def target_node(live: LivePod) -> str:
     return ""
 
 
-def nodes_for(world: World, item: DaemonSet) -> list[str]:
+def _nodes_for(world: World, item: DaemonSet) -> list[str]:
     """The names of the nodes that should run a pod."""
     wanted = DaemonNodes(item)
     return [name for name, node in sorted(world.cluster.nodes.items()) if wanted.include(node)]
@@ -108,21 +103,21 @@ class _State(enum.Enum):
     """It has an old pod, and should run none."""
 
 
-class _Controller:
-    """The controller of one set, as long as the set, its revisions and the nodes stay the same.
+class _IncrementalSync:
+    """Syncs one DaemonSet for as long as the set, its revisions and the nodes stay the same.
 
     A rollout syncs several times for each node, so a sync looks only at nodes whose pods changed.
     """
 
-    def __init__(self, world: World, item: DaemonSet) -> None:
+    def __init__(self, world: World, item: DaemonSet, revisions: Revisions) -> None:
         self.world = world
         self.item = item
         self.owner = Owner.of(item)
-        self.revisions = world.revisions[self.owner]
+        self.revisions = revisions
         self.nodes = world.snapshot.all(Node)
         self.tolerations = all_tolerations(item)
-        self.should_run = set(nodes_for(world, item))
-        self.limits = daemon_set_limits(item, len(self.should_run))
+        self.should_run = set(_nodes_for(world, item))
+        self.limits = item.limits(len(self.should_run))
         self.on_node: dict[str, list[LivePod]] = {}
         self.old_pods: set[str] = set()
         self.due = set(self.should_run)
@@ -130,16 +125,12 @@ class _Controller:
         self.nodes_in: dict[_State, set[str]] = {state: set() for state in _State}
         self._node_of: dict[str, str] = {}
         self._events_seen = len(world.events)
-        for key in world.owned.get(self.owner, ()):
+        for key in world.store.owned.get(self.owner, ()):
             self._notice(key)
 
-    def is_current(self, item: DaemonSet) -> bool:
-        world = self.world
-        return (
-            self.item is item
-            and self.revisions == world.revisions[self.owner]
-            and self.nodes is world.snapshot.all(Node)
-        )
+    def is_current(self, item: DaemonSet, revisions: Revisions) -> bool:
+        same_nodes = self.nodes is self.world.snapshot.all(Node)
+        return self.item is item and self.revisions == revisions and same_nodes
 
     def _catch_up(self) -> None:
         """Read the new events: they record every pod change that matters here."""
@@ -154,7 +145,7 @@ class _Controller:
         if node := self._node_of.pop(key, ""):
             self.on_node[node] = [live for live in self.on_node[node] if live.key != key]
             self.due.add(node)
-        live = self.world.pods.get(key)
+        live = self.world.store.pods.get(key)
         if live is None or live.owner != self.owner:
             return
         if self.outdated(live):
@@ -172,18 +163,14 @@ class _Controller:
         return (live.revision or self.revisions.current) != self.revisions.update
 
     def run(self) -> None:
-        if self.item.metadata.deletion_timestamp is not None:
-            return
         self._catch_up()
         # The rolling step waits until every node has the pods that it should have.
         if not self._manage():
             self._update_states()
-            if self.item.spec.update_strategy.type != ON_DELETE:
+            if self.item.replaces_pods:
                 roll = self._surge if self.limits.max_surge else self._replace
                 roll()
         self._catch_up()
-        if not self.old_pods:
-            self.world.revisions[self.owner] = self.revisions.advanced()
         pods = (live for name in self.due for live in self.on_node.get(name, ()))
         self.world.resync_when_available(self.owner, pods, self.item.spec.min_ready_seconds)
 
@@ -203,7 +190,7 @@ class _Controller:
                     (live for live in alive if not live.terminal),
                     key=lambda live: (not live.node, live.created, live.key),
                 )
-                if daemon_set_limits(self.item, 1).max_surge == 0:
+                if self.item.limits(1).max_surge == 0:
                     going |= {live.key: "one too many on its node" for live in running[1:]}
                 elif running:
                     going |= self._beyond_two(running)
@@ -311,7 +298,7 @@ class _Controller:
 
     def _create(self, node: str) -> None:
         template = self.item.spec.template
-        name = f"{self.item.name}-{pod_suffix(self.world.next_serial())}"
+        name = f"{self.item.name}-{pod_suffix(self.world.admission.next_serial())}"
         labels = {REVISION_LABEL: self.revisions.update}
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
         spec = replaced(
@@ -319,7 +306,7 @@ class _Controller:
             affinity=_only_on(node, pod.spec.affinity),
             tolerations=self.tolerations,
         )
-        self.world.create(self.world.admitted(replaced(pod, spec=spec)), self.owner)
+        self.world.create(self.world.admission.admit_pod(replaced(pod, spec=spec)), self.owner)
 
 
 def _only_on(node: str, affinity: Affinity | None) -> Affinity:
@@ -332,15 +319,25 @@ def _only_on(node: str, affinity: Affinity | None) -> Affinity:
     return replaced(affinity, node_affinity=replaced(own, required=required))
 
 
-def sync(world: World, item: DaemonSet) -> None:
-    """Bring one set a step closer to what it is written to be."""
-    owner = Owner.of(item)
-    template = item.spec.template
-    known = world.revisions.get(owner) or first_revisions(
-        world, world.snapshot.get(DaemonSet, f"{item.namespace}/{item.name}") or item
-    )
-    world.revisions[owner] = known.with_template(template_hash(template), template)
-    controller = world.controllers.get(owner)
-    if not isinstance(controller, _Controller) or not controller.is_current(item):
-        controller = world.controllers[owner] = _Controller(world, item)
-    controller.run()
+class DaemonSetController(RevisionController[DaemonSet]):
+    """Keeps one pod of a DaemonSet on each of its nodes, and updates them node by node."""
+
+    assumption: ClassVar[str] = "the DaemonSet updates its nodes in alphabetical order"
+    _sync: _IncrementalSync | None = None
+
+    def initial_revisions(self, item: DaemonSet) -> Revisions:
+        return _initial_revisions(self.world, item)
+
+    def sync(self) -> None:
+        item = self.item
+        revisions = self.record_revision(template_hash(item.template))
+        if item.metadata.deletion_timestamp is not None:
+            return
+        if self._sync is None or not self._sync.is_current(item, revisions):
+            self._sync = _IncrementalSync(self.world, item, revisions)
+        self._sync.run()
+        if not self._sync.old_pods:
+            self.revisions = revisions.advanced()
+
+    def desired_pods(self) -> int:
+        return len(_nodes_for(self.world, self.item))

@@ -2,41 +2,47 @@
 
 Upstream: pkg/controller/deployment/{rolling,recreate,sync,deployment_controller}.go,
 util/deployment_util.go (v1.35.4).
-Differences: ReplicaSets change their size at once. The progress deadline only sets a condition:
-see scenarios/rollout/rollout.py.
+Differences: ReplicaSets change their size at once. The progress deadline only sets a condition.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from typing import Final
 
 from kschedx.api.change import replaced
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
+from kschedx.api.pod import PodTemplate
 from kschedx.api.policy import ResourceQuota
-from kschedx.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
-from kschedx.cluster.ownership import TEMPLATE_HASH_LABEL, Owner
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec
+from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
+from kschedx.cluster.clock import Seconds
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import REPLICA_SETS, count_refusal
-from kschedx.cluster.replicas import deployment_limits, replicas_of
+from kschedx.simulate.controllers.controller import Controller, MissedDeadline
 from kschedx.simulate.controllers.templates import template_hash, without_hash
+from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 DESIRED: Final = "deployment.kubernetes.io/desired-replicas"
 REVISION: Final = "deployment.kubernetes.io/revision"
 MAXIMUM: Final = "deployment.kubernetes.io/max-replicas"
+_NO_DEADLINE: Final = 2**31 - 1
+"""The progressDeadlineSeconds of a Deployment that has no deadline."""
 
 
-class ReplicaSets:
+class _ReplicaSets:
     """A Deployment's ReplicaSets and their sizes."""
 
     def __init__(self, world: World, item: Deployment) -> None:
         self.world = world
         self.item = item
         self.owner = Owner.of(item)
-        self.wanted = replicas_of(item)
-        limits = deployment_limits(item)
+        self.wanted = item.replicas
+        limits = item.limits
         self.most = self.wanted + limits.max_surge
         """How many pods may exist during a rollout."""
         self.least = self.wanted - limits.max_unavailable
@@ -44,9 +50,8 @@ class ReplicaSets:
 
     def all(self) -> list[ReplicaSet]:
         """The oldest first."""
-        items = (
-            self.world.workloads[owner] for owner in self.world.replica_sets.get(self.owner, ())
-        )
+        store = self.world.store
+        items = (store.workloads[owner] for owner in store.replica_sets_of(self.owner))
         own = [item for item in items if isinstance(item, ReplicaSet)]
         return sorted(own, key=lambda r: (r.metadata.creation_timestamp or "", r.name))
 
@@ -71,14 +76,14 @@ class ReplicaSets:
         wait = self.item.spec.min_ready_seconds
         return sum(
             live.active and live.available(wait, self.world.now)
-            for live in self.world.pods_of(Owner.of(replica_set))
+            for live in self.world.store.pods_of(Owner.of(replica_set))
         )
 
     def scale(self, replica_set: ReplicaSet, size: int) -> bool:
         """Set a ReplicaSet's size; returns whether that changes it."""
-        if replicas_of(replica_set) == size:
+        if replica_set.replicas == size:
             return False
-        self.annotate(replaced(replica_set, spec=replaced(replica_set.spec, replicas=size)))
+        self.annotate(replica_set.with_replicas(size))
         return True
 
     def annotate(self, replica_set: ReplicaSet) -> None:
@@ -96,7 +101,7 @@ class ReplicaSets:
         quotas = world.snapshot.all(ResourceQuota).values()
         existing = sum(
             (owner.kind, owner.namespace) == (ReplicaSet.__name__, item.namespace)
-            for owner in (world.workloads if quotas else ())
+            for owner in (world.store.workloads if quotas else ())
         )
         refusal = count_refusal(REPLICA_SETS, item.namespace, existing, quotas)
         if refusal is not None:
@@ -126,51 +131,100 @@ class ReplicaSets:
         self.world.set_workload(ReplicaSet(metadata=metadata, spec=spec))
 
 
-def sync(world: World, item: Deployment) -> None:
-    """One pass. Upstream: syncDeployment."""
-    if item.metadata.deletion_timestamp is not None:
-        return
-    sets = ReplicaSets(world, item)
-    if item.spec.paused or _is_resized(sets):
-        _scale_proportionally(sets)
-    elif item.spec.strategy.type == "Recreate":
-        _recreate(sets)
-    else:
-        _roll(sets)
-    world.resync_when_available(
-        sets.owner, world.pods_of_workload(sets.owner), item.spec.min_ready_seconds
-    )
+class DeploymentController(Controller[Deployment]):
+    """Scales the ReplicaSets of a Deployment. Their own controllers create the pods."""
+
+    def sync(self) -> None:
+        """Scale the ReplicaSets by one step. Upstream: syncDeployment."""
+        world, item = self.world, self.item
+        if item.metadata.deletion_timestamp is not None:
+            return
+        sets = _ReplicaSets(world, item)
+        if item.paused or _is_resized(sets):
+            _scale_proportionally(sets)
+        elif item.recreates:
+            _recreate(sets)
+        else:
+            _roll(sets)
+        pods = world.store.pods_of_workload(self.owner)
+        world.resync_when_available(self.owner, pods, item.min_ready_seconds)
+
+    def _new_replica_set(self) -> Owner | None:
+        newest = _ReplicaSets(self.world, self.item).new()
+        return None if newest is None else Owner.of(newest)
+
+    def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+        newest = self._new_replica_set()
+        return [live for live in pods if newest is not None and live.owner == newest]
+
+    def has_template(self, live: LivePod, template: PodTemplate) -> bool:
+        item = self.world.store.workloads.get(live.owner) if live.owner is not None else None
+        return not isinstance(item, ReplicaSet) or without_hash(item.template) == template
+
+    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+        return "the Deployment is paused" if self.item.paused else ""
+
+    def missed_deadline(self, *, complete: bool, changes: int) -> MissedDeadline | None:
+        """Return when the Deployment reports ProgressDeadlineExceeded, if it does.
+
+        Upstream: deployment_util.go DeploymentProgressing, DeploymentTimedOut, HasProgressDeadline.
+        Differences: a status follows its pods at once.
+        """
+        deadline, newest = self.item.spec.progress_deadline_seconds, self._new_replica_set()
+        if self.item.paused or newest is None or deadline is None or deadline >= _NO_DEADLINE:
+            return None
+        if changes == 1 and self.world.initial.active.get(newest):
+            return None  # without a change of the template there is no rollout, and no deadline
+        times = sorted(self._progress_times(newest))
+        ends: list[Seconds | None] = [*times[1:], times[-1] if complete else None]
+        for last, following in zip(times, ends, strict=True):
+            if following is None or following - last > deadline:
+                return MissedDeadline(last + deadline, deadline)
+        return None
+
+    def _progress_times(self, newest: Owner) -> Iterator[Seconds]:
+        """Yield the start, and each time with more new, Ready or available pods, or fewer old."""
+        begun, _ = self.world.changes[-1]
+        yield begun
+        for event in self.world.events:
+            if event.at < begun or event.workload != self.owner:
+                continue
+            if event.code == "ready":
+                yield event.at
+                yield event.at + self.item.min_ready_seconds
+            elif event.code == ("created" if event.pod.owner == newest else "deleted"):
+                yield event.at
 
 
 def _total(replica_sets: Iterable[ReplicaSet]) -> int:
-    return sum(map(replicas_of, replica_sets))
+    return sum(item.replicas for item in replica_sets)
 
 
-def _roll(sets: ReplicaSets) -> None:
+def _roll(sets: _ReplicaSets) -> None:
     """Upstream: rolloutRolling."""
     new = sets.new()
     if new is None:
         sets.create_new(_new_size(sets, 0))
-    elif not sets.scale(new, _new_size(sets, replicas_of(new))):
+    elif not sets.scale(new, _new_size(sets, new.replicas)):
         _shrink_old(sets, new)
 
 
-def _new_size(sets: ReplicaSets, size: int) -> int:
+def _new_size(sets: _ReplicaSets, size: int) -> int:
     """The size of the new ReplicaSet, which has `size` pods now. Upstream: NewRSNewReplicas."""
     if size > sets.wanted:
         return sets.wanted
     return size + min(max(sets.most - _total(sets.all()), 0), sets.wanted - size)
 
 
-def _shrink_old(sets: ReplicaSets, new: ReplicaSet) -> None:
+def _shrink_old(sets: _ReplicaSets, new: ReplicaSet) -> None:
     """Remove old pods that are not available, then others. Upstream: reconcileOldReplicaSets."""
     old = sets.old()
-    new_unavailable = replicas_of(new) - sets.available(new)
+    new_unavailable = new.replicas - sets.available(new)
     removable = _total(sets.all()) - sets.least - new_unavailable
     if removable <= 0:
         return
     spare = sum(map(sets.available, sets.all())) - sets.least
-    sizes = {r.name: replicas_of(r) for r in old}
+    sizes = {r.name: r.replicas for r in old}
     for replica_set in old:
         broken = sizes[replica_set.name] - sets.available(replica_set)
         fewer = max(min(removable, broken), 0)
@@ -184,13 +238,13 @@ def _shrink_old(sets: ReplicaSets, new: ReplicaSet) -> None:
         sets.scale(replica_set, sizes[replica_set.name])
 
 
-def _recreate(sets: ReplicaSets) -> None:
+def _recreate(sets: _ReplicaSets) -> None:
     """Upstream: rolloutRecreate."""
     old = sets.old()
     shrunk = [r for r in old if sets.scale(r, 0)]
     if shrunk:
         return
-    if any(not live.terminal for r in old for live in sets.world.pods_of(Owner.of(r))):
+    if any(not live.terminal for r in old for live in sets.world.store.pods_of(Owner.of(r))):
         return
     new = sets.new()
     if new is None:
@@ -199,20 +253,20 @@ def _recreate(sets: ReplicaSets) -> None:
         sets.scale(new, sets.wanted)
 
 
-def _is_resized(sets: ReplicaSets) -> bool:
+def _is_resized(sets: _ReplicaSets) -> bool:
     """Whether the Deployment's size has changed since its pods were counted.
 
     Upstream: isScalingEvent.
     """
     wanted = str(sets.wanted)
-    notes = [r.metadata.annotations for r in sets.all() if replicas_of(r) > 0]
+    notes = [r.metadata.annotations for r in sets.all() if r.replicas > 0]
     return any(note.get(DESIRED, wanted) != wanted for note in notes)
 
 
-def _scale_proportionally(sets: ReplicaSets) -> None:
+def _scale_proportionally(sets: _ReplicaSets) -> None:
     """Distribute a change of replicas among the ReplicaSets with pods. Upstream: scale."""
     every, new, wanted = sets.all(), sets.new(), sets.wanted
-    active = [r for r in every if replicas_of(r) > 0]
+    active = [r for r in every if r.replicas > 0]
     if len(active) <= 1:
         only = active[0] if active else new or (every[-1] if every else None)
         if only is not None:
@@ -222,7 +276,7 @@ def _scale_proportionally(sets: ReplicaSets) -> None:
         for replica_set in sets.old():
             sets.scale(replica_set, 0)
         return
-    if sets.item.spec.strategy.type == "Recreate":
+    if sets.item.recreates:
         return
     sizes = _proportional_sizes(sets, active)
     for replica_set in active:
@@ -230,38 +284,38 @@ def _scale_proportionally(sets: ReplicaSets) -> None:
             sets.annotate(replica_set)
 
 
-def _is_saturated(sets: ReplicaSets, new: ReplicaSet) -> bool:
+def _is_saturated(sets: _ReplicaSets, new: ReplicaSet) -> bool:
     """Whether the new ReplicaSet has all the pods that the Deployment wants, and all available."""
     stated = new.metadata.annotations.get(DESIRED, "")
-    return stated == str(sets.wanted) and replicas_of(new) == sets.wanted == sets.available(new)
+    return stated == str(sets.wanted) and new.replicas == sets.wanted == sets.available(new)
 
 
-def _proportional_sizes(sets: ReplicaSets, active: list[ReplicaSet]) -> Mapping[str, int]:
+def _proportional_sizes(sets: _ReplicaSets, active: list[ReplicaSet]) -> Mapping[str, int]:
     """The size of each ReplicaSet by name; the largest one gets what rounding leaves."""
     change = sets.most - _total(active)
     # The largest first. Of equal ones the newest grows first, and the oldest shrinks first.
     by_age = active[::-1] if change > 0 else active
-    by_size = sorted(by_age, key=replicas_of, reverse=True)
+    by_size = sorted(by_age, key=lambda item: item.replicas, reverse=True)
     sizes = {}
     left = change
     for replica_set in by_size:
         part = _part_of(sets, replica_set, left) if left else 0
-        sizes[replica_set.name] = replicas_of(replica_set) + part
+        sizes[replica_set.name] = replica_set.replicas + part
         left -= part
     largest = by_size[0].name
     sizes[largest] = max(sizes[largest] + left, 0)
     return sizes
 
 
-def _part_of(sets: ReplicaSets, replica_set: ReplicaSet, left: int) -> int:
+def _part_of(sets: _ReplicaSets, replica_set: ReplicaSet, left: int) -> int:
     """A ReplicaSet's part of the change, of which `left` is not distributed yet.
 
     Upstream: GetReplicaSetProportion.
     """
-    size = replicas_of(replica_set)
+    size = replica_set.replicas
     text = replica_set.metadata.annotations.get(MAXIMUM, "")
     before = max(parse_integer(text) or 0, 0)
-    before = before or sum(live.active for live in sets.world.pods_of_workload(sets.owner))
+    before = before or sum(live.active for live in sets.world.store.pods_of_workload(sets.owner))
     if sets.wanted == 0:
         part = -size
     elif before == 0:

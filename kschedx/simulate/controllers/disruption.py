@@ -10,15 +10,20 @@ expire.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from typing import Final
 
 from kschedx.api.change import replaced
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.workloads import DaemonSet, Deployment, Job, ReplicaSet
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.workload import Scalable
 from kschedx.cluster.budgets import Health, health
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.replicas import Scalable, replicas_of
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
+from kschedx.snapshot.kinds import WORKLOADS
+
+_WITHOUT_SCALE: Final = frozenset(k.__name__ for k in WORKLOADS if not issubclass(k, Scalable))
+"""The kinds that have no number of replicas from which a budget could compute its minimum."""
 
 
 class DisruptionController:
@@ -46,7 +51,7 @@ class DisruptionController:
             for key in index.of(live.pod):
                 due[key] = None
                 pods = self._pods.setdefault(key, set(index.pods.get(key, ())))
-                if live.key in world.pods:
+                if live.key in world.store.pods:
                     pods.add(live.key)
                 else:
                     pods.discard(live.key)
@@ -60,8 +65,8 @@ class DisruptionController:
         changed = []
         for key in keys:
             budget = world.snapshot.all(PodDisruptionBudget)[key]
-            pods = [initial.pods[name] for name in initial.budgets.pods.get(key, ())]
-            now = _health(budget, pods, initial.workloads)
+            pods = [initial.store.pods[name] for name in initial.budgets.pods.get(key, ())]
+            now = _health(budget, pods, initial.store.workloads)
             if now is not None:
                 counted = _with_status(budget, now)
                 self._first[key] = counted, now
@@ -75,10 +80,12 @@ class DisruptionController:
         current = world.snapshot.all(PodDisruptionBudget)[key]
         if key not in self._first:
             initial = world.initial
-            pods = [initial.pods[name] for name in initial.budgets.pods.get(key, ())]
-            self._first[key] = current, _health(current, pods, initial.workloads)
+            pods = [initial.store.pods[name] for name in initial.budgets.pods.get(key, ())]
+            self._first[key] = current, _health(current, pods, initial.store.workloads)
         first, before = self._first[key]
-        now = _health(first, [world.pods[name] for name in self._pods[key]], world.workloads)
+        now = _health(
+            first, [world.store.pods[name] for name in self._pods[key]], world.store.workloads
+        )
         if now is None or before is None:
             return None
         changed = first if now == before else _with_status(first, now)
@@ -110,7 +117,7 @@ def _health(
     if spec.max_unavailable is None and not isinstance(spec.min_available, str):
         return health(spec, healthy, len(pods))
     owners = {owner for live in pods if (owner := live.owner) is not None}
-    if any(owner.kind in (DaemonSet.__name__, Job.__name__) for owner in owners):
+    if any(owner.kind in _WITHOUT_SCALE for owner in owners):
         return Health(healthy, 0, 0)  # the controller fails and allows no eviction
     expected = _total_replicas(owners, workloads)
     return None if expected is None else health(spec, healthy, expected)
@@ -125,8 +132,8 @@ def _total_replicas(owners: Iterable[Owner], workloads: Mapping[Owner, object]) 
             return None
         above = owner_of(item.metadata) if isinstance(item, ReplicaSet) else None
         parent = workloads.get(above) if above is not None else None
-        if above is not None and isinstance(parent, Deployment):
-            sizes[above] = replicas_of(parent)
+        if above is not None and isinstance(parent, Scalable) and parent.uses_replica_sets:
+            sizes[above] = parent.replicas
         else:
-            sizes[owner] = replicas_of(item)
+            sizes[owner] = item.replicas
     return sum(sizes.values())

@@ -33,9 +33,10 @@ from kschedx.api.storage import (
     StorageClass,
     VolumeNodeAffinity,
 )
-from kschedx.cluster.claims import MatchFinder, claim_name, class_of
+from kschedx.cluster.claims import MatchFinder, claim_name, class_of, made_for
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.views import PodView
+from kschedx.simulate.store import ObjectStore
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -155,3 +156,17 @@ def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
             name = claim_name(pod, volume) or ""
             metadata = ObjectMeta(name=name, namespace=pod.namespace, owner_references=(owner,))
             yield PersistentVolumeClaim(metadata=metadata, spec=template.spec)
+
+
+def delete_claims(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:
+    """Delete the ephemeral claims of a removed pod, and the deleted claims that only it has kept."""
+    for volume in pod.spec.volumes:
+        key = f"{pod.namespace}/{claim_name(pod, volume)}"
+        claim = snapshot.get(PersistentVolumeClaim, key)
+        if claim is None:
+            continue
+        ephemeral = volume.ephemeral is not None and made_for(claim, pod)
+        deleted = claim.metadata.deletion_timestamp is not None
+        if ephemeral or (deleted and store.user_of(claim) is None):
+            snapshot = snapshot.without_object(PersistentVolumeClaim, key)
+    return snapshot

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from kschedx.api.workloads import DaemonSet, Deployment, StatefulSet
-from kschedx.simulate.controllers import daemonset, deployment, replicaset, statefulset
+from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.world import World
 
 MOST_SYNCS: Final = 100_000
@@ -22,16 +21,7 @@ def run(world: World) -> bool:
     while world.dirty:
         owner = min(world.dirty)
         del world.dirty[owner]
-        item = world.workloads[owner]
-        match item:
-            case StatefulSet():
-                statefulset.sync(world, item)
-            case Deployment():
-                deployment.sync(world, item)
-            case DaemonSet():
-                daemonset.sync(world, item)
-            case _:
-                replicaset.sync(world, item)
+        controller_of(world, owner).sync()
         world.blocked.synced(owner, world.now)
         synced += 1
         if synced > MOST_SYNCS:

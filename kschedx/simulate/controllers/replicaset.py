@@ -1,9 +1,8 @@
-"""The ReplicaSet controller; ReplicationControllers and Jobs replace lost pods alike.
+"""The ReplicaSet controller: it keeps a number of equal pods running.
 
 Upstream: pkg/controller/replicaset/replica_set.go, controller_utils.go ActivePodsWithRanks
 (v1.35.4).
-Differences: a Job keeps as many pods as it had and never completes; sidecars' restarts are not
-compared.
+Differences: sidecars' restarts are not compared.
 """
 
 from __future__ import annotations
@@ -15,12 +14,13 @@ from itertools import takewhile
 from kschedx.api.meta import Object
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.workloads import Deployment, Job, ReplicaSet, ReplicationController
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.replicas import replicas_of
 from kschedx.cluster.views import PodView
-from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix, without_hash
+from kschedx.simulate.controllers.controller import Controller, W
+from kschedx.simulate.controllers.templates import without_hash
 from kschedx.simulate.controllers.turns import Turns
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
@@ -28,43 +28,42 @@ from kschedx.simulate.world import World
 _COST = "controller.kubernetes.io/pod-deletion-cost"
 
 
-def wanted(world: World, item: Object) -> tuple[int, PodTemplate | None]:
-    """How many pods the controller keeps, and from which template."""
-    if isinstance(item, ReplicaSet | ReplicationController):
-        return replicas_of(item), item.spec.template
-    if isinstance(item, Job):
-        return world.active_at_first.get(Owner.of(item), 0), item.spec.template
-    return 0, None
+class ReplicaController(Controller[W]):
+    """Base of the controllers that keep a number of pods with generated names."""
+
+    @property
+    def template(self) -> PodTemplate | None:
+        """The template for new pods; None if no pod can be created."""
+        return self.item.template
+
+    def sync(self) -> None:
+        world, item = self.world, self.item
+        active = [live for live in world.store.pods_of(self.owner) if live.active]
+        missing = self.desired_pods() - len(active)
+        for _ in range(world.cap_pods_to_create(self.owner, len(active), max(missing, 0))):
+            if self.template is None or not self.create_pod(self.template, {}):
+                return
+        if missing < 0:
+            for live in _choose_pods_to_delete(world, item, active, -missing):
+                world.delete(live.key, why="one too many")
 
 
-def sync(world: World, item: Object) -> None:
-    """Create or delete pods until as many are active as wanted."""
-    owner = Owner.of(item)
-    count, template = wanted(world, item)
-    active = [live for live in world.pods_of(owner) if live.active]
-    missing = count - len(active)
-    for _ in range(world.simulated(owner, len(active), max(missing, 0))):
-        if template is None or not create_one(world, item, owner, template):
-            return
-    if missing < 0:
-        for live in to_delete(world, item, active, -missing):
-            world.delete(live.key, why="one too many")
+class ReplicaSetController(ReplicaController[ReplicaSet]):
+    """Keeps as many pods as a ReplicaSet has replicas."""
+
+    def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:
+        return _choose_pods_to_delete(self.world, self.item, active, count)
 
 
-def create_one(world: World, item: Object, owner: Owner, template: PodTemplate) -> bool:
-    """One more pod with a generated name."""
-    name = f"{item.name}-{pod_suffix(world.next_serial())}"
-    pod = pod_from_template(template, item, name, {}, world.timestamp())
-    return world.create(world.admitted(pod), owner)
-
-
-def to_delete(world: World, item: Object, active: Sequence[LivePod], many: int) -> list[LivePod]:
-    """So many of the active pods, the first to go first. Upstream: ActivePodsWithRanks.Less."""
+def _choose_pods_to_delete(
+    world: World, item: Object, active: Sequence[LivePod], many: int
+) -> list[LivePod]:
+    """Choose this many active pods, in the order of deletion. Upstream: ActivePodsWithRanks.Less."""
     own, above = Owner.of(item), owner_of(item.metadata)
-    related = (own,) if above is None else world.replica_sets.get(above, (own,))
+    related = (own,) if above is None else world.store.replica_sets_of(above) or (own,)
     ranks: dict[str, int] = {}
     for owner in related:
-        for live in world.pods_of(owner):
+        for live in world.store.pods_of(owner):
             if live.active:
                 ranks[live.node] = ranks.get(live.node, 0) + 1
     phases = {"Pending": 0, "Unknown": 1, "Running": 2}
@@ -121,7 +120,7 @@ def _ages(live: LivePod) -> tuple[Seconds | None, Seconds]:
 def _successor(world: World, item: Object) -> PodView | None:
     """The pod that a Deployment makes instead; None where the set is only too large."""
     owner = owner_of(item.metadata)
-    above = world.workloads.get(owner) if owner is not None else None
+    above = world.store.workloads.get(owner) if owner is not None else None
     if not isinstance(above, Deployment) or not isinstance(item, ReplicaSet):
         return None
     template = above.spec.template

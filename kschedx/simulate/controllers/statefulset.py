@@ -8,15 +8,18 @@ Differences: one sync sees its own writes.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
+from typing import ClassVar, Final
 
 from kschedx.api.change import replaced
-from kschedx.api.pod import ClaimVolume, Pod, PodTemplate, Volume
+from kschedx.api.pod import ClaimVolume, Pod, Volume
 from kschedx.api.record import Record
 from kschedx.api.release import Release
-from kschedx.api.workloads import ControllerRevision, RollingUpdateStatefulSet, StatefulSet
-from kschedx.cluster.ownership import REVISION_LABEL, Owner, owner_of
-from kschedx.cluster.replicas import replicas_of, stateful_set_max_unavailable
+from kschedx.api.workloads.revision import ControllerRevision
+from kschedx.api.workloads.statefulset import RollingUpdateStatefulSet, StatefulSet
+from kschedx.api.workloads.strategy import ON_DELETE, ROLLING_UPDATE
+from kschedx.api.workloads.workload import REVISION_LABEL
+from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.statefulset_claims import (
     claims_of,
     collect_claims,
@@ -25,13 +28,11 @@ from kschedx.simulate.controllers.statefulset_claims import (
     go_when_scaled,
     own_claims,
 )
-from kschedx.simulate.controllers.templates import Revisions, pod_from_template, template_hash
+from kschedx.simulate.controllers.templates import pod_from_template, template_hash
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 ORDERED_READY: Final = "OrderedReady"
-ROLLING_UPDATE: Final = "RollingUpdate"
-ON_DELETE: Final = "OnDelete"
 
 
 class SetSpec(Record):
@@ -49,7 +50,7 @@ class SetSpec(Record):
     """None where the gate is off: one at a time."""
 
 
-def settings(item: StatefulSet, server: Release) -> SetSpec:
+def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
     """What the set asks for, as an API server of this release understands it."""
     spec = item.spec
     strategy = spec.update_strategy
@@ -59,21 +60,19 @@ def settings(item: StatefulSet, server: Release) -> SetSpec:
         rolling = RollingUpdateStatefulSet(partition=0)
     return SetSpec(
         start=spec.ordinals.start if spec.ordinals is not None else 0,
-        replicas=replicas_of(item),
+        replicas=item.replicas,
         ordered=spec.pod_management_policy in ("", ORDERED_READY),
         strategy=strategy.type or ROLLING_UPDATE,
-        partition=(rolling.partition or 0) if rolling is not None else 0,
+        partition=item.partition,
         rolling_update=rolling,
         min_ready_seconds=spec.min_ready_seconds,
         max_unavailable=(
-            stateful_set_max_unavailable(item)
-            if server.enabled("MaxUnavailableStatefulSet")
-            else None
+            item.max_unavailable if server.enabled("MaxUnavailableStatefulSet") else None
         ),
     )
 
 
-def first_revisions(world: World, item: StatefulSet) -> Revisions:
+def _initial_revisions(world: World, item: StatefulSet) -> Revisions:
     """What the snapshot says of the set's revisions before anything changes."""
     owner = Owner.of(item)
     templates = {
@@ -81,7 +80,7 @@ def first_revisions(world: World, item: StatefulSet) -> Revisions:
         for revision in world.snapshot.all(ControllerRevision).values()
         if owner_of(revision.metadata) == owner and revision.data.spec.template is not None
     }
-    labels = sorted({live.revision for live in world.pods_of(owner)} - {""})
+    labels = sorted({live.revision for live in world.store.pods_of(owner)} - {""})
     fallback = labels[-1] if labels else f"{item.name}-{template_hash(item.spec.template)}"
     update = item.status.update_revision or fallback
     current = item.status.current_revision or update
@@ -92,20 +91,20 @@ def first_revisions(world: World, item: StatefulSet) -> Revisions:
 class _Sync:
     """One pass over a set."""
 
-    def __init__(self, world: World, item: StatefulSet) -> None:
+    def __init__(self, world: World, item: StatefulSet, revisions: Revisions) -> None:
         self.world = world
         self.item = item
         self.owner = Owner.of(item)
         self.now = world.now
-        self.spec = settings(item, world.server)
-        self.revisions = world.revisions[self.owner]
+        self.spec = _spec_of(item, world.server)
+        self.revisions = revisions
         self.claims_go = go_when_scaled(item)
         self.refused = False
         """A pod could not be created."""
         end = self.spec.start + self.spec.replicas
         replicas: dict[int, LivePod] = {}
         self.condemned: list[LivePod] = []
-        for live in world.pods_of(self.owner):
+        for live in world.store.pods_of(self.owner):
             number = live.ordinal
             if number is None:
                 continue
@@ -116,7 +115,7 @@ class _Sync:
         self.replicas = dict(sorted(replicas.items()))
         """The pods by index. Not a list: a set can want two billion."""
         missing = self.spec.replicas - len(replicas)
-        self.may_create = world.simulated(self.owner, len(replicas), missing)
+        self.may_create = world.cap_pods_to_create(self.owner, len(replicas), missing)
         self.condemned.sort(key=lambda live: -(live.ordinal or 0))
 
     # Health
@@ -159,7 +158,7 @@ class _Sync:
         if self._fill() and self._shrink() and self.spec.strategy != ON_DELETE:
             self._update()
         self._complete()
-        pods = self.world.pods_of(self.owner)
+        pods = self.world.store.pods_of(self.owner)
         self.world.resync_when_available(self.owner, pods, self.spec.min_ready_seconds)
 
     def _fill(self) -> bool:
@@ -208,7 +207,7 @@ class _Sync:
         ensure_claims(self.world, self.item, name)
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
         pod = with_claims(pod, claims_of(self.item, name))
-        created = self.world.create(self.world.admitted(pod), self.owner)
+        created = self.world.create(self.world.admission.admit_pod(pod), self.owner)
         self.refused |= not created
         self.may_create -= created
         return created and not self.spec.ordered
@@ -281,7 +280,7 @@ class _Sync:
 
     def _now(self, index: int) -> LivePod | None:
         """The pod of an index as this very sync has left it."""
-        return self.world.pods.get(
+        return self.world.store.pods.get(
             f"{self.item.namespace}/{self.item.name}-{self.spec.start + index}"
         )
 
@@ -313,11 +312,11 @@ class _Sync:
     def _complete(self) -> None:
         """Upstream: completeRollingUpdate; completeUpdate from 1.37 on."""
         rolling = self.spec.strategy == ROLLING_UPDATE or self.world.server.minor >= 37
-        pods = [live for live in self.world.pods_of(self.owner) if not live.terminal]
+        pods = [live for live in self.world.store.pods_of(self.owner) if not live.terminal]
         updated = [p for p in pods if not p.terminating and not self.outdated(p)]
         ready = [p for p in pods if self.running_and_ready(p)]
         if rolling and len(updated) == len(ready) == len(pods) == self.spec.replicas:
-            self.world.revisions[self.owner] = self.revisions.advanced()
+            self.revisions = self.revisions.advanced()
 
 
 def with_claims(pod: Pod, claims: dict[str, str]) -> Pod:
@@ -332,18 +331,35 @@ def with_claims(pod: Pod, claims: dict[str, str]) -> Pod:
     return replaced(pod, spec=replaced(pod.spec, volumes=(*made, *kept)))
 
 
-def sync(world: World, item: StatefulSet) -> None:
-    """Bring one set a step closer to what it is written to be."""
-    owner = Owner.of(item)
-    known = world.revisions.get(owner) or first_revisions(
-        world, world.snapshot.get(StatefulSet, f"{item.namespace}/{item.name}") or item
-    )
-    world.revisions[owner] = known.with_template(
-        revision_name(item, item.spec.template), item.spec.template
-    )
-    _Sync(world, item).run()
+class StatefulSetController(RevisionController[StatefulSet]):
+    """Creates the numbered pods of a StatefulSet, and updates them from the highest ordinal down."""
+
+    awaited_state: ClassVar[str] = "Ready"
+
+    def initial_revisions(self, item: StatefulSet) -> Revisions:
+        return _initial_revisions(self.world, item)
+
+    def sync(self) -> None:
+        item = self.item
+        revisions = self.record_revision(f"{item.name}-{template_hash(item.template)}")
+        step = _Sync(self.world, item, revisions)
+        step.run()
+        self.revisions = step.revisions
+
+    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+        if not healthy or not self.item.replaces_pods:
+            return super().held_by(old, healthy=healthy)
+        spec = _spec_of(self.item, self.world.server)
+        below = spec.start + spec.partition
+        if old and all((live.ordinal or 0) < below for live in old):
+            return f"partition {spec.partition} keeps ordinals below {below} at the old revision"
+        return ""
+
+    def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:
+        return sorted(active, key=lambda live: -(live.ordinal or 0))[:count]
 
 
-def revision_name(item: StatefulSet, template: PodTemplate) -> str:
-    """The name of the set's revision with this template."""
-    return f"{item.name}-{template_hash(template)}"
+def stateful_set_revisions(world: World, owner: Owner | None) -> Revisions | None:
+    """Return the revisions of a StatefulSet that has been synced; None for any other owner."""
+    controller = world.controllers.get(owner) if owner is not None else None
+    return controller.revisions if isinstance(controller, StatefulSetController) else None

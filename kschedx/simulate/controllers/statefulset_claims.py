@@ -19,7 +19,7 @@ from typing import Final
 from kschedx.api.change import replaced
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.workloads import StatefulSet
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
@@ -131,7 +131,7 @@ def collect_claims(world: World, item: StatefulSet) -> None:
             continue
         if any(owner.kind != _POD or _lives(world, claim, owner) for owner in owners):
             continue
-        user = world.user_of(claim)
+        user = world.store.user_of(claim)
         if user is None:
             snapshot = snapshot.without_object(PersistentVolumeClaim, key)
         else:
@@ -141,5 +141,5 @@ def collect_claims(world: World, item: StatefulSet) -> None:
 
 
 def _lives(world: World, claim: PersistentVolumeClaim, owner: OwnerReference) -> bool:
-    live = world.pods.get(f"{claim.namespace}/{owner.name}")
+    live = world.store.pods.get(f"{claim.namespace}/{owner.name}")
     return live is not None and live.pod.metadata.uid == owner.uid

@@ -1,4 +1,4 @@
-"""Pods as controllers create them from a template, and the revisions of a template.
+"""Pods as controllers create them from a template.
 
 Upstream: pkg/controller/controller_utils.go GetPodFromTemplate (v1.35.4).
 Differences: hashes and generated names differ from upstream's.
@@ -11,28 +11,7 @@ from collections.abc import Mapping
 from kschedx.api.change import fingerprint, replaced
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod, PodStatus, PodTemplate
-from kschedx.api.record import Record, field, replace
-from kschedx.cluster.ownership import TEMPLATE_HASH_LABEL
-
-
-class Revisions(Record):
-    """A StatefulSet's or DaemonSet's revisions, by name."""
-
-    current: str
-    update: str
-    templates: dict[str, PodTemplate] = field(default_factory=dict)
-
-    def with_template(self, name: str, template: PodTemplate) -> Revisions:
-        """This template as the update revision, under its existing name if it has one."""
-        same = [known for known, other in self.templates.items() if other == template]
-        if same:
-            # Templates can differ in fields that were not read: then this is no change.
-            return self if self.update in same else replace(self, update=same[0])
-        return replace(self, update=name, templates={**self.templates, name: template})
-
-    def advanced(self) -> Revisions:
-        """The revisions after the rollout has completed."""
-        return replace(self, current=self.update)
+from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 
 
 def template_hash(template: PodTemplate) -> str:

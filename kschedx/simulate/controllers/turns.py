@@ -87,11 +87,11 @@ class _Shape(Record):
 
 def _strangers(world: World, live: LivePod) -> list[_Shape]:
     """Waiting pods of other workloads, one of each shape."""
-    owner = world.workload_of(live)
+    owner = world.store.workload_of(live)
     shapes: dict[str, PodView] = {}
     for key, view in islice(world.cluster.waiting.items(), MOST_WAITING):
-        waiting = world.pods.get(key)
-        if waiting is not None and owner is not None and world.workload_of(waiting) == owner:
+        waiting = world.store.pods.get(key)
+        if waiting is not None and owner is not None and world.store.workload_of(waiting) == owner:
             continue
         spec = view.pod.spec
         affinity = spec.affinity.node_affinity if spec.affinity is not None else None

@@ -12,13 +12,13 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import listed
-from kschedx.api.workloads import Deployment, StatefulSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import REVISION_LABEL, Rollable
 from kschedx.cluster.ownership import (
-    REVISION_LABEL,
     ordinal,
     pods_of,
-    replaces_waiting_pods,
-    template_owner,
+    rollable_owner,
 )
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
@@ -28,8 +28,8 @@ from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.workloads import LowerPartition, SetStrategy
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.description import describe, outcome_of
 from kschedx.simulate.scenarios.rollout.fixes import rollout_fixes, strategies
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
@@ -58,7 +58,7 @@ class _Limited(SchedulingPolicy):
         bound = (
             each.workload for each in islice(world.events, began, None) if each.code == "bound"
         )
-        if world.workload_of(live) in world.watched and world.watched.issuperset(bound):
+        if world.store.workload_of(live) in world.watched and world.watched.issuperset(bound):
             raise _TooLongError
 
 
@@ -70,14 +70,16 @@ def rolls_out(
     The change replaces all pods of the workload: played as `simulate-upgrade` plays it.
     None if the rollout is too long to play to its end.
     """
-    if isinstance(workload, Deployment) and workload.spec.paused:
+    if workload.paused:
         return False
+    if why_not_simulated(workload):
+        return None
     changed = workload
     for edit in edits:
         _, cluster = edit.apply(pod, cluster)
         changed = edit.in_workload(changed)
     snapshot = cluster.snapshot
-    if not replaces_waiting_pods(workload):
+    if not workload.replaces_waiting_pods:
         snapshot = snapshot.without_object(Pod, pod.key)
     limited = _Limited(control_plane.decisions.looked_at + MOST_LOOKS_FOR_FIX)
     try:
@@ -106,8 +108,7 @@ def outdated(
     current = item.status.update_revision if item is not None else ""
     if item is None or not own or not current or own == current:
         return None
-    key, place, rolling = pod.key, ordinal(pod), item.spec.update_strategy.rolling_update
-    partition = (rolling.partition or 0) if rolling is not None else 0
+    key, place, partition = pod.key, ordinal(pod), item.partition
     held = place is not None and place < partition
     if place is not None and held:
         item = LowerPartition(f"{item.namespace}/{item.name}", place).in_workload(item)
@@ -171,8 +172,8 @@ def another_strategy(
 
 def of_whole_rollout(pod: Pod, snapshot: Snapshot, control_plane: ControlPlane) -> Fixes | None:
     """What lets the rollout of the pod's workload complete; None if it does not stop."""
-    item = template_owner(pod, snapshot)
-    if not isinstance(item, Rollable):
+    item = rollable_owner(pod, snapshot)
+    if item is None:
         return None
     stuck = StuckRollout(Rollout(control_plane, snapshot, [item]).simulate())
     if stuck.run.outcome is not RolloutOutcome.DEADLOCK:

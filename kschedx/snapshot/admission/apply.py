@@ -15,7 +15,7 @@ from kschedx.api.quantity import canonical, nano
 from kschedx.api.record import Record, field
 from kschedx.api.release import Release
 from kschedx.api.words import listed
-from kschedx.api.workloads import Deployment, Job
+from kschedx.api.workloads.workload import Workload
 from kschedx.ecosystem.deliverers import has_option
 from kschedx.snapshot.admission.defaults import defaulted
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners
@@ -182,7 +182,7 @@ def _with_empty_fields(saved: Any, stated: Any) -> Any:
 
 def _changes(item: Object, old: Value, new: Value) -> tuple[set[str], set[str]]:
     """The fields that differ in two specs: those beside the pod template, and those in it."""
-    quantity = nano if isinstance(item, Deployment | Job) else canonical
+    quantity = nano if isinstance(item, Workload) and item.compares_amounts else canonical
     inner = changed_fields(old.get("template") or {}, new.get("template") or {}, quantity)
     one, other = stored_value(old), stored_value(new)
     names = (one.keys() | other.keys()) - {"template"}

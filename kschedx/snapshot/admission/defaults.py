@@ -16,6 +16,7 @@ from itertools import chain
 from typing import Any, Final, TypeVar
 
 from kschedx.api.meta import Object, Struct
+from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.pod import (
     Container,
@@ -39,19 +40,17 @@ from kschedx.api.storage import (
     PersistentVolumeClaimTemplate,
     StorageClass,
 )
-from kschedx.api.workloads import (
+from kschedx.api.workloads.daemonset import DaemonSet, RollingUpdateDaemonSet
+from kschedx.api.workloads.deployment import Deployment, RollingUpdateDeployment
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.replicationcontroller import ReplicationController
+from kschedx.api.workloads.statefulset import (
     ClaimRetentionPolicy,
-    DaemonSet,
-    Deployment,
-    Job,
-    Namespace,
-    ReplicaSet,
-    ReplicationController,
-    RollingUpdateDaemonSet,
-    RollingUpdateDeployment,
     RollingUpdateStatefulSet,
     StatefulSet,
 )
+from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.snapshot import Snapshot
 
 _NAMESPACE_LABEL: Final = "kubernetes.io/metadata.name"
@@ -80,6 +79,8 @@ def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
 def defaulted(item: Item, server: Release) -> Item:
     """One object with its defaults."""
     rule = _RULES.get(type(item))
+    if rule is None and isinstance(item, Workload):  # its pods get these defaults in any case
+        return item.with_template(_template(item.template))
     return item if rule is None else rule(item, server)
 
 

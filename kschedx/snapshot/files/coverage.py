@@ -7,11 +7,11 @@ from typing import Final
 
 from kschedx.api.devices import ResourceClaim
 from kschedx.api.karpenter import NodePool
+from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import counted, listed
-from kschedx.api.workloads import Namespace
 from kschedx.ecosystem.karpenter_labels import NODE_POOL
 from kschedx.snapshot.kinds import OF_DEVICES
 from kschedx.snapshot.snapshot import Snapshot

@@ -12,9 +12,8 @@ from typing import Final
 
 from kschedx.api.meta import Object
 from kschedx.api.numbers import parse_integer
-from kschedx.api.pod import Pod
 from kschedx.api.record import Record
-from kschedx.api.workloads import Job
+from kschedx.api.workloads.workload import runs_to_completion
 from kschedx.ecosystem.deliverers import (
     ARGO_CD,
     ARGO_CD_HOOK,
@@ -78,7 +77,7 @@ class HookRules(Record):
         for item in items:
             for before, moment in ((True, _BEFORE), (False, _AFTER)):
                 event = next((event for event in self._due(item) if event in moment), "")
-                if event and isinstance(item, Job | Pod):
+                if event and runs_to_completion(item):
                     alone = self._annotation(item) == HELM_HOOK and self.deliverer is not ARGO_CD
                     keeps = not self.deletes_first(item)
                     hooks.append(Hook(item, event, before, self._order(item), alone, keeps))
@@ -104,4 +103,4 @@ class HookRules(Record):
         due = self._due(item)
         if not self.events(item) or not _BESIDE.isdisjoint(due):
             return True
-        return not isinstance(item, Job | Pod) and not (_BEFORE | _AFTER).isdisjoint(due)
+        return not runs_to_completion(item) and not (_BEFORE | _AFTER).isdisjoint(due)

@@ -14,15 +14,8 @@ from kschedx.api.numbers import Int32
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.record import Record
 from kschedx.api.words import printable
-from kschedx.api.workloads import (
-    DaemonSet,
-    Deployment,
-    Job,
-    JobSpec,
-    ReplicaSet,
-    ReplicationController,
-    StatefulSet,
-)
+from kschedx.api.workloads.job import JobSpec
+from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.custom_resources import CustomResource, ReplicaRange
 from kschedx.snapshot.kinds import Kind
@@ -82,9 +75,6 @@ EXTRA_KINDS: Final = (
 )
 
 
-Workload = Deployment | StatefulSet | DaemonSet | ReplicaSet | ReplicationController | Job
-
-
 class Unread(Record):
     """An object or a file that makes pods, and that was skipped."""
 
@@ -138,10 +128,7 @@ def _pod_spec(item: Object) -> PodSpec | None:
         return item.spec
     if isinstance(item, CronJob):
         return item.spec.job_template.spec.template.spec
-    if not isinstance(item, Workload):
-        return None
-    template = item.spec.template
-    return PodSpec() if template is None else template.spec
+    return item.template.spec if isinstance(item, Workload) else None
 
 
 def _refuse_template(item: Object, source: Source) -> None:

@@ -18,6 +18,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, field, replace
 from kschedx.api.volcano import VolcanoJob
 from kschedx.api.words import counted, listed, printable
+from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.files.builder import DEFAULT_NAMESPACE
 from kschedx.snapshot.files.custom_resources import CustomResource, ReplicaRange
 from kschedx.snapshot.files.decode import read_document
@@ -29,15 +30,16 @@ from kschedx.snapshot.files.manifest_builder import (
     HorizontalPodAutoscaler,
     ManifestBuilder,
     Unread,
-    Workload,
 )
 from kschedx.snapshot.files.sources import STDIN_NAME, Document, OnRead, documents
 from kschedx.snapshot.files.unrendered import Unrendered, split
+from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot, Source, key_of
 
-_WITH_PODS: Final = re.compile(
-    rb"""kind["']?: *["']?(\w+Set|(Cron)?Job|Deployment|Kustomization|Pod|ReplicationController)\b"""
+_KINDS_WITH_PODS: Final = "|".join(
+    (*WORKLOADS_BY_NAME, r"\w+Set", "CronJob", "Kustomization", "Pod")
 )
+_WITH_PODS: Final = re.compile(rf"""kind["']?: *["']?({_KINDS_WITH_PODS})\b""".encode())
 
 
 class Manifests(Record, dict=True):

@@ -20,7 +20,7 @@ from kschedx.api.quantity import is_quantity
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.volcano import TASK_ANNOTATION
-from kschedx.api.workloads import StatefulSet
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.ecosystem.node_groups import CREATOR_LABEL
 from kschedx.snapshot import kinds
 from kschedx.snapshot.allow_list import ANNOTATIONS, Rewriter, Text, fields_of_types

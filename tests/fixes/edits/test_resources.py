@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from kschedx.api.json_patch import json_patch
-from kschedx.api.workloads import StatefulSet
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.fixes.edits.resources import (
     InitStepsFirst,
     LowerOverhead,

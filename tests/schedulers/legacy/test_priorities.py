@@ -9,7 +9,8 @@ import pytest
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.workloads import ReplicaSet, Service
+from kschedx.api.service import Service
+from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.schedulers.legacy.cycle import LegacyScheduler
 from kschedx.schedulers.legacy.priorities.balanced_resource_allocation import (
     BalancedResourceAllocation,

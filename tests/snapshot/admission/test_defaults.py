@@ -4,13 +4,13 @@ import msgspec
 import pytest
 
 from kschedx.api.meta import Object
+from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.storage import CSIDriver, PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.api.workloads import Namespace
 from kschedx.snapshot.admission.defaults import defaulted, with_defaults
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -7,7 +7,7 @@ import msgspec
 import pytest
 
 from kschedx.api.pod import Pod
-from kschedx.api.workloads import Deployment
+from kschedx.api.workloads.deployment import Deployment
 from kschedx.snapshot.files.convert import WrongTypeError, convert
 
 CONVERTED: dict[str, tuple[Any, Any]] = {

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
-from kschedx.api.workloads import Deployment
+from kschedx.api.workloads.deployment import Deployment
 from kschedx.snapshot.files.load import changed, read_files
 from kschedx.snapshot.files.manifests import read_manifests
 from kschedx.snapshot.snapshot import Snapshot

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import urllib3
 
-from kschedx.api.workloads import Deployment
+from kschedx.api.workloads.deployment import Deployment
 from kschedx.cli.main import run
 from kschedx.snapshot.live import lister
 from kschedx.snapshot.live.credentials import Credentials

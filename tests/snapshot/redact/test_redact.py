@@ -13,7 +13,7 @@ from kschedx.api.node import Node
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.api.workloads import StatefulSet
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cli.main import run
 from kschedx.snapshot.files.save import encoded
 from kschedx.snapshot.redact.pseudonyms import Collector, Pseudonyms, split_image

@@ -12,7 +12,9 @@ from typing import ClassVar, Final
 
 from kschedx.api.record import Record
 from kschedx.api.selectors import NOTHING, Selector, SelectorError, from_labels, parse
-from kschedx.api.workloads import ReplicaSet, ReplicationController, StatefulSet
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.replicationcontroller import ReplicationController
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE
 from kschedx.cluster.services import services_of
 from kschedx.cluster.views import ClusterView, NodeView, PodView

@@ -12,7 +12,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.words import counted, listed
 from kschedx.cluster.budgets import never_allows, rule
 from kschedx.cluster.clock import Seconds
-from kschedx.cluster.ownership import WORKLOAD_KINDS, Owner, is_one_per_node
+from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.simulate.events import Event
 from kschedx.simulate.live_pod import LivePod
@@ -27,6 +27,7 @@ from kschedx.simulate.scenarios.drain.report import (
     DrainOutcome,
     DrainRun,
 )
+from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 NEEDED_OPTION: Final = {
     Why.NO_CONTROLLER: "--force",
@@ -59,7 +60,7 @@ def describe(simulated: SimulatedMaintenance) -> DrainRun:
 
 def _why_not_simulated(owner: Owner) -> str:
     """Return the reason why the simulation creates no replacement pods for this controller."""
-    missing = "in the snapshot" if owner.kind in WORKLOAD_KINDS else "simulated"
+    missing = "in the snapshot" if owner.kind in WORKLOADS_BY_NAME else "simulated"
     return f"{owner} is not {missing}"
 
 
@@ -141,11 +142,11 @@ class _Description:
         index = self.world.initial.budgets
         for event in self.world.events:
             owner = event.workload
-            if event.code == "deleted" and owner is not None and not self.world.plays(owner):
+            if event.code == "deleted" and owner is not None and not self.world.simulates(owner):
                 missing.update(dict.fromkeys(index.of(event.pod.pod), _why_not_simulated(owner)))
         for key, why in self.world.not_checked.items():
-            if key in self.world.pods:
-                pod = self.world.pods[key].pod
+            if key in self.world.store.pods:
+                pod = self.world.store.pods[key].pod
                 missing.update(dict.fromkeys(index.of(pod), f"{key} is not checked: {why}"))
         stopped = [b for node in self.simulated.drained for b in node.blocked]
         stopped = [blocked for blocked in stopped if blocked.pod.node == self.simulated.stopped_at]
@@ -182,7 +183,7 @@ class _Description:
                 return f"PodDisruptionBudget {key} {needs} and has {status.current_healthy}"
 
     def _why_terminating(self, live: LivePod) -> str:
-        live = self.world.pods.get(live.key, live)
+        live = self.world.store.pods.get(live.key, live)
         if live.node in self.world.initial.dead_nodes:
             return f"deleted, but the kubelet of {live.node} does not respond"
         if live.pod.metadata.finalizers:
@@ -212,7 +213,7 @@ class _Description:
 
     def _covered_pods(self, budget: str) -> list[LivePod]:
         index = self.world.initial.budgets
-        live = self.world.pods.values()
+        live = self.world.store.pods.values()
         return [each for each in live if not each.terminal and budget in index.of(each.pod)]
 
     # What becomes of the workloads
@@ -224,8 +225,8 @@ class _Description:
         """
         if is_one_per_node(live.pod):
             return None
-        owner = self.world.workload_of(live)
-        if owner is not None and not self.world.plays(owner):
+        owner = self.world.store.workload_of(live)
+        if owner is not None and not self.world.simulates(owner):
             self.not_simulated[owner] = _why_not_simulated(owner)
         return owner or Owner.of(live.pod)
 
@@ -233,7 +234,7 @@ class _Description:
         """Yield the Ready counts of all affected workloads, the largest loss first."""
         ready = {
             live.uid or live.key: self._workload(live)
-            for live in self.world.initial.pods.values()
+            for live in self.world.initial.store.pods.values()
             if live.ready and live.active
         }
         before = Counter(ready.values())
@@ -261,10 +262,10 @@ class _Description:
     def _readiness(
         self, workload: Owner, before: int, lowest: int, after: int
     ) -> WorkloadReadiness:
-        waited = {live.uid for live in self.world.initial.pods.values() if not live.node}
+        waited = {live.uid for live in self.world.initial.store.pods.values() if not live.node}
         pending = [
             live
-            for live in self.world.pods.values()
+            for live in self.world.store.pods.values()
             if not live.node and live.uid not in waited and self._workload(live) == workload
         ]
         reason = why_pending(self.world, pending[0]) if pending else ""
@@ -284,7 +285,7 @@ class _Description:
     def _came_back(self) -> Iterator[str]:
         """Yield the new pods that were scheduled onto drained nodes that are still cordoned."""
         nodes = self.world.cluster.nodes
-        for live in self.world.pods.values():
+        for live in self.world.store.pods.values():
             new = self.simulated.is_new(live) and not is_one_per_node(live.pod)
             if new and live.node in self.nodes and nodes[live.node].node.spec.unschedulable:
                 yield live.key
@@ -303,7 +304,7 @@ class _Description:
                     refused.update(blocked.budgets)
         for key, count in sorted(refused.items(), key=lambda item: (-item[1], item[0])):
             budget = self.world.snapshot.all(PodDisruptionBudget)[key]
-            pods = [first.pods[name] for name in first.budgets.pods.get(key, ())]
+            pods = [first.store.pods[name] for name in first.budgets.pods.get(key, ())]
             status = budget.status
             healthy = sum(live.ready and not live.terminating for live in pods)
             yield BudgetUse(

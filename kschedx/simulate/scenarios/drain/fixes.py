@@ -6,15 +6,14 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property
 from typing import Final
 
-from kschedx.api.meta import Object
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
-from kschedx.api.workloads import Deployment, StatefulSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.workload import Rollable, Scalable, as_rollable
 from kschedx.cluster.budgets import never_allows
 from kschedx.cluster.clock import duration
 from kschedx.cluster.ownership import Owner, template_owner
 from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.cluster.replicas import replicas_of
 from kschedx.fixes.edits.drains import (
     AddDrainOptions,
     AllowOneEviction,
@@ -133,7 +132,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
             self._allow_one_eviction,
         )
         blocked = (each for node in stuck.drained for each in node.blocked)
-        self.protected = {str(stuck.world.workload_of(b.pod)) for b in blocked if b.budgets}
+        self.protected = {str(stuck.world.store.workload_of(b.pod)) for b in blocked if b.budgets}
         """Workloads with a blocked pod that a budget covers."""
 
     def trials(self) -> Iterator[_DrainTrial]:
@@ -248,13 +247,13 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     ) -> Iterator[_DrainTrial]:
         """Restart the blocked pod's Deployment, so that its pods move without eviction."""
         item = self._workload(trial, first)
-        broken = {simulated.world.top_owner(owner) for owner, _ in simulated.broken}
+        broken = {simulated.world.store.top_owner(owner) for owner, _ in simulated.broken}
         if (
             isinstance(item, Deployment)
             and Owner.of(item) not in broken  # new pods would not be Ready either
             and first.budgets
             and trial.plan.replacement is None
-            and item.spec.strategy.type != "Recreate"
+            and not item.recreates
             and not any(Owner.of(other) == Owner.of(item) for other in trial.plan.first)
         ):
             edit = RestartElsewhere(f"{item.namespace}/{item.name}", trial.plan.nodes)
@@ -271,9 +270,9 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     ) -> Iterator[_DrainTrial]:
         """Set nodeTaintsPolicy to Honor, so that topology spread ignores the cordoned node."""
         item = self._workload(trial, first)
-        if not isinstance(item, Deployment | StatefulSet) or first.why is not Why.BUDGET:
+        if item is None or first.why is not Why.BUDGET:
             return
-        for constraint in item.spec.template.spec.topology_spread_constraints:
+        for constraint in item.template.spec.topology_spread_constraints:
             if is_hard(constraint) and constraint.node_taints_policy != "Honor":
                 edit = HonorTaints(constraint.topology_key)
                 yield self._with_workload_edit(trial, edit, edit.in_workload(item))
@@ -283,14 +282,14 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     ) -> Iterator[_DrainTrial]:
         """Add one replica, if the budget then allows an eviction that it never allows now."""
         item = self._workload(trial, first)
-        if first.why is not Why.BUDGET or not isinstance(item, Deployment | StatefulSet):
+        if first.why is not Why.BUDGET or item is None:
             return
         budget = simulated.world.snapshot.all(PodDisruptionBudget)[first.budgets[0]]
-        pods, more = budget.status.expected_pods, replicas_of(item) + 1
+        pods, more = budget.status.expected_pods, item.replicas + 1
         if never_allows(budget.spec, pods) and not never_allows(budget.spec, pods + 1):
-            kind, key = type(item).__name__, f"{item.namespace}/{item.name}"
+            kind, key = item.kind, f"{item.namespace}/{item.name}"
             cordoned = () if trial.plan.replacement else trial.plan.nodes
-            edit = ScaleUp(kind, key, replicas_of(item), more, cordoned)
+            edit = ScaleUp(kind, key, item.replicas, more, cordoned)
             yield self._with_workload_edit(trial, edit, with_replicas(item, more))
 
     def _reorder_nodes(
@@ -322,7 +321,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         plan = trial.plan
         cluster = plan.control_plane.initial_state(plan.snapshot).cluster
         waiting = any(
-            not live.node and simulated.is_new(live) for live in simulated.world.pods.values()
+            not live.node and simulated.is_new(live) for live in simulated.world.store.pods.values()
         )
         if first.why is Why.BUDGET and waiting and first.pod.node in cluster.nodes:
             edit = AddNode.of(cluster.nodes[first.pod.node])
@@ -363,12 +362,12 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         following = replace(plan, snapshot=changed.snapshot)
         yield trial.with_edit(edit, following, self._step(edit, plan))
 
-    def _with_workload_edit(self, trial: _DrainTrial, edit: Edit, item: Object) -> _DrainTrial:
+    def _with_workload_edit(self, trial: _DrainTrial, edit: Edit, item: Rollable) -> _DrainTrial:
         """Return the trial with an edit that changes a workload before the first drain."""
         others = (other for other in trial.plan.first if Owner.of(other) != Owner.of(item))
         plan = replace(trial.plan, first=(*others, item))
         step = self._step(edit, trial.plan)
-        if isinstance(edit, PodEdit) and isinstance(item, Deployment | StatefulSet):
+        if isinstance(edit, PodEdit):
             original = trial.plan.snapshot.get(type(item), f"{item.namespace}/{item.name}")
             step = edit.workload_step(original or item)
         return trial.with_edit(edit, plan, step)
@@ -378,6 +377,9 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         return edit.step(self.first.pod.pod, cluster)
 
     @staticmethod
-    def _workload(trial: _DrainTrial, first: Blocked) -> Object | None:
-        """Return the workload from whose template the blocked pod was created, if any."""
-        return template_owner(first.pod.pod, trial.plan.snapshot)
+    def _workload(trial: _DrainTrial, first: Blocked) -> Rollable | None:
+        """Return the blocked pod's workload, if it can be scaled and rolled out."""
+        item = template_owner(first.pod.pod, trial.plan.snapshot)
+        if item is None or not isinstance(item, Scalable):
+            return None
+        return as_rollable(item)

@@ -17,6 +17,7 @@ from kschedx.api.pod import MIRROR
 from kschedx.api.record import Record
 from kschedx.api.selectors import EVERYTHING, Selector
 from kschedx.cluster.clock import Seconds
+from kschedx.cluster.ownership import Owner
 from kschedx.simulate import nodes
 from kschedx.simulate.events import CLIENT
 from kschedx.simulate.eviction import (
@@ -105,22 +106,23 @@ def stays(world: World, live: LivePod, options: DrainOptions) -> bool:
     return options.ignore_daemonsets and _of_daemon_set(world, live)
 
 
+def _daemon_set_of(live: LivePod) -> Owner | None:
+    """Return the pod's owner if it is a DaemonSet, the only kind that kubectl drain skips."""
+    return live.owner if live.owner is not None and live.owner.kind == "DaemonSet" else None
+
+
 def _of_daemon_set(world: World, live: LivePod) -> bool:
-    """A pod whose DaemonSet exists; the others are like any pod once --force is given."""
-    owner = live.owner
-    return (
-        owner is not None
-        and owner.kind == "DaemonSet"
-        and not live.terminal
-        and (owner in world.workloads or not world.snapshot.complete)
-    )
+    """Whether the pod's DaemonSet exists. With --force, an orphan is evicted like any pod."""
+    owner = _daemon_set_of(live)
+    exists = owner in world.store.workloads or not world.snapshot.complete
+    return owner is not None and not live.terminal and exists
 
 
 def refusal(world: World, live: LivePod, options: DrainOptions) -> Why | None:
     """Why kubectl refuses to evict the pod, and with it every other pod of its node."""
     if live.terminal or stays(world, live, options):
         return None
-    if live.owner is not None and live.owner.kind == "DaemonSet":
+    if _daemon_set_of(live) is not None:
         orphan = not _of_daemon_set(world, live)
         return None if orphan and options.force else Why.DAEMON_SET
     has_data = any(volume.empty_dir is not None for volume in live.pod.spec.volumes)
@@ -156,7 +158,8 @@ class _NodeDrain:
         self.began = world.now
         self._deadline = self.began + options.timeout_seconds if options.timeout_seconds else None
         pods = sorted(
-            (live for live in world.pods.values() if live.node == node), key=lambda live: live.key
+            (live for live in world.store.pods.values() if live.node == node),
+            key=lambda live: live.key,
         )
         refused = [(live, refusal(world, live, options)) for live in pods]
         self.blocked = [Blocked(live, why) for live, why in refused if why is not None]
@@ -166,7 +169,7 @@ class _NodeDrain:
         for each in list(self._leaving.values()):
             self._evict(each)
         if self._deadline is not None and self._leaving:
-            world.at(self._deadline, CLIENT, lambda: None)
+            world.event_queue.add(self._deadline, CLIENT, lambda: None)
 
     def _evict(self, each: _Leaving) -> None:
         """Ask once, and again later if the answer is "not now"."""
@@ -177,7 +180,7 @@ class _NodeDrain:
             why = each.refused.answer if each.refused is not None else None
             each.failed = Why.NOT_COUNTED if why is Answer.NOT_COUNTED else Why.BUDGET
             return
-        live = world.pods.get(each.live.key)
+        live = world.store.pods.get(each.live.key)
         if live is None or live.uid != each.live.uid:
             each.gone_at = now
             return
@@ -194,24 +197,24 @@ class _NodeDrain:
             case Answer.SEVERAL_BUDGETS:
                 each.refused, each.failed = eviction, Why.SEVERAL_BUDGETS
             case Answer.CONFLICT:
-                world.at(now + CONFLICT_SECONDS, CLIENT, lambda: self._evict(each))
+                world.event_queue.add(now + CONFLICT_SECONDS, CLIENT, lambda: self._evict(each))
             case _:
                 if each.refused is None:
                     world.record("eviction-refused", live, budgets=eviction.budgets)
                 each.refused, each.refused_at = eviction, now
                 late = NOT_COUNTED_SECONDS if eviction.answer is Answer.NOT_COUNTED else 0
-                world.at(now + late + RETRY_SECONDS, CLIENT, lambda: self._evict(each))
+                world.event_queue.add(now + late + RETRY_SECONDS, CLIENT, lambda: self._evict(each))
 
     def _look(self, each: _Leaving) -> None:
         """Look after an evicted pod: kubectl notices a little later that it is gone."""
         world = self._world
         if each.evicted_at is None or each.gone_at is not None or each.failed is not None:
             return
-        live = world.pods.get(each.live.key)
+        live = world.store.pods.get(each.live.key)
         if live is None or live.uid != each.live.uid:
             polls = math.ceil((world.now - each.evicted_at) / _POLL_SECONDS)
             each.gone_at = each.evicted_at + polls * _POLL_SECONDS
-            world.at(each.gone_at, CLIENT, lambda: None)
+            world.event_queue.add(each.gone_at, CLIENT, lambda: None)
         elif self._deadline is not None and world.now >= self._deadline:
             each.failed = Why.TERMINATING
 

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from functools import cached_property
 from typing import Final
 
-from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.quantity import amount, exact
 from kschedx.api.record import Record, field
 from kschedx.api.words import OnProgress
+from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.new_nodes import twin
 from kschedx.cluster.ownership import Owner
@@ -78,7 +78,7 @@ class Maintenance(Record):
     replacement: Replacement | None = None
     """None: one kubectl drain of all these nodes, and nothing more."""
     timing: Timing = field(default_factory=Timing)
-    first: tuple[Object, ...] = ()
+    first: tuple[Workload, ...] = ()
     """Workloads that are changed before the first drain; for a plain drain the nodes are cordoned
     by then."""
 
@@ -136,7 +136,7 @@ class SimulatedMaintenance(Record):
 
     def is_new(self, live: LivePod) -> bool:
         """Whether a pod was created meanwhile."""
-        first = self.world.initial.pods.get(live.key)
+        first = self.world.initial.store.pods.get(live.key)
         return first is None or first.uid != live.uid
 
     @property
@@ -164,7 +164,7 @@ class _Run:
     def _broken(self) -> frozenset[tuple[Owner, str]]:
         """Revisions whose pods run without being Ready: their successors will not be either."""
         ready: dict[tuple[Owner, str], bool] = {}
-        for live in self.world.pods.values():
+        for live in self.world.store.pods.values():
             if live.owner is not None and live.active and live.pod.status.phase == "Running":
                 revision = live.owner, live.revision
                 ready[revision] = ready.get(revision, False) or live.ready
@@ -174,12 +174,12 @@ class _Run:
         """Drain, replace, next."""
         self.world.never_ready = lambda live: (live.owner, live.revision) in self.broken
         names = set(self._plan.nodes)
-        for live in self.world.pods.values():
-            owner = self.world.workload_of(live)
+        for live in self.world.store.pods.values():
+            owner = self.world.store.workload_of(live)
             if live.node in names and owner is not None:
                 self.world.watched.add(owner)
         index = self.world.initial.budgets
-        there = (live.pod for live in self.world.pods.values() if live.node in names)
+        there = (live.pod for live in self.world.store.pods.values() if live.node in names)
         self.simulation.disruption.count_anew(
             sorted({key for pod in there for key in index.of(pod)})
         )
@@ -196,7 +196,7 @@ class _Run:
         else:
             self._replace_all(self._plan.replacement)
         self.simulation.run()  # the last new pods start
-        pods = self.world.pods.values()
+        pods = self.world.store.pods.values()
         doubt_missing_nodes(self.world, (own for own in pods if own.uid.startswith(SIMULATED)))
 
     def _note(self, what: str, node: str, at: Seconds | None = None) -> None:
@@ -309,5 +309,5 @@ class _Run:
             self.simulation.wait()
             return
         then = self.world.now + seconds
-        self.world.at(then, CLIENT, lambda: None)
+        self.world.event_queue.add(then, CLIENT, lambda: None)
         self.simulation.run(until=lambda: self.world.now >= then)

@@ -7,55 +7,38 @@ from typing import Any, Final
 
 from kschedx.api.change import replaced
 from kschedx.api.errors import UsageError
-from kschedx.api.meta import Object
 from kschedx.api.pod import Container, PodTemplate
 from kschedx.api.quantity import canonical
-from kschedx.api.workloads import DaemonSet, Deployment, StatefulSet
-from kschedx.cluster.replicas import deployment_limits
+from kschedx.api.words import listed
+from kschedx.api.workloads.workload import Rollable, Scalable
 from kschedx.snapshot.admission.apply import CHANGED_FIELDS
+from kschedx.snapshot.kinds import ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot
 
-Rollable = StatefulSet | Deployment | DaemonSet
-"""Workloads that kubectl rollout knows."""
 TOUCHED: Final = "kschedx.io/touched"
 """The annotation that stands for a change of the template without an effect on scheduling."""
+ROLLABLE_KINDS: Final = listed([kind.__name__ for kind in ROLLED_OUT], "or")
+"""The names of the kinds that have rollouts, as a phrase for messages."""
 
 
 def rollables(snapshot: Snapshot, namespace: str | None = None) -> list[Rollable]:
     """All workloads that can be rolled out, by kind."""
-    items: list[Rollable] = [
-        *snapshot.all(StatefulSet).values(),
-        *snapshot.all(Deployment).values(),
-        *snapshot.all(DaemonSet).values(),
-    ]
+    items = (item for kind in ROLLED_OUT for item in snapshot.all(kind).values())
     return [item for item in items if namespace in (None, item.namespace)]
-
-
-def with_template(item: Rollable, template: PodTemplate) -> Rollable:
-    """The workload with another pod template."""
-    return _with_spec(item, template=template)
-
-
-def _with_spec(item: Rollable, **changes: Any) -> Rollable:
-    if isinstance(item, StatefulSet):
-        return replaced(item, spec=replaced(item.spec, **changes))
-    if isinstance(item, Deployment):
-        return replaced(item, spec=replaced(item.spec, **changes))
-    return replaced(item, spec=replaced(item.spec, **changes))
 
 
 def touched(item: Rollable) -> Rollable:
     """As if the template changed and nothing else."""
-    template = item.spec.template
+    template = item.template
     notes = {**template.metadata.annotations, TOUCHED: "true"}
-    return with_template(
-        item, replaced(template, metadata=replaced(template.metadata, annotations=notes))
+    return item.with_template(
+        replaced(template, metadata=replaced(template.metadata, annotations=notes))
     )
 
 
 def _with_container(item: Rollable, name: str, **changes: Any) -> Rollable:
     """One container of the template changed; an empty name means the only one."""
-    spec = item.spec.template.spec
+    spec = item.template.spec
     known = [c.name for c in (*spec.containers, *spec.init_containers)]
     if not name and len(spec.containers) == 1:
         name = spec.containers[0].name
@@ -74,7 +57,7 @@ def _with_container(item: Rollable, name: str, **changes: Any) -> Rollable:
         containers=swapped(spec.containers),
         init_containers=swapped(spec.init_containers),
     )
-    return with_template(item, replaced(item.spec.template, spec=spec))
+    return item.with_template(replaced(item.template, spec=spec))
 
 
 def with_image(item: Rollable, container: str, image: str) -> Rollable:
@@ -87,7 +70,7 @@ def with_requests(item: Rollable, container: str, requests: Mapping[str, str]) -
 
     Raises KschedxError for a container that the template lacks.
     """
-    spec = item.spec.template.spec
+    spec = item.template.spec
     for own in (*spec.containers, *spec.init_containers):
         if own.name == container or (not container and len(spec.containers) == 1):
             merged = {**own.resources.requests, **requests}
@@ -97,29 +80,25 @@ def with_requests(item: Rollable, container: str, requests: Mapping[str, str]) -
 
 
 def with_replicas(item: Rollable, replicas: int) -> Rollable:
-    """Raises KschedxError for a DaemonSet, which has none."""
-    if isinstance(item, DaemonSet):
+    """Return the workload with another size. Raises KschedxError for a kind without replicas."""
+    if not isinstance(item, Scalable):
         raise UsageError(
             "no-replicas",
-            f"DaemonSet {item.namespace}/{item.name} has no replicas",
+            f"{item.kind} {item.namespace}/{item.name} has no replicas",
             hint="its nodes decide how many pods there are",
         )
-    return _with_spec(item, replicas=replicas)
+    return item.with_replicas(replicas)
 
 
-def differences(old: Object, new: Object) -> tuple[str, ...]:
-    """What the change is, one phrase each; empty for a change that schedules nothing anew."""
+def differences(old: Rollable, new: Rollable) -> tuple[str, ...]:
+    """Describe each change of a workload in a phrase; empty if no pod is scheduled anew."""
     phrases = tuple(_differences(old, new))
-    if phrases or not isinstance(old, Rollable) or not isinstance(new, Rollable):
-        return phrases
-    return ("template changed",) if old.spec.template != new.spec.template else ()
+    return phrases or (("template changed",) if old.template != new.template else ())
 
 
-def _differences(old: Object, new: Object) -> Iterator[str]:
-    if not isinstance(old, Rollable) or not isinstance(new, Rollable):
-        return
-    before = {c.name: c for c in old.spec.template.spec.containers}
-    after = {c.name: c for c in new.spec.template.spec.containers}
+def _differences(old: Rollable, new: Rollable) -> Iterator[str]:
+    before = {c.name: c for c in old.template.spec.containers}
+    after = {c.name: c for c in new.template.spec.containers}
     for name in sorted(before.keys() | after.keys()):
         if name not in before:
             yield f"container {name} added"
@@ -127,12 +106,10 @@ def _differences(old: Object, new: Object) -> Iterator[str]:
             yield f"container {name} removed"
         else:
             yield from _of_container(before[name], after[name], alone=len(before) == 1)
-    if not isinstance(old, DaemonSet) and not isinstance(new, DaemonSet):
-        was, now = old.spec.replicas, new.spec.replicas
-        if was != now:
-            yield f"replicas {1 if was is None else was} -> {1 if now is None else now}"
-    if old.spec.template != new.spec.template:
-        yield from _of_template(old.spec.template, new.spec.template)
+    if isinstance(old, Scalable) and old.replicas != new.replicas:
+        yield f"replicas {old.replicas} -> {new.replicas}"
+    if old.template != new.template:
+        yield from _of_template(old.template, new.template)
 
 
 def _of_container(old: Container, new: Container, *, alone: bool) -> Iterator[str]:
@@ -158,19 +135,3 @@ def _of_template(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
     plain = replaced(new.spec, containers=old.spec.containers)
     if plain != old.spec or new.metadata != old.metadata:
         yield "template changed"
-
-
-def strategy_words(item: Object) -> str:
-    """How the workload is rolled, for a headline."""
-    if isinstance(item, StatefulSet):
-        policy = item.spec.pod_management_policy or "OrderedReady"
-        kind = item.spec.update_strategy.type
-        return policy if kind in ("", "RollingUpdate") else f"{policy}, {kind}"
-    if isinstance(item, Deployment):
-        if item.spec.strategy.type == "Recreate":
-            return "Recreate"
-        limits = deployment_limits(item)
-        return f"surge {limits.max_surge}, unavailable {limits.max_unavailable}"
-    if isinstance(item, DaemonSet):
-        return item.spec.update_strategy.type or "RollingUpdate"
-    return ""

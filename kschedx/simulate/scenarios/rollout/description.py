@@ -7,12 +7,10 @@ from typing import Final
 
 from kschedx.api.quantity import CPU, MEMORY, show
 from kschedx.api.words import counted, listed
-from kschedx.api.workloads import Deployment, StatefulSet
 from kschedx.cluster.accounting import Amounts
 from kschedx.cluster.clock import Seconds, clock
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.autoscaler import why_no_node
-from kschedx.simulate.controllers import statefulset
 from kschedx.simulate.events import Event
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.pending import rejection, why_pending
@@ -51,7 +49,7 @@ _OF_OTHERS: Final = {"arrived", "bound", "node-added", "preempts", "refused", "q
 
 
 def describe(rollout: SimulatedRollout) -> RolloutRun:
-    """Return the report of one simulated run of a drain or node upgrade."""
+    """Return the report of a rollout that was simulated in one order of events."""
     return _Description(rollout).run()
 
 
@@ -161,8 +159,8 @@ class _Description:
         holders = {
             thief.pod: thief.node
             for thief in self.thieves
-            if thief.pod in self.world.pods
-            and self.world.pods[thief.pod].node == thief.node
+            if thief.pod in self.world.store.pods
+            and self.world.store.pods[thief.pod].node == thief.node
             and self._is_large_enough(thief.node, live)
         }
         stops = [e.node for e in self.events if e.code == "stopped" and e.pod.key == live.key]
@@ -187,9 +185,9 @@ class _Description:
             if live.owner is None or live in self.rollout.pods:
                 return False
             recreated = live.owner in evicted and (live.created > 0 or live.key in victims)
-            return recreated or self.world.workload_of(live) in changed
+            return recreated or self.world.store.workload_of(live) in changed
 
-        waiting = [live for live in self.world.pods.values() if not live.node]
+        waiting = [live for live in self.world.store.pods.values() if not live.node]
         return tuple(sorted(live.key for live in waiting if displaced(live)))
 
     # Why it is stuck
@@ -228,9 +226,7 @@ class _Description:
         blocked = self._blocked()
         if blocked:
             new = "the next pod"
-            if self.owner in self.world.blocked.reasons and isinstance(
-                self.rollout.item, Deployment
-            ):
+            if self.owner in self.world.blocked.reasons and self.rollout.item.uses_replica_sets:
                 new = "the new ReplicaSet"
             yield Wait((new,), f"room in its quota ({blocked})")
         stuck = self.rollout.not_ready
@@ -251,20 +247,19 @@ class _Description:
         old = (self._name(live.key) for live in self.rollout.old if live != stuck[0])
         rest = tuple(sorted(old, reverse=True))
         if rest:
-            state = "Ready" if isinstance(item, StatefulSet) else "available"
-            yield Wait(rest, f"{first} to be {state}")
-        if isinstance(item, StatefulSet) and statefulset.settings(item, self.world.server).ordered:
+            yield Wait(rest, f"{first} to be {self.rollout.controller.awaited_state}")
+        if item.creates_pods_in_order:
             yield Wait(("a rollback",), f"{first} too (OrderedReady)")
 
     def _deadline(self) -> str:
         """What the Deployment reports if it makes no progress for too long."""
-        at, item = self.rollout.deadline_exceeded_at, self.rollout.item
-        if at is None or not isinstance(item, Deployment):
+        missed = self.rollout.missed_deadline
+        if missed is None:
             return ""
         end = "it completes later" if self.rollout.complete else "Kubernetes does not roll back"
         return (
-            f"at t+{clock(at)} the Deployment reports ProgressDeadlineExceeded "
-            f"(progressDeadlineSeconds: {item.spec.progress_deadline_seconds}) and kubectl rollout "
+            f"at t+{clock(missed.at)} the {self.owner.kind} reports ProgressDeadlineExceeded "
+            f"(progressDeadlineSeconds: {missed.deadline_seconds}) and kubectl rollout "
             f"status fails; {end}"
         )
 

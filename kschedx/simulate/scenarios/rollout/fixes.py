@@ -11,11 +11,12 @@ from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.words import listed
-from kschedx.api.workloads import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
-from kschedx.cluster.ownership import REVISION_LABEL, TEMPLATE_HASH_LABEL, ordinal, template_owner
+from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.pod_creation import REPLICA_SETS
-from kschedx.cluster.replicas import deployment_limits, replicas_of
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.candidates import MOST_PRIORITY
 from kschedx.fixes.edits.deletions import EndDeletion, RecreatePods
@@ -34,8 +35,7 @@ from kschedx.fixes.edits.workloads import (
 from kschedx.fixes.fix import Fix, steps
 from kschedx.fixes.harm import rollout_harm
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
-from kschedx.simulate.controllers.replicaset import to_delete
-from kschedx.simulate.scenarios.rollout.change import Rollable
+from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.scenarios.rollout.description import victims_of
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
 from kschedx.simulate.scenarios.rollout.report import (
@@ -164,12 +164,12 @@ class _RolloutProblem(FixProblem[Trial]):
         """Yield edits that delete the workload's pods that were stuck before the change."""
         waiting, ending = [], []
         for key, pod in self.stuck.cluster.snapshot.all(Pod).items():
-            live = self.stuck.worst.world.pods.get(key)
+            live = self.stuck.worst.world.store.pods.get(key)
             if live is None or not self.stuck.is_own(live.owner) or live.created > 0:
                 continue
             if live.stuck and pod.terminating:
                 ending.append(pod)
-            elif isinstance(self.stuck.item, StatefulSet) and not live.ready:
+            elif self.stuck.item.has_ordinals and not live.ready:
                 waiting.append(key)
         if waiting:
             yield (RecreatePods(tuple(sorted(waiting))),)
@@ -182,7 +182,7 @@ class _RolloutProblem(FixProblem[Trial]):
     def _same_node_edits(self) -> Iterator[Edits]:
         """Yield edits that keep pods on one node, if they wait for a volume in use elsewhere."""
         worst, item = self.stuck.worst, self.stuck.item
-        selector = item.spec.selector
+        selector = item.selector
         if selector is None or not any(map(worst.waits_for, worst.not_ready)):
             return
         together = KeepOnOneNode(tuple(sorted(selector.match_labels.items())))
@@ -192,8 +192,7 @@ class _RolloutProblem(FixProblem[Trial]):
 
     def _quota_edits(self) -> Iterator[Edits]:
         """Yield edits that raise quotas enough for the objects that the rollout adds first."""
-        item = self.stuck.item
-        surge = deployment_limits(item).max_surge if isinstance(item, Deployment) else 1
+        surge = self.stuck.item.surge_pods
         for refusal in self.stuck.worst.refusals:
             if refusal.need:
                 more = 1 if refusal.resource == REPLICA_SETS else max(surge, 1)
@@ -201,9 +200,8 @@ class _RolloutProblem(FixProblem[Trial]):
 
     def _placement_edits(self) -> Iterator[Edits]:
         """Yield edits that make placement rules ignore the old revision or tainted nodes."""
-        spec = self.stuck.item.spec.template.spec
-        deployment = isinstance(self.stuck.item, Deployment)
-        label = TEMPLATE_HASH_LABEL if deployment else REVISION_LABEL
+        spec = self.stuck.item.template.spec
+        label = self.stuck.item.revision_label
         hard = [rule for rule in spec.topology_spread_constraints if is_hard(rule)]
         affinity = spec.affinity.pod_anti_affinity if spec.affinity is not None else None
         apart = affinity.required if affinity is not None else ()
@@ -220,7 +218,7 @@ class _RolloutProblem(FixProblem[Trial]):
 
     def _priority_edits(self) -> Iterator[Edits]:
         """Yield the edit that raises the priority just above all competing pods."""
-        live = self.stuck.worst.world.pods.values()
+        live = self.stuck.worst.world.store.pods.values()
         own_pods = {each.key: each.view for each in live if self.stuck.is_own(each.owner)}
         rivals = [
             pod.priority for pod in self.stuck.cluster.waiting.values() if pod.key not in own_pods
@@ -229,7 +227,7 @@ class _RolloutProblem(FixProblem[Trial]):
         if not rivals:
             return
         # Pods that have the priority already may lack the right to preempt: the class gives it.
-        value = max(max(rivals) + 1, *(pod.priority for pod in own_pods.values()))
+        value = max([max(rivals) + 1, *(pod.priority for pod in own_pods.values())])
         if value > MOST_PRIORITY:
             codes = (RaisePriority.code,)
             reason = f"a waiting pod has priority {value - 1}, the highest that a class can have"
@@ -267,13 +265,13 @@ class _RolloutProblem(FixProblem[Trial]):
         item = self.stuck.item
         if not isinstance(item, StatefulSet) or len(self.stuck.worst.rollout.steps) != 1:
             return
-        if replicas_of(item) > 1 and item.spec.update_strategy.type != "OnDelete":
-            yield (SetPartition(f"{item.namespace}/{item.name}", replicas_of(item) - 1),)
+        if item.replicas > 1 and item.replaces_pods:
+            yield (SetPartition(f"{item.namespace}/{item.name}", item.replicas - 1),)
 
     def _scale_down_edits(self) -> Iterator[Edits]:
         """Yield the smallest scale-downs of other workloads that let a stuck pod fit a node."""
         world, views = self.stuck.worst.world, self.stuck.cluster.pod_views()
-        stuck = [world.pods[key] for key in self.stuck.run.stuck if key in world.pods]
+        stuck = [world.store.pods[key] for key in self.stuck.run.stuck if key in world.store.pods]
         waiting = next((live.view for live in stuck if not live.node), None)
         rules = world.scheduler.rules_if_tried(waiting, world.cluster) if waiting else None
         if rules is None:
@@ -317,24 +315,20 @@ class _RolloutProblem(FixProblem[Trial]):
         The workload's own controller chooses the pods.
         """
         world = World(self.stuck.worst.rollout.control_plane, self.stuck.cluster.snapshot, Timing())
-        for owner, item in sorted(world.workloads.items()):
-            if self.stuck.is_own(owner) or not isinstance(item, ReplicaSet | StatefulSet):
+        for owner, item in sorted(world.store.workloads.items()):
+            if self.stuck.is_own(owner):
                 continue
-            active = [live for live in world.pods_of(owner) if live.active]
-            if not active or len(active) != replicas_of(item):
+            active = [live for live in world.store.pods_of(owner) if live.active]
+            if not active or len(active) != item.replicas:
                 continue
             fewer = min(_MOST_FEWER, len(active))
-            if isinstance(item, StatefulSet):
-                order = sorted(active, key=lambda live: -(ordinal(live.pod) or 0))
-            else:
-                order = to_delete(world, item, active, fewer)
-            for count in range(1, fewer + 1):
+            order = controller_of(world, owner).pods_to_delete(active, fewer)
+            for count in range(1, len(order) + 1):
                 pods = tuple(live.key for live in order[:count])
                 top = template_owner(order[0].pod, self.stuck.cluster.snapshot)
                 assert top is not None
-                assert not isinstance(top, DaemonSet)
-                place = type(top).__name__, f"{top.namespace}/{top.name}"
-                yield ScaleDown(*place, replicas_of(top) - count, pods)
+                place = top.kind, f"{top.namespace}/{top.name}"
+                yield ScaleDown(*place, top.replicas - count, pods)
 
     def _new_node_edits(self) -> Iterator[Edits]:
         """Yield edits that add a node, first like the one last freed, then of other sizes."""
@@ -353,7 +347,7 @@ class _RolloutProblem(FixProblem[Trial]):
 
 def strategies(item: Rollable) -> Iterator[SetStrategy]:
     """Yield Deployment strategies with maxSurge 0, the lowest maxUnavailable first."""
-    if isinstance(item, Deployment) and item.spec.strategy.type != "Recreate":
+    if isinstance(item, Deployment) and not item.recreates:
         for unavailable in range(1, _MOST_UNAVAILABLE + 1):
             yield SetStrategy(f"{item.namespace}/{item.name}", 0, unavailable)
 

@@ -50,8 +50,8 @@ def extra_pods(control_plane: ControlPlane, snapshot: Snapshot) -> ExtraPods:
 
 def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
     extra: dict[Owner, PodView] = {}
-    for owner, keys in sorted(state.owned.items()):
-        live = state.pods[min(keys)]
+    for owner, keys in sorted(state.store.owned.items()):
+        live = state.store.pods[min(keys)]
         # One more pod would have a claim of its own, about which nothing is known.
         has_claim = any(volume.persistent_volume_claim for volume in live.pod.spec.volumes)
         if owner.kind not in ONE_PER_NODE and not has_claim:
@@ -64,13 +64,13 @@ def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
 
 def _workload_of(owner: Owner, state: InitialState) -> Owner:
     """The Deployment rather than its ReplicaSet."""
-    item = state.workloads.get(owner)
+    item = state.store.workloads.get(owner)
     return (owner_of(item.metadata) if item is not None else None) or owner
 
 
 def _one_more(live: LivePod, workload: Owner, state: InitialState) -> PodView:
     name = f"{workload.name}-new"
-    while f"{workload.namespace}/{name}" in state.pods:
+    while f"{workload.namespace}/{name}" in state.store.pods:
         name += "-2"
     metadata = ObjectMeta(name=name, namespace=workload.namespace, labels=live.pod.labels)
     return state.cluster.view(_waiting(replaced(live.pod, metadata=metadata)))
@@ -125,7 +125,7 @@ class _Harm:
         self._freed = [
             (old, cluster)
             for old, cluster in world.freed
-            if world.workload_of(old) == simulated.owner
+            if world.store.workload_of(old) == simulated.owner
         ]
         left = {old.node for old, _ in self._freed}
         self._moved_to = sorted({live.node for live in self._pods} - left - {""})

@@ -10,21 +10,16 @@ from __future__ import annotations
 from typing import ClassVar
 
 from kschedx.api.change import replaced
-from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.cluster.ownership import owner_of
 from kschedx.cluster.views import PodView
-from kschedx.simulate.controllers.templates import Revisions
+from kschedx.simulate.controllers.statefulset import stateful_set_revisions
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import SchedulingPolicy, World
 
 
-def _revisions(world: World, owner: Owner | None) -> Revisions | None:
-    """None if the owner is not a StatefulSet."""
-    return world.revisions.get(owner) if owner and owner.kind == "StatefulSet" else None
-
-
 def _is_upgraded(world: World, live: LivePod) -> bool:
     """The pod is of an old revision."""
-    revisions = _revisions(world, live.owner)
+    revisions = stateful_set_revisions(world, live.owner)
     return revisions is not None and live.revision != revisions.update
 
 
@@ -34,7 +29,7 @@ class Hold(SchedulingPolicy):
     name: ClassVar[str] = "hold"
 
     def rank(self, world: World, pod: PodView) -> int:
-        revisions = _revisions(world, owner_of(pod.pod.metadata))
+        revisions = stateful_set_revisions(world, owner_of(pod.pod.metadata))
         return 0 if revisions is not None and revisions.current != revisions.update else 1
 
     def on_removed(self, world: World, live: LivePod) -> None:

@@ -5,33 +5,26 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import pairwise
-from typing import Final
 
-from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field
-from kschedx.api.workloads import DaemonSet, Deployment, ReplicaSet, StatefulSet
+from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.attachments import AttachedElsewhere
-from kschedx.cluster.clock import Seconds, Timing
-from kschedx.cluster.ownership import Owner, ordinal
+from kschedx.cluster.clock import Timing
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import QuotaRefusal
-from kschedx.cluster.replicas import replicas_of
 from kschedx.simulate.autoscaler import doubt_missing_nodes
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.controllers import daemonset, statefulset
-from kschedx.simulate.controllers.deployment import ReplicaSets
+from kschedx.simulate.controllers.controller import Controller, MissedDeadline
+from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.controllers.templates import without_hash
 from kschedx.simulate.events import Event
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.on_delete import change_and_delete
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import TODAY, SchedulingPolicy, World
 from kschedx.snapshot.snapshot import Snapshot
-
-_NO_DEADLINE: Final = 2**31 - 1
-"""The progressDeadlineSeconds of a Deployment that has none."""
 
 
 class Rollout(Record):
@@ -45,7 +38,7 @@ class Rollout(Record):
     policy: SchedulingPolicy = TODAY
     never_ready: bool = False
     """Pods of the first step's template never become Ready."""
-    also: tuple[Object, ...] = ()
+    also: tuple[Workload, ...] = ()
     """Other workloads that change together with the first step, in this order. The workload itself
     can be among them; otherwise it is the first."""
     arrivals: Mapping[str, Pod] = field(default_factory=dict)
@@ -58,7 +51,7 @@ class Rollout(Record):
         return Owner.of(self.steps[0])
 
     @property
-    def first_changes(self) -> tuple[Object, ...]:
+    def first_changes(self) -> tuple[Workload, ...]:
         """The first step and the others, in the order in which they are written."""
         first = self.steps[0]
         if not any(Owner.of(item) == self.owner for item in self.also):
@@ -80,31 +73,25 @@ class Rollout(Record):
         change = change_and_delete if self.deletes_old_pods else Simulation.change
         change(simulation, self.first_changes)
         simulation.run()
-        played = SimulatedRollout(self, choices, world, simulation.settled)
+        simulated = SimulatedRollout(self, choices, world, simulation.settled)
         for before, step in pairwise(self.steps):
-            resized = before.spec.template == step.spec.template and played.complete
+            resized = before.template == step.template and simulated.complete
             simulation.wait()
             change(simulation, (step,))
             simulation.run()
-            played = SimulatedRollout(self, choices, world, simulation.settled, resized)
-        if world.autoscaling is not None and not played.complete:
-            doubt_missing_nodes(world, played.pods)
-        return played
+            simulated = SimulatedRollout(self, choices, world, simulation.settled, resized)
+        if world.autoscaling is not None and not simulated.complete:
+            doubt_missing_nodes(world, simulated.pods)
+        return simulated
 
     def _never_ready(self, world: World) -> Callable[[LivePod], bool]:
         """Whether a pod is made from the first step's template, however late it gets a node."""
-        template = without_hash(self.steps[0].spec.template)
+        template = without_hash(self.steps[0].template)
 
         def never_ready(live: LivePod) -> bool:
-            if live.owner is None or world.workload_of(live) != self.owner:
+            if live.owner is None or world.store.workload_of(live) != self.owner:
                 return False
-            controller = world.workloads.get(live.owner)
-            if isinstance(controller, ReplicaSet):
-                return without_hash(controller.spec.template) == template
-            revisions = world.revisions.get(self.owner)
-            if revisions is None:
-                return True
-            return revisions.templates.get(live.revision or revisions.current) == template
+            return controller_of(world, self.owner).has_template(live, template)
 
         return never_ready
 
@@ -129,38 +116,32 @@ class SimulatedRollout(Record, dict=True):
     def events(self) -> Sequence[Event]:
         return self.world.events
 
-    @cached_property
+    @property
     def item(self) -> Rollable:
-        """The workload as it is now."""
-        item = self.world.workloads[self.owner]
-        assert isinstance(item, Rollable)
-        return item
+        """The last version of the workload that was written."""
+        return self.rollout.steps[-1]
+
+    @property
+    def controller(self) -> Controller[Workload]:
+        return controller_of(self.world, self.owner)
 
     @cached_property
     def pods(self) -> tuple[LivePod, ...]:
         """The workload's pods that have not ended."""
-        pods = self.world.pods_of_workload(self.owner)
+        pods = self.world.store.pods_of_workload(self.owner)
         return tuple(live for live in pods if not live.terminal)
 
     @cached_property
     def new(self) -> tuple[LivePod, ...]:
         """Its pods of the newest revision."""
-        if isinstance(self.item, Deployment):
-            newest = ReplicaSets(self.world, self.item).new()
-            return tuple(p for p in self.pods if newest and p.owner == Owner.of(newest))
-        revisions = self.world.revisions.get(self.owner)
-        return tuple(
-            live
-            for live in self.pods
-            if revisions is None or (live.revision or revisions.current) == revisions.update
-        )
+        return tuple(self.controller.updated_pods(self.pods))
 
     @cached_property
     def old(self) -> tuple[LivePod, ...]:
         return tuple(live for live in self.pods if live not in self.new)
 
     def _available(self, live: LivePod) -> bool:
-        return live.available(self.item.spec.min_ready_seconds, self.world.now)
+        return live.available(self.item.min_ready_seconds, self.world.now)
 
     @cached_property
     def not_ready(self) -> tuple[LivePod, ...]:
@@ -170,9 +151,7 @@ class SimulatedRollout(Record, dict=True):
     @cached_property
     def wanted(self) -> int:
         """How many pods the workload should have."""
-        if isinstance(self.item, DaemonSet):
-            return len(daemonset.nodes_for(self.world, self.item))
-        return replicas_of(self.item)
+        return self.controller.desired_pods()
 
     @cached_property
     def updated(self) -> int:
@@ -197,29 +176,16 @@ class SimulatedRollout(Record, dict=True):
     @cached_property
     def held_by(self) -> str:
         """The setting of the workload that keeps old pods, if that is all that does."""
-        item = self.item
         if self.complete:
             return ""
-        if isinstance(item, Deployment):
-            return "the Deployment is paused" if item.spec.paused else ""
-        if self.not_ready or len(self.pods) != self.wanted:
-            return ""
-        if item.spec.update_strategy.type == statefulset.ON_DELETE:
-            return "its update strategy is OnDelete"
-        if isinstance(item, StatefulSet):
-            spec = statefulset.settings(item, self.world.server)
-            below = spec.start + spec.partition
-            if self.old and all((ordinal(p.pod) or 0) < below for p in self.old):
-                return (
-                    f"partition {spec.partition} keeps ordinals below {below} at the old revision"
-                )
-        return ""
+        healthy = not self.not_ready and len(self.pods) == self.wanted
+        return self.controller.held_by(self.old, healthy=healthy)
 
     @property
     def refusals(self) -> Iterator[QuotaRefusal]:
         """What quotas refuse to the workload."""
         reasons = self.world.blocked.reasons
-        own = (self.owner, *self.world.replica_sets.get(self.owner, ()))
+        own = self.world.store.with_replica_sets(self.owner)
         return (reasons[owner] for owner in sorted(own) if owner in reasons)
 
     def waits_for(self, live: LivePod) -> tuple[AttachedElsewhere, ...]:
@@ -227,44 +193,9 @@ class SimulatedRollout(Record, dict=True):
         return self.world.attachments.elsewhere(live.pod, self.world.snapshot) if live.node else ()
 
     @cached_property
-    def deadline_exceeded_at(self) -> Seconds | None:
-        """When a Deployment reports ProgressDeadlineExceeded.
-
-        Upstream: deployment_util.go DeploymentProgressing, DeploymentTimedOut, HasProgressDeadline
-        (v1.35.4).
-        Differences: a status follows its pods at once.
-        """
-        item = self.item
-        if not isinstance(item, Deployment) or item.spec.paused:
+    def missed_deadline(self) -> MissedDeadline | None:
+        """The moment at which the workload reports that its rollout makes no progress, if any."""
+        if self.resized:
             return None
-        deadline = item.spec.progress_deadline_seconds
-        if deadline is None or deadline >= _NO_DEADLINE:
-            return None
-        times = sorted(self._progress(item))
-        if not times:
-            return None
-        ends: list[Seconds | None] = [*times[1:], times[-1] if self.complete else None]
-        for last, following in zip(times, ends, strict=True):
-            if following is None or following - last > deadline:
-                return last + deadline
-        return None
-
-    def _progress(self, item: Deployment) -> Iterator[Seconds]:
-        """The start, and whenever there are more new, fewer old, more Ready or available pods."""
-        newest = ReplicaSets(self.world, item).new()
-        if newest is None or self.resized:
-            return
-        # Without a change of the template there is no rollout, and no deadline.
-        if len(self.rollout.steps) == 1 and self.world.active_at_first.get(Owner.of(newest)):
-            return
-        begun, _ = self.world.changes[-1]
-        yield begun
-        for event in self.events:
-            if event.at < begun or event.workload != self.owner:
-                continue
-            is_new = event.pod.owner == Owner.of(newest)
-            if event.code == "ready":
-                yield event.at
-                yield event.at + item.spec.min_ready_seconds
-            elif event.code == ("created" if is_new else "deleted"):
-                yield event.at
+        changes = len(self.rollout.steps)
+        return self.controller.missed_deadline(complete=self.complete, changes=changes)

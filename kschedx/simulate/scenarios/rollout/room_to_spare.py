@@ -21,17 +21,16 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import Record
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.workloads import DaemonSet, Deployment, StatefulSet
+from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.attachments import disks_of
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.replicas import deployment_limits, replicas_of
 from kschedx.cluster.views import NodeView, PodView
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import Rules
 from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.change import Rollable
 from kschedx.simulate.scenarios.rollout.new_pods import ExtraPods
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -94,11 +93,8 @@ class RoomToSpare:
     def proves(self, item: Rollable) -> bool:
         """Whether the rollout certainly completes, if the change leaves the pods' needs alone."""
         pods = self._pods_of(item)
-        if not self._certain or not pods or not _is_plain(item):
+        if not self._certain or not pods or not item.has_simple_rollout or why_not_simulated(item):
             return False
-        wanted = replicas_of(item)
-        if isinstance(item, DaemonSet):
-            wanted = item.status.desired_number_scheduled
         by_node: dict[str, list[PodView]] = {}
         for live in pods:
             by_node.setdefault(live.node, []).append(live.view)
@@ -107,17 +103,15 @@ class RoomToSpare:
         own = Owner.of(item)
         rivals = [rival for rival in self._rivals if rival.workload != own]
         return (
-            len(pods) == wanted
+            len(pods) == item.desired_pods
             and all(live.ready for live in pods)
             and all(self._keeps_room(name, there, rivals) for name, there in by_node.items())
-            and (not isinstance(item, Deployment) or self._has_room_to_surge(item, pods[0].view))
+            and self._has_room_to_surge(item.surge_pods, pods[0].view)
         )
 
     def _pods_of(self, item: Rollable) -> list[LivePod]:
         """The workload's pods that have not ended."""
-        own, state = Owner.of(item), self._state
-        owners = state.replica_sets.get(own, ()) if isinstance(item, Deployment) else (own,)
-        pods = [state.pods[key] for owner in owners for key in state.owned.get(owner, ())]
+        pods = self._state.store.pods_of_workload(Owner.of(item))
         return [live for live in pods if not live.terminal]
 
     def _keeps_room(self, name: str, pods: Sequence[PodView], rivals: Sequence[_Rival]) -> bool:
@@ -153,9 +147,8 @@ class RoomToSpare:
             return False
         return evicts or not all(map(rival.is_rejected, self._cluster.nodes.values()))
 
-    def _has_room_to_surge(self, item: Deployment, pod: PodView) -> bool:
+    def _has_room_to_surge(self, surge: int, pod: PodView) -> bool:
         """Whether the additional pods have nodes now."""
-        surge = deployment_limits(item).max_surge
         rules = self._replacement(pod) if surge else None
         if rules is None:
             return surge == 0
@@ -166,16 +159,3 @@ class RoomToSpare:
                 surge -= 1
                 filled = filled.with_pod(copy)
         return surge == 0
-
-
-def _is_plain(item: Rollable) -> bool:
-    """Whether the strategy replaces all pods, a few at a time."""
-    if isinstance(item, Deployment):
-        return not item.spec.paused and item.spec.strategy.type != "Recreate"
-    if item.spec.update_strategy.type not in ("", "RollingUpdate"):
-        return False
-    if isinstance(item, StatefulSet):
-        partition = item.spec.update_strategy.rolling_update
-        return not item.spec.volume_claim_templates and not (partition and partition.partition)
-    surge = item.spec.update_strategy.rolling_update
-    return not surge or surge.max_surge in (None, 0, "0%")

@@ -7,12 +7,12 @@ from functools import cached_property
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
+from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.edit import Edit
 from kschedx.fixes.edits.workloads import HoldNewPods
 from kschedx.simulate.controllers.templates import pod_from_template
-from kschedx.simulate.scenarios.rollout.change import Rollable, with_template
 from kschedx.simulate.scenarios.rollout.description import describe, short
 from kschedx.simulate.scenarios.rollout.report import NewPod, RolloutRun, Undo
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
@@ -44,12 +44,11 @@ class StuckRollout(Record, dict=True):
     def pod(self) -> Pod:
         """A new pod of the workload."""
         item = self.worst.rollout.steps[-1]
-        return pod_from_template(item.spec.template, item, item.name, {}, "")
+        return pod_from_template(item.template, item, item.name, {}, "")
 
     def is_own(self, owner: Owner | None) -> bool:
         """Whether a controller is the workload, or one of its ReplicaSets."""
-        own = self.worst.owner
-        return owner == own or owner in self.worst.world.replica_sets.get(own, ())
+        return owner in self.worst.world.store.with_replica_sets(self.worst.owner)
 
     def replay(
         self, edits: Sequence[Edit] = (), policy: SchedulingPolicy | None = None
@@ -76,9 +75,9 @@ class StuckRollout(Record, dict=True):
         """
         rollout = self.worst.rollout
         last = rollout.steps[-1]
-        if last.spec.template == old.spec.template:
+        if last.template == old.template:
             return None
-        steps = (*rollout.steps, with_template(last, old.spec.template))
+        steps = (*rollout.steps, last.with_template(old.template))
         undone = replace(rollout, steps=steps).simulate(self.worst.choices.repeated())
         if undone.succeeds:
             return Undo(helps=True, message="restoring the old template lets it complete again")

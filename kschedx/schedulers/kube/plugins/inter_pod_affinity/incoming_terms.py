@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from kschedx.api.namespace import Namespace
 from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING
-from kschedx.api.workloads import Namespace
 from kschedx.cluster.affinity import AffinityTerm
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 

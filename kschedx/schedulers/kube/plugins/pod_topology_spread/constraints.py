@@ -17,7 +17,10 @@ from kschedx.api.pod import TopologySpreadConstraint
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import EVERYTHING, NOTHING, Selector, SelectorError, from_labels, parse
-from kschedx.api.workloads import ReplicaSet, ReplicationController, Service, StatefulSet
+from kschedx.api.service import Service
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.replicationcontroller import ReplicationController
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated
 from kschedx.cluster.services import services_of
 from kschedx.cluster.views import NodeView, PodView

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
+from kschedx.api.namespace import Namespace
 from kschedx.api.release import Release, parse_release
-from kschedx.api.workloads import Namespace
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.neighbours import (

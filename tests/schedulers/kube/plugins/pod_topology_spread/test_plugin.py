@@ -10,7 +10,10 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.release import Release
-from kschedx.api.workloads import ReplicaSet, ReplicationController, Service, StatefulSet
+from kschedx.api.service import Service
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.replicationcontroller import ReplicationController
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing

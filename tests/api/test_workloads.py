@@ -7,17 +7,13 @@ import pytest
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.policy import PodDisruptionBudgetSpec
-from kschedx.api.workloads import DaemonSet, Deployment, Job, ReplicaSet, StatefulSet
-from kschedx.cluster.budgets import health
-from kschedx.cluster.replicas import (
-    RolloutLimits,
-    daemon_set_limits,
-    deployment_limits,
-    pods_of_job,
-    replicas_of,
-    stateful_set_max_unavailable,
-)
+from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.strategy import RolloutLimits
+from kschedx.cluster.ownership import replicas_of
 
 
 def made(kind: type[Any], **spec: Any) -> Any:
@@ -55,7 +51,7 @@ def test_workload_has_the_expected_replica_count(case: str) -> None:
 def test_job_wants_pods_by_parallelism_and_completions(
     spec: dict[str, Any], succeeded: int, expected: int
 ) -> None:
-    assert pods_of_job(made(Job, **spec), succeeded) == expected
+    assert made(Job, **spec).parallel_pods(succeeded) == expected
 
 
 @pytest.mark.parametrize(
@@ -81,13 +77,13 @@ def test_deployment_has_the_expected_surge_and_unavailable_limits(
     strategy = {"type": "RollingUpdate", "rollingUpdate": rolling}
     item = made(Deployment, replicas=replicas, strategy=strategy)
 
-    assert deployment_limits(item) == RolloutLimits(surge, unavailable)
+    assert item.limits == RolloutLimits(surge, unavailable)
 
 
 def test_recreate_strategy_has_zero_surge_and_unavailable() -> None:
     item = made(Deployment, replicas=8, strategy={"type": "Recreate"})
 
-    assert deployment_limits(item) == RolloutLimits(0, 0)
+    assert item.limits == RolloutLimits(0, 0)
 
 
 @pytest.mark.parametrize(
@@ -107,7 +103,7 @@ def test_daemon_set_has_the_expected_surge_and_unavailable_limits(
 ) -> None:
     item = made(DaemonSet, updateStrategy={"type": "RollingUpdate", "rollingUpdate": rolling})
 
-    assert daemon_set_limits(item, 3) == RolloutLimits(surge, unavailable)
+    assert item.limits(3) == RolloutLimits(surge, unavailable)
 
 
 @pytest.mark.parametrize(
@@ -118,28 +114,4 @@ def test_stateful_set_has_the_expected_max_unavailable(
 ) -> None:
     strategy = {"rollingUpdate": {"maxUnavailable": value}}
 
-    assert (
-        stateful_set_max_unavailable(made(StatefulSet, replicas=5, updateStrategy=strategy))
-        == expected
-    )
-
-
-@pytest.mark.parametrize(
-    ("rule", "healthy", "expected", "allowed"),
-    [
-        ({"min_available": 1}, 1, 1, 0),
-        ({"min_available": 0}, 1, 1, 1),
-        ({"min_available": 2}, 4, 5, 2),
-        ({"min_available": 5}, 4, 5, 0),
-        ({"min_available": "50%"}, 5, 5, 2),
-        ({"max_unavailable": 2}, 4, 5, 1),
-        ({"max_unavailable": "1%"}, 5, 5, 1),
-        ({"max_unavailable": 9}, 4, 5, 4),
-        ({"min_available": 0}, 0, 0, 0),
-        ({}, 5, 5, 0),
-    ],
-)
-def test_budget_allows_the_expected_number_of_evictions(
-    rule: dict[str, Any], healthy: int, expected: int, allowed: int
-) -> None:
-    assert health(PodDisruptionBudgetSpec(**rule), healthy, expected).allowed == allowed
+    assert made(StatefulSet, replicas=5, updateStrategy=strategy).max_unavailable == expected

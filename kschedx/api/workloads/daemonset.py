@@ -1,0 +1,120 @@
+"""DaemonSet.
+
+Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import ClassVar, Self
+
+from kschedx.api.meta import IntOrString, LabelSelector, Struct
+from kschedx.api.numbers import Int32, scaled_value
+from kschedx.api.pod import PodTemplate
+from kschedx.api.validation import InvalidField
+from kschedx.api.workloads.strategy import (
+    ON_DELETE,
+    ROLLING_UPDATE,
+    RolloutLimits,
+    int_or_percent,
+    validate_limits,
+    validate_type,
+)
+from kschedx.api.workloads.workload import (
+    Rollable,
+)
+
+
+class RollingUpdateDaemonSet(Struct, frozen=True):
+    max_unavailable: IntOrString | None = None
+    max_surge: IntOrString | None = None
+
+
+class DaemonSetUpdateStrategy(Struct, frozen=True):
+    type: str = ""
+    rolling_update: RollingUpdateDaemonSet | None = None
+
+
+class DaemonSetSpec(Struct, frozen=True):
+    selector: LabelSelector | None = None
+    template: PodTemplate = PodTemplate()
+    update_strategy: DaemonSetUpdateStrategy = DaemonSetUpdateStrategy()
+    min_ready_seconds: Int32 = 0
+
+
+class DaemonSetStatus(Struct, frozen=True):
+    desired_number_scheduled: Int32 = 0
+    current_number_scheduled: Int32 = 0
+    number_ready: Int32 = 0
+    updated_number_scheduled: Int32 = 0
+    number_available: Int32 = 0
+
+
+class DaemonSet(Rollable, frozen=True, kw_only=True):
+    spec: DaemonSetSpec = DaemonSetSpec()
+    status: DaemonSetStatus = DaemonSetStatus()
+
+    one_per_node: ClassVar[bool] = True
+
+    @property
+    def desired_pods(self) -> int:
+        return self.status.desired_number_scheduled
+
+    @property
+    def min_ready_seconds(self) -> int:
+        return self.spec.min_ready_seconds
+
+    @property
+    def replaces_pods(self) -> bool:
+        return self.spec.update_strategy.type != ON_DELETE
+
+    def limits(self, nodes: int) -> RolloutLimits:
+        """Return the limits of a rolling update on this many nodes. Both are rounded up.
+
+        Upstream: pkg/controller/daemon/update.go updatedDesiredNodeCounts.
+        """
+        rolling = self.spec.update_strategy.rolling_update or RollingUpdateDaemonSet()
+        surge = scaled_value(rolling.max_surge, nodes, default=0, round_up=True)
+        default = 0 if surge else 1
+        unavailable = scaled_value(rolling.max_unavailable, nodes, default=default, round_up=True)
+        return RolloutLimits(surge, unavailable if surge or unavailable else 1)
+
+    @property
+    def _surges(self) -> bool:
+        rolling = self.spec.update_strategy.rolling_update
+        return rolling is not None and rolling.max_surge not in (None, 0, "0%")
+
+    @property
+    def strategy(self) -> object:
+        return self.spec.update_strategy
+
+    @property
+    def strategy_summary(self) -> str:
+        return self.spec.update_strategy.type or ROLLING_UPDATE
+
+    @property
+    def is_rolling_out(self) -> bool:
+        return 0 < self.status.updated_number_scheduled < self.status.desired_number_scheduled
+
+    @property
+    def needs_spare_capacity(self) -> bool:
+        return self.replaces_pods and self._surges
+
+    @property
+    def has_simple_rollout(self) -> bool:
+        return self.spec.update_strategy.type in ("", ROLLING_UPDATE) and not self._surges
+
+    def one_pod_at_a_time(self) -> Self:
+        rolling = RollingUpdateDaemonSet(max_unavailable=1, max_surge=0)
+        return self._with_spec(update_strategy=DaemonSetUpdateStrategy(ROLLING_UPDATE, rolling))
+
+    def validate(self) -> Iterator[InvalidField]:
+        yield from super().validate()
+        strategy, field = self.spec.update_strategy, "spec.updateStrategy"
+        rolling = strategy.rolling_update
+        yield from validate_type(field, strategy.type, ON_DELETE, has_rolling=False)
+        if rolling is not None and strategy.type == ROLLING_UPDATE:
+            yield from validate_limits(field, rolling.max_unavailable, rolling.max_surge)
+            if int_or_percent(rolling.max_unavailable) and int_or_percent(rolling.max_surge):
+                why = f"needs maxUnavailable 0, but that is {rolling.max_unavailable}"
+                yield InvalidField(f"{field}.rollingUpdate.maxSurge", why)

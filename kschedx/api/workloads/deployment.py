@@ -1,0 +1,146 @@
+"""Deployment.
+
+Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import ClassVar, Self
+
+from kschedx.api.meta import IntOrString, LabelSelector, Struct
+from kschedx.api.numbers import Int32, Int64, scaled_value
+from kschedx.api.pod import PodTemplate
+from kschedx.api.validation import InvalidField
+from kschedx.api.workloads.strategy import (
+    RECREATE,
+    ROLLING_UPDATE,
+    RolloutLimits,
+    validate_limits,
+    validate_type,
+)
+from kschedx.api.workloads.workload import (
+    TEMPLATE_HASH_LABEL,
+    Rollable,
+    Scalable,
+    WorkloadCondition,
+)
+
+
+class RollingUpdateDeployment(Struct, frozen=True):
+    max_unavailable: IntOrString | None = None
+    max_surge: IntOrString | None = None
+
+
+class DeploymentStrategy(Struct, frozen=True):
+    type: str = ""
+    rolling_update: RollingUpdateDeployment | None = None
+
+
+class DeploymentSpec(Struct, frozen=True):
+    replicas: Int32 | None = None
+    selector: LabelSelector | None = None
+    template: PodTemplate = PodTemplate()
+    strategy: DeploymentStrategy = DeploymentStrategy()
+    min_ready_seconds: Int32 = 0
+    revision_history_limit: Int32 | None = None
+    paused: bool = False
+    progress_deadline_seconds: Int32 | None = None
+
+
+class DeploymentStatus(Struct, frozen=True):
+    replicas: Int32 = 0
+    updated_replicas: Int32 = 0
+    ready_replicas: Int32 = 0
+    available_replicas: Int32 = 0
+    observed_generation: Int64 = 0
+    conditions: tuple[WorkloadCondition, ...] = ()
+
+
+class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
+    spec: DeploymentSpec = DeploymentSpec()
+    status: DeploymentStatus = DeploymentStatus()
+
+    uses_replica_sets: ClassVar[bool] = True
+    compares_amounts: ClassVar[bool] = True
+    revision_label: ClassVar[str] = TEMPLATE_HASH_LABEL
+
+    @property
+    def conditions(self) -> tuple[WorkloadCondition, ...]:
+        return self.status.conditions
+
+    @property
+    def min_ready_seconds(self) -> int:
+        return self.spec.min_ready_seconds
+
+    @property
+    def paused(self) -> bool:
+        return self.spec.paused
+
+    @property
+    def recreates(self) -> bool:
+        """Whether all old pods stop before the first new pod is created."""
+        return self.spec.strategy.type == RECREATE
+
+    @property
+    def limits(self) -> RolloutLimits:
+        """The limits of a rolling update: maxSurge is rounded up, and maxUnavailable down.
+
+        If both are 0, one pod may be unavailable.
+        Upstream: pkg/controller/deployment/util ResolveFenceposts.
+        """
+        replicas = self.replicas
+        if self.recreates or replicas == 0:
+            return RolloutLimits(0, 0)
+        rolling = self.spec.strategy.rolling_update or RollingUpdateDeployment()
+        surge = scaled_value(rolling.max_surge, replicas, default="25%", round_up=True)
+        unavailable = scaled_value(rolling.max_unavailable, replicas, default="25%", round_up=False)
+        if surge == 0 and unavailable == 0:
+            unavailable = 1
+        return RolloutLimits(surge, min(unavailable, replicas))
+
+    def with_limits(self, max_surge: int, max_unavailable: int) -> Self:
+        """Return a copy with a rolling update that has these limits."""
+        rolling = RollingUpdateDeployment(max_unavailable, max_surge)
+        return self._with_spec(strategy=DeploymentStrategy(ROLLING_UPDATE, rolling))
+
+    @property
+    def strategy(self) -> object:
+        return self.spec.strategy, self.spec.paused
+
+    @property
+    def strategy_summary(self) -> str:
+        if self.recreates:
+            return RECREATE
+        return f"surge {self.limits.max_surge}, unavailable {self.limits.max_unavailable}"
+
+    @property
+    def is_rolling_out(self) -> bool:
+        return self.status.replicas > 0 and self.status.updated_replicas < self.replicas
+
+    @property
+    def surge_pods(self) -> int:
+        return self.limits.max_surge
+
+    @property
+    def needs_spare_capacity(self) -> bool:
+        return not self.recreates and self.replicas > 0 and self.limits.max_unavailable == 0
+
+    @property
+    def has_simple_rollout(self) -> bool:
+        return not self.paused and not self.recreates
+
+    def validate(self) -> Iterator[InvalidField]:
+        yield from super().validate()
+        spec, field = self.spec, "spec.strategy"
+        rolling = spec.strategy.rolling_update
+        yield from validate_type(
+            field, spec.strategy.type, RECREATE, has_rolling=rolling is not None
+        )
+        if rolling is not None and spec.strategy.type == ROLLING_UPDATE:
+            yield from validate_limits(field, rolling.max_unavailable, rolling.max_surge)
+        deadline = spec.progress_deadline_seconds
+        if deadline is not None and deadline <= spec.min_ready_seconds:
+            yield InvalidField(
+                "spec.progressDeadlineSeconds", "must be greater than minReadySeconds"
+            )

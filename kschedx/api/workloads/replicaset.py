@@ -1,0 +1,35 @@
+"""ReplicaSet. Upstream: api/apps/v1 (v1.35.4)."""
+
+from __future__ import annotations
+
+from kschedx.api.meta import LabelSelector, Struct
+from kschedx.api.numbers import Int32
+from kschedx.api.pod import PodTemplate
+from kschedx.api.workloads.workload import (
+    Scalable,
+    Templated,
+    WorkloadCondition,
+)
+
+
+class ReplicaSetSpec(Struct, frozen=True):
+    replicas: Int32 | None = None
+    min_ready_seconds: Int32 = 0
+    selector: LabelSelector | None = None
+    template: PodTemplate = PodTemplate()
+
+
+class ReplicaSetStatus(Struct, frozen=True):
+    replicas: Int32 = 0
+    ready_replicas: Int32 = 0
+    available_replicas: Int32 = 0
+    conditions: tuple[WorkloadCondition, ...] = ()
+
+
+class ReplicaSet(Scalable, Templated, frozen=True, kw_only=True):
+    spec: ReplicaSetSpec = ReplicaSetSpec()
+    status: ReplicaSetStatus = ReplicaSetStatus()
+
+    @property
+    def conditions(self) -> tuple[WorkloadCondition, ...]:
+        return self.status.conditions

@@ -1,0 +1,25 @@
+"""ReplicationController. Upstream: api/core/v1 (v1.35.4)."""
+
+from __future__ import annotations
+
+from kschedx.api.meta import StringMap, Struct
+from kschedx.api.numbers import Int32
+from kschedx.api.pod import PodTemplate
+from kschedx.api.workloads.workload import (
+    Scalable,
+)
+
+
+class ReplicationControllerSpec(Struct, frozen=True):
+    replicas: Int32 | None = None
+    selector: StringMap = {}
+    template: PodTemplate | None = None
+
+
+class ReplicationController(Scalable, frozen=True, kw_only=True):
+    spec: ReplicationControllerSpec = ReplicationControllerSpec()
+
+    @property
+    def selector(self) -> None:
+        """None, because the selector of this kind is a plain map that an update may change."""
+        return None

@@ -1,0 +1,151 @@
+"""StatefulSet.
+
+Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import ClassVar, Self
+
+from kschedx.api.change import replaced
+from kschedx.api.meta import IntOrString, LabelSelector, Struct
+from kschedx.api.numbers import Int32, Int64, scaled_value
+from kschedx.api.pod import PodTemplate
+from kschedx.api.storage import PersistentVolumeClaimTemplate
+from kschedx.api.validation import InvalidField
+from kschedx.api.workloads.strategy import (
+    ON_DELETE,
+    ROLLING_UPDATE,
+    validate_type,
+)
+from kschedx.api.workloads.workload import (
+    Rollable,
+    Scalable,
+    WorkloadCondition,
+)
+
+
+class RollingUpdateStatefulSet(Struct, frozen=True):
+    partition: Int32 | None = None
+    max_unavailable: IntOrString | None = None
+
+
+class StatefulSetUpdateStrategy(Struct, frozen=True):
+    type: str = ""
+    rolling_update: RollingUpdateStatefulSet | None = None
+
+
+class StatefulSetOrdinals(Struct, frozen=True):
+    start: Int32 = 0
+
+
+class ClaimRetentionPolicy(Struct, frozen=True):
+    when_deleted: str = ""
+    when_scaled: str = ""
+
+
+class StatefulSetSpec(Struct, frozen=True):
+    replicas: Int32 | None = None
+    selector: LabelSelector | None = None
+    template: PodTemplate = PodTemplate()
+    volume_claim_templates: tuple[PersistentVolumeClaimTemplate, ...] = ()
+    service_name: str = ""
+    pod_management_policy: str = ""
+    update_strategy: StatefulSetUpdateStrategy = StatefulSetUpdateStrategy()
+    revision_history_limit: Int32 | None = None
+    min_ready_seconds: Int32 = 0
+    ordinals: StatefulSetOrdinals | None = None
+    persistent_volume_claim_retention_policy: ClaimRetentionPolicy | None = None
+
+
+class StatefulSetStatus(Struct, frozen=True):
+    replicas: Int32 = 0
+    ready_replicas: Int32 = 0
+    current_replicas: Int32 = 0
+    updated_replicas: Int32 = 0
+    available_replicas: Int32 = 0
+    current_revision: str = ""
+    update_revision: str = ""
+    observed_generation: Int64 = 0
+    conditions: tuple[WorkloadCondition, ...] = ()
+
+
+class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
+    spec: StatefulSetSpec = StatefulSetSpec()
+    status: StatefulSetStatus = StatefulSetStatus()
+
+    has_ordinals: ClassVar[bool] = True
+    immutable_fields: ClassVar[tuple[str, ...]] = (
+        "podManagementPolicy",
+        "serviceName",
+        "volumeClaimTemplates",
+    )
+
+    @property
+    def conditions(self) -> tuple[WorkloadCondition, ...]:
+        return self.status.conditions
+
+    @property
+    def min_ready_seconds(self) -> int:
+        return self.spec.min_ready_seconds
+
+    @property
+    def creates_pods_in_order(self) -> bool:
+        return self.spec.pod_management_policy != "Parallel"
+
+    @property
+    def replaces_pods(self) -> bool:
+        return self.spec.update_strategy.type != ON_DELETE
+
+    @property
+    def strategy(self) -> object:
+        return self.spec.update_strategy
+
+    @property
+    def strategy_summary(self) -> str:
+        policy = self.spec.pod_management_policy or "OrderedReady"
+        stated = self.spec.update_strategy.type
+        return policy if stated in ("", ROLLING_UPDATE) else f"{policy}, {stated}"
+
+    @property
+    def is_rolling_out(self) -> bool:
+        status = self.status
+        return bool(status.update_revision) and status.update_revision != status.current_revision
+
+    @property
+    def partition(self) -> int:
+        """The number of pods, from the first ordinal on, that keep the old revision."""
+        rolling = self.spec.update_strategy.rolling_update
+        return (rolling.partition or 0) if rolling is not None else 0
+
+    @property
+    def max_unavailable(self) -> int:
+        """The number of pods that may be unavailable if the gate MaxUnavailableStatefulSet is on.
+
+        Upstream: pkg/controller/statefulset/stateful_set_utils.go getStatefulSetMaxUnavailable.
+        """
+        rolling = self.spec.update_strategy.rolling_update
+        value = rolling.max_unavailable if rolling is not None else None
+        return max(scaled_value(value, self.replicas, default=1, round_up=False), 1)
+
+    @property
+    def has_simple_rollout(self) -> bool:
+        rolls = self.spec.update_strategy.type in ("", ROLLING_UPDATE)
+        return rolls and not self.spec.volume_claim_templates and not self.partition
+
+    def with_partition(self, partition: int) -> Self:
+        """Return a copy with a rolling update that stops at this partition."""
+        rolling = self.spec.update_strategy.rolling_update or RollingUpdateStatefulSet()
+        rolling = replaced(rolling, partition=partition)
+        return self._with_spec(update_strategy=StatefulSetUpdateStrategy(ROLLING_UPDATE, rolling))
+
+    def one_pod_at_a_time(self) -> Self:
+        rolling = RollingUpdateStatefulSet(partition=0)
+        return self._with_spec(update_strategy=StatefulSetUpdateStrategy(ROLLING_UPDATE, rolling))
+
+    def validate(self) -> Iterator[InvalidField]:
+        yield from super().validate()
+        strategy, field = self.spec.update_strategy, "spec.updateStrategy"
+        has_rolling = strategy.rolling_update is not None
+        yield from validate_type(field, strategy.type, ON_DELETE, has_rolling=has_rolling)

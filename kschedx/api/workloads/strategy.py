@@ -1,0 +1,56 @@
+"""The parts that the update strategies of several kinds share.
+
+Upstream: pkg/apis/apps/validation/validation.go (v1.35.4).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.api.meta import IntOrString
+from kschedx.api.numbers import parse_integer
+from kschedx.api.record import Record
+from kschedx.api.validation import InvalidField
+
+ROLLING_UPDATE: Final = "RollingUpdate"
+ON_DELETE: Final = "OnDelete"
+RECREATE: Final = "Recreate"
+_MAX_PERCENT: Final = 100
+
+
+class RolloutLimits(Record):
+    """How many pods may exist beyond the desired number, and how many may be unavailable."""
+
+    max_surge: int
+    max_unavailable: int
+
+
+def validate_type(
+    field: str, stated: str, other: str, *, has_rolling: bool
+) -> Iterator[InvalidField]:
+    """Check the type of a strategy. `other` is the valid type besides RollingUpdate."""
+    if stated not in (ROLLING_UPDATE, other):
+        yield InvalidField(f"{field}.type", f"must be RollingUpdate or {other}")
+    elif stated == other and has_rolling:
+        why = (
+            f"is not allowed beside type {other}; a stored one stays until a patch removes it, or "
+            f"null in a client-side apply"
+        )
+        yield InvalidField(f"{field}.rollingUpdate", why)
+
+
+def validate_limits(
+    field: str, unavailable: IntOrString | None, surge: IntOrString | None
+) -> Iterator[InvalidField]:
+    """Check maxUnavailable and maxSurge of a rolling update."""
+    field = f"{field}.rollingUpdate.maxUnavailable"
+    if not int_or_percent(unavailable) and not int_or_percent(surge):
+        yield InvalidField(field, "cannot be 0 if maxSurge is 0")
+    elif isinstance(unavailable, str) and int_or_percent(unavailable) > _MAX_PERCENT:
+        yield InvalidField(field, "cannot be more than 100%")
+
+
+def int_or_percent(value: IntOrString | None) -> int:
+    """Return the number in a value such as 2 or "25%". Upstream: getIntOrPercentValue."""
+    return (parse_integer(value.removesuffix("%")) if isinstance(value, str) else value) or 0

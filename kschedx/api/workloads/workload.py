@@ -1,0 +1,225 @@
+"""The contract for workload kinds: all that is known of a workload without a simulation.
+
+A kind extends `Workload`, or any of `Scalable`, `Templated` and `Rollable`. The defaults suit a
+kind that has `spec.template`, `spec.selector` and `spec.replicas` as a Deployment has them. The
+behaviour over time is the other contract, in `simulate/controllers/controller.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Any, ClassVar, Final, Self
+
+from kschedx.api.change import replaced
+from kschedx.api.meta import LabelSelector, Object, Struct
+from kschedx.api.pod import Pod, PodTemplate
+from kschedx.api.selectors import SelectorError, parse
+from kschedx.api.validation import RECREATE_OBJECT, InvalidField
+
+REVISION_LABEL: Final = "controller-revision-hash"
+"""The label that names the revision of a StatefulSet's or DaemonSet's pod."""
+TEMPLATE_HASH_LABEL: Final = "pod-template-hash"
+"""The label that names the ReplicaSet of a Deployment's pod."""
+
+
+class WorkloadCondition(Struct, frozen=True):
+    type: str = ""
+    status: str = ""
+    reason: str = ""
+    message: str = ""
+    last_transition_time: str | None = None
+
+
+class Workload(Object, frozen=True, kw_only=True):
+    """An object whose controller creates pods from a template."""
+
+    one_per_node: ClassVar[bool] = False
+    """Whether the workload runs one pod on each of its nodes, as a DaemonSet does."""
+    runs_to_completion: ClassVar[bool] = False
+    """Whether the pods end by themselves, as those of a Job do."""
+    has_ordinals: ClassVar[bool] = False
+    """Whether the pods are numbered and keep their names, as those of a StatefulSet do."""
+    uses_replica_sets: ClassVar[bool] = False
+    """Whether the pods belong to ReplicaSets of the workload, as those of a Deployment do."""
+    compares_amounts: ClassVar[bool] = False
+    """Whether two templates are equal if a quantity is only written differently, as 1Ki and 1024."""
+    immutable_fields: ClassVar[tuple[str, ...]] = ()
+    """The fields of the spec, besides the selector, that an update must not change."""
+
+    @property
+    def _spec(self) -> Any:
+        return getattr(self, "spec")  # noqa: B009 - each kind declares its own type
+
+    def _with_spec(self, **changes: Any) -> Self:
+        return replaced(self, spec=replaced(self._spec, **changes))
+
+    @property
+    def kind(self) -> str:
+        return type(self).__name__
+
+    @property
+    def template(self) -> PodTemplate:
+        """The template of the workload's pods."""
+        template: PodTemplate | None = self._spec.template
+        return PodTemplate() if template is None else template
+
+    def with_template(self, template: PodTemplate) -> Self:
+        """Return a copy of the workload with another pod template."""
+        return self._with_spec(template=template)
+
+    @property
+    def selector(self) -> LabelSelector | None:
+        """The immutable selector of the workload's pods."""
+        selector: LabelSelector | None = self._spec.selector
+        return selector
+
+    @property
+    def replicas(self) -> int:
+        """The number of pods that the spec asks for; 0 for a kind that has no such number."""
+        return 0
+
+    @property
+    def desired_pods(self) -> int:
+        """The number of pods that should exist now, according to the spec and the status."""
+        return self.replicas
+
+    @property
+    def conditions(self) -> tuple[WorkloadCondition, ...]:
+        """The conditions that the workload's controller has reported."""
+        return ()
+
+    @property
+    def suspended(self) -> bool:
+        """Whether the workload is told to run no pods for now."""
+        return False
+
+    @property
+    def paused(self) -> bool:
+        """Whether the workload is told not to roll out changes for now."""
+        return False
+
+    @property
+    def creates_pods_in_order(self) -> bool:
+        """Whether the next pod is created only when the earlier ones are Ready."""
+        return False
+
+    @property
+    def replaces_pods(self) -> bool:
+        """Whether the controller replaces the pods when the template changes."""
+        return False
+
+    @property
+    def replaces_waiting_pods(self) -> bool:
+        """Whether a pod that never became Ready is replaced when the template changes."""
+        return self.replaces_pods and not self.creates_pods_in_order
+
+    def validate(self) -> Iterator[InvalidField]:
+        """Yield the fields that the API server rejects. The workload must have its defaults."""
+        yield from ()
+
+    def validate_update(
+        self, before: Self, fields: Collection[str], template_fields: Collection[str]
+    ) -> Iterator[InvalidField]:
+        """Yield the immutable fields that an update from `before` changes.
+
+        `fields` and `template_fields` name all that changes in the spec and in the pod template,
+        including fields that the type does not have.
+        """
+        if before.selector and before.selector != self.selector:
+            yield InvalidField("spec.selector", RECREATE_OBJECT)
+        for name in self.immutable_fields:
+            if name in fields:
+                yield InvalidField(f"spec.{name}", RECREATE_OBJECT)
+
+
+class Scalable(Workload, frozen=True, kw_only=True):
+    """A workload whose number of replicas can be set."""
+
+    @property
+    def replicas(self) -> int:
+        replicas: int | None = self._spec.replicas
+        return 1 if replicas is None else replicas
+
+    def with_replicas(self, replicas: int) -> Self:
+        """Return a copy of the workload with another number of replicas."""
+        return self._with_spec(replicas=replicas)
+
+
+class Templated(Workload, frozen=True, kw_only=True):
+    """A workload whose pod template can be changed while it runs."""
+
+    def validate(self) -> Iterator[InvalidField]:
+        if not self._selects_template():
+            yield InvalidField("spec.selector", "does not match the labels of the template")
+        if self.template.spec.restart_policy != "Always":
+            yield InvalidField("spec.template.spec.restartPolicy", "must be Always")
+
+    def _selects_template(self) -> bool:
+        """Whether the selector matches the template. A missing or invalid selector passes."""
+        try:
+            return not self.selector or parse(self.selector).matches(self.template.metadata.labels)
+        except SelectorError:
+            return True
+
+
+class Rollable(Templated, frozen=True, kw_only=True):
+    """A workload that rolls out a changed pod template."""
+
+    revision_label: ClassVar[str] = REVISION_LABEL
+    """The pod label whose value differs between revisions."""
+
+    @property
+    def replaces_pods(self) -> bool:
+        return True
+
+    @property
+    def min_ready_seconds(self) -> int:
+        """The time that a pod must be Ready before it counts as available."""
+        return 0
+
+    @property
+    def strategy(self) -> object:
+        """All settings that control the rollout, as one value that can be compared."""
+        return None
+
+    @property
+    def strategy_summary(self) -> str:
+        """The strategy in a few words for a headline, such as "surge 1, unavailable 0"."""
+        return ""
+
+    @property
+    def is_rolling_out(self) -> bool:
+        """Whether the status shows that some pods do not have the newest revision yet."""
+        return False
+
+    @property
+    def surge_pods(self) -> int:
+        """The maximum number of pods beyond `replicas` during a rollout."""
+        return 0
+
+    @property
+    def needs_spare_capacity(self) -> bool:
+        """Whether a new pod must be available before any old pod may stop."""
+        return False
+
+    @property
+    def has_simple_rollout(self) -> bool:
+        """Whether the rollout certainly completes if each new pod fits where its old pod ran.
+
+        A rollout is then simulated only if capacity is short. `surge_pods` must fit, too.
+        """
+        return False
+
+    def one_pod_at_a_time(self) -> Self:
+        """Return a copy whose controller does what a person does if `replaces_pods` is false."""
+        return self
+
+
+def as_rollable(item: Object | None) -> Rollable | None:
+    """Return the object if it is a workload with rollouts, and otherwise None."""
+    return item if isinstance(item, Rollable) else None
+
+
+def runs_to_completion(item: Object) -> bool:
+    """Whether the object is a bare pod, or a workload whose pods end by themselves."""
+    return item.runs_to_completion if isinstance(item, Workload) else isinstance(item, Pod)

@@ -1,0 +1,75 @@
+"""SimulatedAdmission: the API server's admission of the objects that a simulation creates."""
+
+from __future__ import annotations
+
+from kschedx.api.change import replaced
+from kschedx.api.pod import Pod
+from kschedx.api.policy import ResourceQuota
+from kschedx.api.release import Release
+from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
+from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
+from kschedx.cluster.pod_creation import QuotaRefusal, admitted, quota_refusals
+from kschedx.cluster.views import PodView
+from kschedx.simulate.control_plane import SIMULATED, InitialState
+from kschedx.simulate.store import ObjectStore
+from kschedx.snapshot.admission.admit import Admission
+
+
+class SimulatedAdmission:
+    """Gives new pods and claims their uid and defaults, and enforces resource quotas."""
+
+    def __init__(
+        self,
+        initial: InitialState,
+        server: Release,
+        store: ObjectStore,
+        not_checked: dict[str, str],
+    ) -> None:
+        """`not_checked` receives a reason for each pod whose priority is unknown."""
+        self._snapshot = initial.snapshot
+        self._admission = Admission(initial.snapshot, server)
+        self._serial = initial.last_serial
+        self._store = store
+        self._not_checked = not_checked
+
+    def next_serial(self) -> int:
+        """Return a new number for a generated name or uid."""
+        self._serial += 1
+        return self._serial
+
+    def admit_pod(self, pod: Pod) -> Pod:
+        """Return the pod as the API server stores it.
+
+        If the pod's PriorityClass was not read, its values come from another pod of that class.
+        """
+        stored = admitted(pod, self._admission, f"{SIMULATED}{self.next_serial()}")
+        name = stored.spec.priority_class_name
+        if not name or name in SYSTEM_PRIORITIES or name in self._snapshot.all(PriorityClass):
+            return stored
+        for live in self._store.pods.values():
+            spec = live.pod.spec
+            if spec.priority_class_name == name and spec.priority is not None:
+                return stored.with_spec(
+                    priority=spec.priority, preemption_policy=spec.preemption_policy
+                )
+        self._not_checked[stored.key] = f"PriorityClass {name} is not in the snapshot"
+        return stored
+
+    def admit_claim(self, claim: PersistentVolumeClaim, timestamp: str) -> PersistentVolumeClaim:
+        """Return the claim as the API server stores it at this time."""
+        uid = f"{SIMULATED}{self.next_serial()}"
+        metadata = replaced(claim.metadata, uid=uid, creation_timestamp=timestamp)
+        status = PersistentVolumeClaimStatus(phase="Pending")
+        return self._admission.claim(replaced(claim, metadata=metadata, status=status))
+
+    def quota_refusal(self, pod: PodView) -> QuotaRefusal | None:
+        """Return the first quota that forbids the creation of the pod, if there is one."""
+        quotas = self._snapshot.all(ResourceQuota)
+        if not quotas:
+            return None
+        others = [
+            live.view
+            for live in self._store.pods.values()
+            if live.pod.namespace == pod.namespace and not live.terminal
+        ]
+        return next(quota_refusals(pod, quotas.values(), others), None)

@@ -1,0 +1,90 @@
+"""The contract for controllers: the behaviour of a workload kind over time.
+
+What is known without a simulation is the other contract, in `api/workloads/workload.py`.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Mapping, Sequence
+from typing import ClassVar, Generic, TypeVar, cast
+
+from kschedx.api.pod import PodTemplate
+from kschedx.api.record import Record
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.clock import Seconds
+from kschedx.cluster.ownership import Owner
+from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.world import World
+
+W = TypeVar("W", bound=Workload)
+
+
+class MissedDeadline(Record):
+    """A rollout that makes no progress for longer than its workload allows."""
+
+    at: Seconds
+    deadline_seconds: int
+
+
+class Controller(ABC, Generic[W]):
+    """Creates and deletes the pods of one workload in one simulation, and keeps its own state.
+
+    Only `sync` is required. The controller of a kind with rollouts also tells which pods are new.
+    """
+
+    awaited_state: ClassVar[str] = "available"
+    """The state that a new pod must reach before the rollout goes on, as a report words it."""
+    assumption: ClassVar[str] = ""
+    """A sentence for reports, if the simulation assumes something that Kubernetes leaves open."""
+
+    def __init__(self, world: World, owner: Owner) -> None:
+        self.world = world
+        self.owner = owner
+
+    @property
+    def item(self) -> W:
+        """The workload as it is stored now."""
+        return cast("W", self.world.store.workloads[self.owner])
+
+    @abstractmethod
+    def sync(self) -> None:
+        """Take one step towards the workload's spec. It is called whenever one of its pods changes."""
+
+    def create_pod(self, template: PodTemplate, labels: Mapping[str, str]) -> bool:
+        """Create a pod with a generated name and these extra labels; False if a quota forbids it."""
+        world, item = self.world, self.item
+        name = f"{item.name}-{pod_suffix(world.admission.next_serial())}"
+        pod = pod_from_template(template, item, name, labels, world.timestamp())
+        return world.create(world.admission.admit_pod(pod), self.owner)
+
+    def desired_pods(self) -> int:
+        """Return the number of pods that the workload should have now."""
+        return self.item.replicas
+
+    def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+        """Return those of the workload's pods that have its newest template."""
+        return [live for live in pods if self.has_template(live, self.item.template)]
+
+    def has_template(self, live: LivePod, template: PodTemplate) -> bool:
+        """Whether a pod of the workload was created from this template."""
+        return True
+
+    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+        """Name the setting that keeps these old pods on purpose; empty if there is none.
+
+        `healthy` tells whether all desired pods exist and are available.
+        """
+        return ""
+
+    def missed_deadline(self, *, complete: bool, changes: int) -> MissedDeadline | None:
+        """Return when the workload reports that its rollout makes no progress, if it does.
+
+        The workload was written `changes` times. `complete` tells whether the rollout has ended.
+        """
+        return None
+
+    def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:
+        """Return the pods that go first if the workload is scaled down; empty if that is unknown."""
+        return ()

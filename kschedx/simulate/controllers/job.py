@@ -1,0 +1,19 @@
+"""The Job controller, as far as it creates pods and replaces lost ones.
+
+Upstream: pkg/controller/job/job_controller.go manageJob (v1.35.4).
+Differences: a Job keeps as many pods as it had, and never completes.
+"""
+
+from __future__ import annotations
+
+from kschedx.api.workloads.job import Job
+from kschedx.simulate.controllers.replicaset import ReplicaController
+
+
+class JobController(ReplicaController[Job]):
+    """Starts the pods of a new Job, and keeps the number of active pods of a running Job."""
+
+    def desired_pods(self) -> int:
+        if self.owner in self.world.new_workloads:
+            return self.item.replicas
+        return self.world.initial.active.get(self.owner, 0)

@@ -1,0 +1,56 @@
+"""The table of controllers. A workload kind that is missing in it is reported as not checked."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, cast
+
+from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.replicationcontroller import ReplicationController
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.ownership import Owner
+from kschedx.simulate.controllers.controller import Controller
+from kschedx.simulate.controllers.daemonset import DaemonSetController
+from kschedx.simulate.controllers.deployment import DeploymentController
+from kschedx.simulate.controllers.job import JobController
+from kschedx.simulate.controllers.replicaset import ReplicaSetController
+from kschedx.simulate.controllers.replicationcontroller import ReplicationManager
+from kschedx.simulate.controllers.statefulset import StatefulSetController
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.world import World
+
+CONTROLLERS: Final[Mapping[type[Workload], type[Controller[Any]]]] = {
+    DaemonSet: DaemonSetController,
+    Deployment: DeploymentController,
+    Job: JobController,
+    ReplicaSet: ReplicaSetController,
+    ReplicationController: ReplicationManager,
+    StatefulSet: StatefulSetController,
+}
+
+
+def why_not_simulated(item: Workload) -> str:
+    """Return why the workload cannot be simulated; empty if its kind has a controller."""
+    return "" if type(item) in CONTROLLERS else f"the controller of {item.kind} is not simulated"
+
+
+class _MissingController(Controller[Workload]):
+    """Marks the simulation as not checked when a kind without a controller would have to act."""
+
+    def sync(self) -> None:
+        self.world.not_checked[str(self.owner)] = why_not_simulated(self.item)
+
+    def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+        return ()
+
+
+def controller_of(world: World, owner: Owner) -> Controller[Workload]:
+    """Return the controller of a stored workload. It is made on first use."""
+    if owner not in world.controllers:
+        kind = type(world.store.workloads[owner])
+        world.controllers[owner] = CONTROLLERS.get(kind, _MissingController)(world, owner)
+    return cast("Controller[Workload]", world.controllers[owner])

@@ -1,0 +1,79 @@
+"""The revisions of a pod template, for controllers that label each pod with its revision.
+
+Upstream: pkg/controller/history/controller_history.go (v1.35.4).
+Differences: old revisions are never removed.
+"""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Sequence
+from typing import TypeVar
+
+from kschedx.api.pod import PodTemplate
+from kschedx.api.record import Record, field, replace
+from kschedx.api.workloads.workload import Rollable
+from kschedx.cluster.ownership import Owner
+from kschedx.simulate.controllers.controller import Controller
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.world import World
+from kschedx.snapshot.snapshot import key_of
+
+R = TypeVar("R", bound=Rollable)
+
+
+class Revisions(Record):
+    """A StatefulSet's or DaemonSet's revisions, by name."""
+
+    current: str
+    update: str
+    templates: dict[str, PodTemplate] = field(default_factory=dict)
+
+    def with_template(self, name: str, template: PodTemplate) -> Revisions:
+        """This template as the update revision, under its existing name if it has one."""
+        same = [known for known, other in self.templates.items() if other == template]
+        if same:
+            # Templates can differ in fields that were not read: then this is no change.
+            return self if self.update in same else replace(self, update=same[0])
+        return replace(self, update=name, templates={**self.templates, name: template})
+
+    def advanced(self) -> Revisions:
+        """The revisions after the rollout has completed."""
+        return replace(self, current=self.update)
+
+
+class RevisionController(Controller[R]):
+    """Base of the controllers that tell old pods from new ones by a revision label."""
+
+    def __init__(self, world: World, owner: Owner) -> None:
+        super().__init__(world, owner)
+        self.revisions: Revisions | None = None
+        """The workload's revisions; None before the first sync."""
+
+    @abstractmethod
+    def initial_revisions(self, item: R) -> Revisions:
+        """Return the revisions that the snapshot shows for the unchanged workload."""
+
+    def record_revision(self, name: str) -> Revisions:
+        """Make the current template the update revision, under this name if it is new."""
+        item = self.item
+        before = self.revisions or self.initial_revisions(
+            self.world.snapshot.get(type(item), key_of(item)) or item
+        )
+        self.revisions = before.with_template(name, item.template)
+        return self.revisions
+
+    def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+        revisions = self.revisions
+        if revisions is None:
+            return pods
+        return [live for live in pods if (live.revision or revisions.current) == revisions.update]
+
+    def has_template(self, live: LivePod, template: PodTemplate) -> bool:
+        revisions = self.revisions
+        if revisions is None:
+            return True
+        return revisions.templates.get(live.revision or revisions.current) == template
+
+    def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
+        return "its update strategy is OnDelete" if healthy and not self.item.replaces_pods else ""

@@ -1,0 +1,60 @@
+"""EventQueue: the future events of a simulation, ordered by time."""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from kschedx.cluster.clock import Seconds
+from kschedx.simulate.events import CLIENT, GONE, STOPPED
+
+
+class PlannedEvent(NamedTuple):
+    """An event that is due at a later time. The first three fields define the order."""
+
+    at: Seconds
+    name: str
+    """The pod's key if its object is removed, so that simultaneous removals are sorted by name."""
+    number: int
+    code: str
+    subject: Any
+    """The key of a pod, an owner, a new pod or a function to call, depending on the code."""
+    uid: str
+    """The uid of the pod. The event does not apply to a later pod with the same name."""
+
+
+class EventQueue:
+    """A priority queue of the events that are planned in one simulation."""
+
+    def __init__(self) -> None:
+        self._heap: list[PlannedEvent] = []
+        self._added = 0
+
+    def add(self, at: Seconds, code: str, subject: Any, uid: str = "") -> None:
+        """Plan an event. `code` is one of the constants in `events.py`."""
+        name = str(subject) if code == GONE else ""
+        self._added += 1
+        heapq.heappush(self._heap, PlannedEvent(at, name, self._added, code, subject, uid))
+
+    def next_at(self) -> Seconds | None:
+        """Return the time of the next event; None if the queue is empty."""
+        return self._heap[0].at if self._heap else None
+
+    @property
+    def has_only_client_events(self) -> bool:
+        """Whether all planned events are steps of programs outside the cluster, such as kubectl."""
+        return all(event.code == CLIENT for event in self._heap)
+
+    def pop(self, choose: Callable[[int], int] | None = None) -> PlannedEvent:
+        """Remove and return the next event.
+
+        Kubelets are independent. If two pods stop at the same time, `choose` picks the first.
+        """
+        first = heapq.heappop(self._heap)
+        if choose is None or first.code != STOPPED or not self._heap:
+            return first
+        second = self._heap[0]
+        if (second.at, second.code) != (first.at, STOPPED) or choose(2) == 0:
+            return first
+        return heapq.heapreplace(self._heap, first)

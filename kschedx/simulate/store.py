@@ -1,0 +1,107 @@
+"""ObjectStore: the pods and workloads of a simulated cluster, and who owns them."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Iterable, Mapping
+
+from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.claims import claim_name
+from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.simulate.live_pod import LivePod
+
+
+class ObjectStore:
+    """The pods and workloads that the API server holds. Writing to it notifies nobody."""
+
+    def __init__(self, pods: dict[str, LivePod], workloads: Iterable[Workload]) -> None:
+        owned: dict[Owner, dict[str, None]] = {}
+        for key, live in pods.items():
+            if live.owner is not None:
+                owned.setdefault(live.owner, {})[key] = None
+        self.pods = pods
+        self.owned: dict[Owner, Mapping[str, None]] = dict(owned)
+        """The keys of each owner's pods. Copies of the store share the values."""
+        self.workloads: dict[Owner, Workload] = {}
+        self._replica_sets: dict[Owner, tuple[Owner, ...]] = {}
+        self._top_owner_cache: dict[Owner, Owner] = {}
+        for item in workloads:
+            self.put_workload(item)
+
+    def copy(self) -> ObjectStore:
+        """Return a store with the same objects that can be changed on its own."""
+        other = copy.copy(self)
+        other.pods = dict(self.pods)
+        other.owned = dict(self.owned)
+        other.workloads = dict(self.workloads)
+        other._replica_sets = dict(self._replica_sets)
+        other._top_owner_cache = {}
+        return other
+
+    def add_pod(self, live: LivePod) -> None:
+        if live.owner is not None:
+            self.owned[live.owner] = {**self.owned.get(live.owner, {}), live.key: None}
+        self.pods[live.key] = live
+
+    def remove_pod(self, live: LivePod) -> None:
+        del self.pods[live.key]
+        if live.owner is not None:
+            self.owned[live.owner] = left = dict(self.owned[live.owner])
+            left.pop(live.key, None)
+
+    def put_workload(self, item: Workload) -> None:
+        """Create or replace a workload."""
+        owner = Owner.of(item)
+        above = owner_of(item.metadata) if isinstance(item, ReplicaSet) else None
+        if above is not None and owner not in self.workloads:
+            self._replica_sets[above] = (*self.replica_sets_of(above), owner)
+        self.workloads[owner] = item
+        self._top_owner_cache.clear()
+
+    def replica_sets_of(self, owner: Owner) -> tuple[Owner, ...]:
+        """Return the ReplicaSets that an owner controls, even if the owner is not stored."""
+        return self._replica_sets.get(owner, ())
+
+    def with_replica_sets(self, owner: Owner) -> tuple[Owner, ...]:
+        """Return a workload together with its ReplicaSets."""
+        return (owner, *self.replica_sets_of(owner))
+
+    def top_owner(self, owner: Owner) -> Owner:
+        """Return the stored workload that controls this owner, or else the owner itself."""
+        top = self._top_owner_cache.get(owner)
+        if top is None:
+            item = self.workloads.get(owner)
+            above = owner_of(item.metadata) if item is not None else None
+            top = above if above and above in self.workloads else owner
+            self._top_owner_cache[owner] = top
+        return top
+
+    def workload_of(self, live: LivePod) -> Owner | None:
+        """Return the pod's topmost workload: a Deployment rather than its ReplicaSet."""
+        return None if live.owner is None else self.top_owner(live.owner)
+
+    def pods_of(self, owner: Owner) -> list[LivePod]:
+        """Return the pods that an owner controls directly, sorted by name."""
+        return [self.pods[key] for key in sorted(self.owned.get(owner, ()))]
+
+    def pods_of_workload(self, owner: Owner) -> list[LivePod]:
+        """Return the pods of a workload. Those of a Deployment belong to its ReplicaSets."""
+        item = self.workloads.get(owner)
+        if item is None or not item.uses_replica_sets:
+            return self.pods_of(owner)
+        sets = sorted(self.replica_sets_of(owner))
+        return [live for replica_set in sets for live in self.pods_of(replica_set)]
+
+    def user_of(self, claim: PersistentVolumeClaim) -> str | None:
+        """Return the key of a pod that uses the claim and has not ended, if there is one.
+
+        The pvc-protection finalizer keeps a deleted claim while such a pod exists.
+        """
+        for live in self.pods.values():
+            if live.pod.namespace == claim.namespace and not live.terminal:
+                for volume in live.pod.spec.volumes:
+                    if claim_name(live.pod, volume) == claim.name:
+                        return live.key
+        return None

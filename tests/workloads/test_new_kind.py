@@ -1,0 +1,170 @@
+"""A new workload kind needs one type, one controller, and a line in each of two tables.
+
+The tests add the toy kind to a copy of the package, exactly as CONTRIBUTING.md describes it.
+"""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import kschedx
+from tests.simulate.clusters import node, pod
+
+TOY = Path(__file__).parent / "toy"
+API_VERSION = "apps.example.com/v1"
+NO_CONTROLLER = "the controller of CloneSet is not simulated"
+
+
+def add_to_table(path, start, import_line, row):
+    """Inserts the row before the first line with this start."""
+    before, found, after = path.read_text().partition(f"\n    {start}")
+    assert found
+    before = before.replace("\nfrom kschedx.", f"\n{import_line}\nfrom kschedx.", 1)
+    path.write_text(f"{before}\n    {row},{found}{after}")
+
+
+def package_with_toy(folder, *, controller):
+    package = Path(shutil.copytree(Path(kschedx.__file__).parent, folder / "kschedx"))
+    shutil.copy(TOY / "cloneset_type.py", package / "api/workloads/cloneset.py")
+    import_type = "from kschedx.api.workloads.cloneset import CloneSet"
+    row = 'Kind(CloneSet, ("apps.example.com",), "clonesets", custom=True)'
+    add_to_table(package / "snapshot/kinds.py", "Kind(Job,", import_type, row)
+    if controller:
+        shutil.copy(TOY / "cloneset_controller.py", package / "simulate/controllers/cloneset.py")
+        imports = "from kschedx.simulate.controllers.cloneset import CloneSet, CloneSetController"
+        row = "CloneSet: CloneSetController"
+        add_to_table(package / "simulate/controllers/kinds.py", "DaemonSet:", imports, row)
+    return folder
+
+
+def clone_set(replicas, cpu, name="web", image="web:1"):
+    labels = {"app": name}
+    container = {"name": "c", "image": image, "resources": {"requests": {"cpu": cpu}}}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": [container]}}
+    return {
+        "apiVersion": API_VERSION,
+        "kind": "CloneSet",
+        "metadata": {"name": name, "namespace": "default"},
+        "spec": {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template},
+    }
+
+
+def cluster(cpu, *nodes):
+    """Two nodes of 4 cpu, and a CloneSet with one pod for each name; "" is a Pending pod."""
+    owner = {"apiVersion": API_VERSION, "kind": "CloneSet", "name": "web", "controller": True}
+    pods = [pod(f"web-{n}", cpu, on=name, labels={"app": "web"}) for n, name in enumerate(nodes)]
+    for item in pods:
+        item["metadata"]["ownerReferences"] = [owner]
+    return [node("n1", "4"), node("n2", "4"), clone_set(len(pods), cpu), *pods]
+
+
+@pytest.fixture(scope="module")
+def complete(tmp_path_factory):
+    return package_with_toy(tmp_path_factory.mktemp("complete"), controller=True)
+
+
+@pytest.fixture(scope="module")
+def half_added(tmp_path_factory):
+    return package_with_toy(tmp_path_factory.mktemp("half-added"), controller=False)
+
+
+def ask(folder, command, objects, manifest=None):
+    """Runs the copy in this folder, and returns its exit code and its JSON."""
+    listed = {"apiVersion": "v1", "kind": "List", "items": objects}
+    (folder / "cluster.json").write_text(json.dumps(listed))
+    (folder / "manifest.json").write_text(json.dumps(manifest))
+    arguments = [*command.split(), "-f", "cluster.json", "--complete", "-q", "-o", "json"]
+    done = subprocess.run(
+        [sys.executable, "-m", "kschedx", *arguments],
+        cwd=folder,
+        env={**os.environ, "PYTHONPATH": str(folder)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.stderr == ""
+    return done.returncode, json.loads(done.stdout)
+
+
+def findings(report):
+    return [(finding["rule"], finding["message"]) for finding in report["findings"]]
+
+
+def test_why_explains_the_pods_and_patches_the_template(complete):
+    _, report = ask(complete, "why cloneset/web", cluster("5", ""))
+
+    assert (report["workload"]["kind"], report["workload"]["pending"]) == ("CloneSet", 1)
+    (explanation,) = report["explanations"]
+    assert explanation["situation"] == "too-small"
+    assert "kubectl patch cloneset" in json.dumps(explanation["fixes"])
+
+
+CHECKS = {
+    "new and small": (clone_set(3, "1", "new"), []),
+    "new and too large": (clone_set(3, "64", "new"), ["unschedulable"]),
+    "new, without capacity for a rollout": (clone_set(2, "3", "new"), ["can-never-roll"]),
+    "a new image": (clone_set(2, "1", image="web:2"), []),
+    "requests that no node has": (clone_set(2, "5"), ["rollout-deadlock"]),
+}
+
+
+@pytest.mark.parametrize(("manifest", "rules"), CHECKS.values(), ids=CHECKS)
+def test_check_simulates_the_kind(complete, manifest, rules):
+    status, report = ask(complete, "check manifest.json", cluster("1", "n1", "n2"), manifest)
+
+    assert (status, [rule for rule, _ in findings(report)]) == (1 if rules else 0, rules)
+
+
+@pytest.mark.parametrize(("cpu", "outcome"), [("1", "completes"), ("3", "deadlock")])
+def test_simulate_upgrade_rolls_out_the_kind(complete, cpu, outcome):
+    _, report = ask(complete, "simulate-upgrade cloneset/web", cluster(cpu, "n1", "n2"))
+
+    assert (report["outcome"], report["strategy"]) == (outcome, "one more pod at a time")
+
+
+@pytest.mark.parametrize(("cpu", "ready"), [("1", 2), ("3", 1)])
+def test_simulate_drain_recreates_pods_of_the_kind(complete, cpu, ready):
+    _, report = ask(complete, "simulate-drain n1", cluster(cpu, "n1", "n2"))
+
+    (workload,) = report["worst"]["workloads"]
+    assert (workload["before"], workload["after"], workload["recreated"]) == (2, ready, True)
+
+
+def test_snapshot_keeps_the_kind(complete):
+    listed = {"apiVersion": "v1", "kind": "List", "items": cluster("1", "n1")}
+    saved = subprocess.check_output(
+        [sys.executable, "-m", "kschedx", "snapshot", "-", "-q", "--redact", "-f", "-"],
+        input=json.dumps(listed).encode(),
+        cwd=complete,
+        env={**os.environ, "PYTHONPATH": str(complete)},
+    )
+
+    (item,) = (item for item in json.loads(saved)["items"] if item["kind"] == "CloneSet")
+    assert (item["apiVersion"], item["spec"]["replicas"]) == (API_VERSION, 1)
+
+
+@pytest.mark.parametrize("manifest", [case[0] for case in CHECKS.values()], ids=CHECKS)
+def test_check_without_a_controller_is_not_checked(half_added, manifest):
+    command = "check manifest.json --fail-on not-checked"
+    status, report = ask(half_added, command, cluster("1", "n1", "n2"), manifest)
+
+    assert (status, findings(report)) == (1, [("not-checked", NO_CONTROLLER)])
+
+
+@pytest.mark.parametrize("command", ["simulate-upgrade cloneset/web", "simulate-drain n1"])
+def test_simulation_without_a_controller_is_not_checked(half_added, command):
+    _, report = ask(half_added, command, cluster("1", "n1", "n2"))
+
+    assert report["outcome"] == "not-checked"
+    assert NO_CONTROLLER in json.dumps(report["worst"])
+
+
+def test_rollout_without_a_controller_is_not_proved_from_spare_capacity(half_added):
+    _, report = ask(half_added, "simulate-upgrade --all", cluster("1", "n1", "n2"))
+
+    assert [rollout["outcome"] for rollout in report["rollouts"]] == ["not-checked"]

@@ -1,0 +1,34 @@
+"""CloneSet: a toy kind with replicas and a template."""
+
+from __future__ import annotations
+
+from kschedx.api.meta import LabelSelector, Struct
+from kschedx.api.numbers import Int32
+from kschedx.api.pod import PodTemplate
+from kschedx.api.workloads.workload import Rollable, Scalable
+
+
+class CloneSetSpec(Struct, frozen=True):
+    replicas: Int32 | None = None
+    selector: LabelSelector | None = None
+    template: PodTemplate = PodTemplate()
+
+
+class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
+    spec: CloneSetSpec = CloneSetSpec()
+
+    @property
+    def surge_pods(self) -> int:
+        return 1
+
+    @property
+    def strategy_summary(self) -> str:
+        return "one more pod at a time"
+
+    @property
+    def needs_spare_capacity(self) -> bool:
+        return True
+
+    @property
+    def has_simple_rollout(self) -> bool:
+        return True
