@@ -222,12 +222,7 @@ def on_small_nodes(draw: Any, make: Any) -> Snapshot:
     return cluster(*nodes, web, *beside, *waiting)
 
 
-SURGE_IS_TAKEN = pytest.mark.xfail(
-    raises=AssertionError, reason="the proof counts on surge capacity that a pending pod takes"
-)
-
-
-@pytest.mark.parametrize("make", [stateful_set, pytest.param(deployment, marks=SURGE_IS_TAKEN)])
+@pytest.mark.parametrize("make", [stateful_set, deployment])
 @settings(conditional_law(examples=100), phases=[Phase.generate], report_multiple_bugs=False)
 @given(data=st.data())
 def test_proved_rollout_completes_beside_pending_pods_with_affinity(

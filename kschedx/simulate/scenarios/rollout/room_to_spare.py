@@ -4,7 +4,7 @@ Take a pod of the workload and its node. The replacement fits there once the pod
 pod and no new pod (new_pods.py) fits there, not even once all pods of the workload are gone: earlier
 replacements may have gone elsewhere. Then nobody can take the pod's room, and the replacement always
 has at least this node. So every step completes. A workload that surges also needs a node with room
-for one more pod now.
+for one more pod now, where no waiting pod fits.
 
 If rules relate a waiting pod to other nodes, only rules about the node itself count. Nor may a
 waiting pod that gets another node keep the replacement away: by its anti-affinity, or because it
@@ -154,6 +154,8 @@ class RoomToSpare:
             return surge == 0
         copy = self._cluster.view(Pod(metadata=pod.pod.metadata, spec=pod.pod.spec))
         for node in self._cluster.nodes.values():
+            if any(r.workload is None and not r.is_rejected(node) for r in self._rivals):
+                continue  # a pending pod may take this capacity first
             filled = node
             while surge > 0 and rules.fits(filled):
                 surge -= 1
