@@ -1,1 +1,1 @@
-"""One function per question: the only place where the layers below are combined."""
+"""The functions that answer the commands. Only this package combines the layers below it."""

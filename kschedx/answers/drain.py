@@ -1,4 +1,4 @@
-"""Would these nodes get empty? A drain or a node upgrade is simulated in several orders of events."""
+"""Simulation of a drain or node upgrade in several orders of events, with its report."""
 
 from __future__ import annotations
 
@@ -29,15 +29,15 @@ from kschedx.simulate.scenarios.rollout.report import Search
 from kschedx.snapshot.snapshot import Snapshot
 
 _MANY: Final = 10
-"""More nodes are simulated in one order of events only."""
+"""Maximum number of nodes for which more than one order of events is simulated."""
 
 
 class DrainPlan(Record):
-    """What is done to the nodes, and how it is simulated."""
+    """The options for simulating a drain or a node upgrade."""
 
     options: DrainOptions = field(default_factory=DrainOptions)
     replacement: Replacement | None = None
-    """None: the nodes are drained, and nothing more."""
+    """The strategy for replacing the nodes; None if they are only drained."""
     timing: Timing = field(default_factory=Timing)
     fixes: bool = True
 
@@ -49,7 +49,10 @@ def simulate_drain(
     plan: DrainPlan,
     on_progress: OnProgress = lambda what, done, total: None,
 ) -> DrainReport:
-    """Simulate it, and search fixes if a node does not get empty. Raises KschedxError for unknown nodes."""
+    """Simulate draining or upgrading the nodes, and search for fixes if that fails.
+
+    Raises KschedxError for a node that is not in the snapshot.
+    """
     known = snapshot.all(Node)
     for name in nodes:
         if name not in known:
@@ -94,7 +97,7 @@ def simulate_drain(
 
 
 def selected_nodes(snapshot: Snapshot, selector: Selector) -> tuple[str, ...]:
-    """The nodes with these labels, by name. Raises KschedxError if there are none."""
+    """Return the sorted names of the matching nodes. Raises KschedxError if there are none."""
     chosen = tuple(
         sorted(name for name, node in snapshot.all(Node).items() if selector.matches(node.labels))
     )
@@ -108,7 +111,7 @@ def selected_nodes(snapshot: Snapshot, selector: Selector) -> tuple[str, ...]:
 
 
 def kubectl_flags(options: DrainOptions) -> tuple[str, ...]:
-    """The options as kubectl drain takes them."""
+    """Return the drain options as flags for kubectl drain."""
     flags = {
         "--ignore-daemonsets": options.ignore_daemonsets,
         "--delete-emptydir-data": options.delete_emptydir_data,
@@ -122,7 +125,7 @@ def kubectl_flags(options: DrainOptions) -> tuple[str, ...]:
 
 
 def replacement_words(how: Replacement) -> str:
-    """Such as "1 new node first, 1 at a time"."""
+    """Describe a node replacement strategy, such as "1 new node first, 1 at a time"."""
     words = [f"{counted(how.surge, 'new node')} first"] if how.surge else []
     words.append(f"{how.at_once} at a time")
     if how.cordon_first:
@@ -131,7 +134,7 @@ def replacement_words(how: Replacement) -> str:
 
 
 def _assumptions(plan: DrainPlan, played: SimulatedMaintenance) -> Iterator[str]:
-    """What the snapshot does not show."""
+    """Yield a sentence for each assumption that the simulation of this drain has made."""
     yield timing_words(plan.timing)
     if plan.replacement is not None:
         yield f"a node is away for {duration(AWAY_SECONDS)} while it is upgraded or replaced"

@@ -1,4 +1,4 @@
-"""How nodes are replaced: by hand, and as the managed services document it.
+"""Node upgrade strategies, both manual and as the managed Kubernetes services document them.
 
 GKE: https://cloud.google.com/kubernetes-engine/docs/reference/rest/v1/UpgradeSettings
 EKS: https://docs.aws.amazon.com/eks/latest/userguide/managed-node-update-behavior.html
@@ -21,21 +21,24 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class UpgradeSettings(Record):
-    """What differs from the defaults."""
+    """The user's options for a node upgrade, which override the defaults."""
 
     like: str = ""
-    """gke, eks or aks; empty for an upgrade by hand."""
+    """The managed service to imitate: gke, eks or aks. Empty for a manual upgrade."""
     surge: int | str | None = None
-    """New nodes that come first: a number, or a percentage of the nodes."""
+    """The extra nodes that are added first, as a number or a percentage of the nodes."""
     max_unavailable: int | None = None
     allocatable: tuple[tuple[str, int], ...] = ()
-    """How much more or less upgraded nodes offer, by resource."""
+    """The change in an upgraded node's allocatable amount, by resource."""
 
 
 def upgrade_plan(
     snapshot: Snapshot, nodes: Sequence[str], settings: UpgradeSettings, plan: DrainPlan
 ) -> DrainPlan:
-    """The plan with the way in which these nodes are replaced. Raises UsageError if none may go."""
+    """Return the plan with the drain options and replacement strategy for a node upgrade.
+
+    Raises UsageError if the settings allow no node to be drained.
+    """
     surge, max_unavailable = settings.surge, settings.max_unavailable
     service = SERVICES.get(settings.like)
     if service is None:
@@ -76,5 +79,5 @@ def upgrade_plan(
 
 
 def _of_nodes(amount: int | str, nodes: Sequence[str]) -> int:
-    """A percentage is rounded up."""
+    """Convert a number or a percentage of the nodes into a node count, rounding up."""
     return amount if isinstance(amount, int) else -(-int(amount[:-1]) * len(nodes) // 100)

@@ -1,4 +1,4 @@
-"""Why does this group of pods wait? And what is the matter with its queue?"""
+"""The `why` command's answer for a PodGroup, a Volcano Job or a queue."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ from kschedx.reports.queues import QueueRow
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _KINDS: Final = (PodGroup, Queue, VolcanoJob)
-"""The kinds that these answers are about."""
+"""The kinds for which `why` explains a pod group or a queue instead of single pods."""
 _MOST_FIXES: Final = 3
 
 
 def why_group_or_queue(
     snapshot: Snapshot, question: WhyQuestion, setup: Setup, on_progress: OnProgress = no_progress
 ) -> PodGroupReport | QueueReport | None:
-    """A queue, a PodGroup, a Volcano Job, or a waiting pod of one; None for anything else.
+    """Explain the target if it is a queue, a PodGroup, a Volcano Job or a group's pending pod.
 
-    Raises KschedxError unless exactly one object has the name.
+    Return None for any other target. Raises KschedxError unless exactly one object has the name.
     """
     if question.target is None or question.node is not None:
         return None
@@ -57,7 +57,7 @@ def why_group_or_queue(
 
 
 class _Session(Record):
-    """One session over all queues."""
+    """The inputs and the result of one batch scheduling session over all queues."""
 
     setup: Setup
     scheduler: Scheduler
@@ -73,7 +73,7 @@ class _Session(Record):
 
 
 def _group_of_pod(pod: Pod, snapshot: Snapshot) -> PodGroup | None:
-    """The group of a pod that waits; None if it has none, or a node."""
+    """Return the PodGroup of a pending pod; None if the pod has no group or is not pending."""
     if pod.terminal or pod.terminating or pod.spec.node_name:
         return None
     name = pod.metadata.annotations.get(GROUP_ANNOTATION, "")
@@ -101,7 +101,7 @@ def _why_named(
 def _why_group(
     session: _Session, group: PodGroup, question: WhyQuestion, asked: str = ""
 ) -> PodGroupReport:
-    """`asked`: the job or the pod that the reader named, if not the group."""
+    """Explain a PodGroup. `asked` is the job or pod that the user named instead of the group."""
     scheduler, cluster, batch, key = (
         session.scheduler,
         session.cluster,
@@ -125,7 +125,7 @@ def _why_group(
 
 
 def _why_queue(session: _Session, queue: Queue) -> QueueReport:
-    """A queue and the groups that wait in it."""
+    """Return the report of a queue and of the groups that wait in it."""
     batch = session.batch
     own = (group for group in batch.groups.values() if group.queue == queue.name)
     groups = (explain_group(group, batch, ()) for group in own)
@@ -138,13 +138,13 @@ def _why_queue(session: _Session, queue: Queue) -> QueueReport:
 
 
 def _unread(snapshot: Snapshot) -> tuple[str, ...]:
-    """The kinds that were not read, and without which a session says nothing."""
+    """Return the kinds that a batch session needs but that were not read into the snapshot."""
     no_nodes = not snapshot.all(Node) and not snapshot.read(Node)
     return (*([Node.__name__] if no_nodes else ()), *unread_kinds(snapshot))
 
 
 def refuse_without_queues(snapshot: Snapshot) -> None:
-    """Raises KschedxError for a snapshot without nodes, PodGroups or queues: there may be some."""
+    """Raise KschedxError if nodes, PodGroups or queues were not read into the snapshot."""
     unread = _unread(snapshot)
     if unread:
         raise KschedxError(
@@ -156,7 +156,7 @@ def refuse_without_queues(snapshot: Snapshot) -> None:
 
 
 def notes_of(batch: Batch) -> Iterator[str]:
-    """How sure the answer is."""
+    """Yield notes about the assumptions and uncertainties of a batch session."""
     if batch.assumed:
         yield f"the scheduler's default configuration is assumed: {batch.assumed}"
     if batch.not_modelled:

@@ -1,4 +1,4 @@
-"""Can preemption help this pod? Which pods would be evicted, and what happens to them then."""
+"""The `preempt` command's answer: whether preemption helps a pod, and the fate of its victims."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def preempt(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) -> PreemptReport:
-    """The dry run of preemption for one pod. A pod that has a node is treated as a new pod.
+    """Dry-run preemption for one pod. A pod that has a node is treated as a new pod.
 
     Raises KschedxError unless exactly one pod matches.
     """
@@ -38,7 +38,7 @@ def preempt(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup
 
 
 def _evicted(attempt: Attempt, cluster: ClusterView, setup: Setup) -> Iterator[EvictedPod]:
-    """Place the victims' replacements one after the other, the most important first."""
+    """Yield each victim with the nodes that its replacement would get, highest priority first."""
     preemption = attempt.preemption
     if preemption is None or not preemption.best:
         return

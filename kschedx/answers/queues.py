@@ -1,4 +1,4 @@
-"""What does each queue deserve, and what has it?"""
+"""The `queues` command's answer: the deserved and allocated resources of each queue."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def queues(snapshot: Snapshot, setup: Setup, on_progress: OnProgress = no_progress) -> QueuesReport:
-    """All queues. Raises KschedxError if the scheduler that was asked for has none."""
+    """Return the report of all queues. Raises KschedxError if the scheduler has no queues."""
     scheduler = setup.batch_scheduler
     refuse_without_queues(snapshot)
     batch = scheduler.batch(ClusterView.of(snapshot, scheduler.accounting), on_progress)

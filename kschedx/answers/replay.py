@@ -1,4 +1,4 @@
-"""Replay: what one scheduler does with the pods of one snapshot, explained."""
+"""Replay: runs one scheduler on the pods of one snapshot, and explains the results."""
 
 from __future__ import annotations
 
@@ -48,14 +48,14 @@ if TYPE_CHECKING:
 
 
 class Explained(Record):
-    """The result for one pod, without the attempt itself, which holds a trace of every node."""
+    """The explanation and replay result of one pod, without the large traces of every node."""
 
     replayed: Replayed
     explanation: Explanation
 
 
 class Replay:
-    """One scheduler and one snapshot."""
+    """Explains how one scheduler treats the pods of one snapshot."""
 
     def __init__(
         self,
@@ -72,10 +72,14 @@ class Replay:
         self._on_progress = on_progress
         self.cluster = ClusterView.of(snapshot, scheduler.accounting)
         self.together = Ability.BATCH in scheduler.abilities
-        """Every what-if for one pod would be a session over all pods: a group's own answer has them."""
+        """Whether the scheduler is a batch scheduler.
+
+        Per-pod what-ifs are then skipped, because each would rerun the whole batch. The answer
+        about the pod's group has them instead.
+        """
 
     def unplaced(self, pod: Pod) -> tuple[PodView, ClusterView]:
-        """The pod without its node, and the cluster without the pod."""
+        """Return the pod without its node, and the cluster without the pod."""
         if not pod.spec.node_name:
             return self.cluster.view(pod), self.cluster
         return self.cluster.view(pod.with_spec(node_name="")), self.cluster.without_pods([pod.key])
@@ -88,7 +92,7 @@ class Replay:
         with_fixes: bool = False,
         all_fixes: bool = False,
     ) -> Explained:
-        """Everything about one pod. `with_fixes`: search fixes; `with_nodes`: list every node."""
+        """Explain one pod. `with_fixes` searches for fixes, and `with_nodes` lists every node."""
         view = self.cluster.view(pod)
         if pod.terminal or pod.spec.node_name:
             return self._explain_placed(view, with_fixes=with_fixes)
@@ -136,7 +140,7 @@ class Replay:
         return self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False).winners
 
     def _fixes(self, attempt: Attempt, *, thorough: bool) -> Fixes | None:
-        """Fixes for a pod that every node rejects, or that has no usable claim."""
+        """Search for fixes if every node rejects the pod, or if it has no usable claim."""
         if not fixable(attempt):
             return None
         pod = attempt.pod.pod
@@ -144,7 +148,7 @@ class Replay:
         return fixes_for_pod(attempt, self.cluster, self.scheduler, rolls_out, thorough=thorough)
 
     def _rolls_out(self, pod: Pod, edits: Edits) -> bool | None:
-        """Whether the pod's workload can be changed in this way while it runs; None if unknown."""
+        """Whether the pod's workload can roll out these edits; None if that is unknown."""
         workload = rollable_owner(pod, self.snapshot)
         if workload is None or Ability.PLAY not in self.scheduler.abilities:
             return True
@@ -153,7 +157,7 @@ class Replay:
         return rolls_out(edits, pod, workload, self.cluster, self._control_plane)
 
     def _outdated(self, attempt: Attempt) -> Outdated | None:
-        """Whether a pod that fits no node would get a newer revision if it were recreated."""
+        """Return the result of recreating an unschedulable StatefulSet pod, if that helps."""
         pod = attempt.pod.pod
         owner = pod.metadata.controller
         if owner is None or owner.kind != "StatefulSet":
@@ -167,7 +171,7 @@ class Replay:
         return outdated(pod, owner.name, self.snapshot, self._control_plane)
 
     def _with_rollout(self, fixes: Fixes, alternatives: WhatIf, pod: Pod) -> Fixes:
-        """Adds a fix for the pod's whole rollout in front, if that is stuck."""
+        """Return the fixes, preceded by a fix for the pod's whole rollout if that is stuck."""
         items, first = fixes.items, None
         if alternatives.outdated is not None:
             from kschedx.simulate.scenarios.stopped_rollout import recreation
@@ -186,7 +190,7 @@ class Replay:
         return replace(fixes, items=(first, *items) if first is not None else items)
 
     def volumes_elsewhere(self, pod: Pod) -> tuple[AttachedElsewhere, ...]:
-        """The volumes that keep a pod from starting on its node."""
+        """Return the pod's volumes that are attached to another node and so block its start."""
         if not pod.spec.node_name or pod.terminating or pod.status.phase != "Pending":
             return ()
         return tuple(attached_elsewhere(pod, self.snapshot, self._attached))
@@ -213,7 +217,7 @@ class Replay:
         return Explained(Replayed.of(attempt, supposed=self.snapshot.supposed), explanation)
 
     def _with_drift(self, placement: Placement, view: PodView) -> Placement:
-        """Whether the pod would still fit its node if it were scheduled again."""
+        """Return the placement with the reasons, if any, why the pod no longer fits its node."""
         without = self.cluster.without_pods([view.key])
         fresh = without.view(view.pod.with_spec(node_name=""))
         if not self.scheduler.serves(fresh):
@@ -232,7 +236,7 @@ class Replay:
         return replace(placement, drift=causes_of(certain))
 
     def _nomination(self, view: PodView) -> Nomination | None:
-        """The node that is reserved for the pod, and whether it fits once its victims are gone."""
+        """Return the pod's nominated node, and whether the pod fits once its victims are gone."""
         name = view.pod.status.nominated_node_name
         if not name:
             return None
@@ -255,7 +259,7 @@ class Replay:
         return replace(nomination, fits_after=not verdicts, then=causes_of(verdicts))
 
     def _otherwise(self, attempt: Attempt, *, with_nodes: bool) -> Explanation | None:
-        """What would happen to a pod that the scheduler does not try, if it did."""
+        """Explain what would happen to a gated or unserved pod if the scheduler tried it."""
         pod = attempt.pod.pod
         if attempt.held is None or pod.terminating or self.together:
             return None
@@ -271,14 +275,14 @@ class Replay:
         return replace(explanation, state="if it were tried", agreement=None, retry="")
 
     def _tried(self, pod: Pod) -> Pod:
-        """The pod without scheduling gates, and with a schedulerName that this scheduler serves."""
+        """Return the pod without scheduling gates and with a schedulerName that is served."""
         name, served = pod.spec.scheduler_name, self.scheduler.scheduler_names
         if name not in served:
             name = served[0]
         return pod.with_spec(scheduling_gates=(), scheduler_name=name)
 
     def _also_blocked(self, attempt: Attempt, *, with_nodes: bool) -> AlsoBlocked | None:
-        """What the nodes would do with a pod that is rejected before any of them is checked."""
+        """Return the node-level causes that would also block a pod which PreFilter rejects."""
         if attempt.prefilter is None or attempt.pod.pod.terminating:
             return None
         if Ability.JUDGE_NODES not in self.scheduler.abilities:
@@ -287,7 +291,7 @@ class Replay:
         return also_blocked(supposition, attempt.pod, self.cluster, with_nodes=with_nodes)
 
     def node_report(self, pod: Pod, node: NodeView) -> PodOnNode:
-        """One pod on one node, rule by rule. A pod that has a node is treated as a new pod."""
+        """Evaluate each rule for one pod on one node. A pod that has a node is treated as new."""
         self.scheduler.require(Ability.JUDGE_NODES)
         view, cluster = self.unplaced(self._tried(pod))
         supposition = self.scheduler.suppose_resolved(view, cluster)
@@ -303,7 +307,7 @@ class Replay:
 
 
 class AllReplays:
-    """The replays of one snapshot: one for each scheduler that its pods name."""
+    """The Replay objects of one snapshot, one for each scheduler that its pods name."""
 
     def __init__(
         self, snapshot: Snapshot, setup: Setup, on_progress: OnProgress = no_progress
@@ -314,7 +318,7 @@ class AllReplays:
         self._known: dict[int, Replay] = {}
 
     def of(self, pod: Pod) -> Replay:
-        """The replay with the pod's scheduler."""
+        """Return the Replay for the pod's scheduler, creating it on first use."""
         scheduler = self.setup.scheduler_for(pod)
         replay = self._known.get(id(scheduler))
         if replay is None:
@@ -327,7 +331,7 @@ class AllReplays:
 
     @property
     def version_assumed(self) -> bool:
-        """Only the version of the setup's own scheduler can be a guess."""
+        """Whether the answer uses the main scheduler and that scheduler's version is a guess."""
         own = [replay.scheduler is self.setup.scheduler for replay in self._known.values()]
         return self.setup.version_assumed and (any(own) or not own)
 

@@ -1,4 +1,4 @@
-"""What the cluster's autoscaler does for pods that fit no node."""
+"""Extends the explanation of a pod that fits no node with the autoscaler's decision."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ _LACKS_A_NODE: Final = frozenset(
         Situation.PREEMPTION_BY_HAND,
     }
 )
-"""Neither the scheduler nor time makes room for the pod."""
+"""The situations in which neither the scheduler nor waiting will get the pod a node."""
 
 
 def with_scale_up(explanation: Explanation, pod: Pod, autoscaler: Autoscaler | None) -> Explanation:
-    """Adds what the autoscaler does, and what would let it add a node."""
+    """Return the explanation with the autoscaler's decision and fixes that let it add a node."""
     if autoscaler is None or explanation.situation not in _LACKS_A_NODE:
         return explanation
     fixes = explanation.fixes

@@ -1,4 +1,4 @@
-"""Which other values of schedulerName in a cluster are kube-scheduler underneath."""
+"""Detection of other schedulerName values in a cluster that are served by kube-scheduler."""
 
 from __future__ import annotations
 
@@ -12,7 +12,11 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def other_names(snapshot: Snapshot) -> Iterator[OtherName]:
-    """Those that are known to be, and those whose recorded messages show it."""
+    """Yield the cluster's other scheduler names that are based on kube-scheduler.
+
+    They are recognized from a list of known schedulers, or by the messages that they have recorded
+    on pods.
+    """
     labels = {label for node in snapshot.all(Node).values() for label in node.labels}
     by_name: dict[str, list[Pod]] = {
         name: []  # a manifest may name it before any pod does

@@ -1,4 +1,4 @@
-"""Which node would win, and why."""
+"""The `score` command's answer: the node that the scheduler would pick for a pod, and why."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def score(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) -> ScoreReport:
-    """Scores a pod on all nodes that fit. A pod that has a node is treated as a new pod.
+    """Score a pod on all nodes that it fits. A pod that has a node is treated as a new pod.
 
     Raises KschedxError unless exactly one pod matches.
     """

@@ -1,4 +1,4 @@
-"""The schedulers, the autoscaler and the API server that an answer replays."""
+"""Setup: the schedulers, autoscaler and API server release with which a command replays."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ if TYPE_CHECKING:  # few answers need the simulation: it is loaded for them alon
 
 
 class Setup(Record):
-    """What is replayed: schedulers beside an API server."""
+    """The schedulers, autoscaler settings and API server release that a command replays."""
 
     server: Release
-    """The API server's release, which is also that of its controllers."""
+    """The Kubernetes release of the API server and its controllers."""
     scheduler: Scheduler
-    """For every pod that no other one serves."""
+    """The main scheduler, which handles every pod that no scheduler in `others` serves."""
     others: Mapping[str, Scheduler] = field(default_factory=dict)
-    """schedulerName -> the scheduler that it calls for."""
+    """Further schedulers, by the schedulerName with which pods select them."""
     version_assumed: bool = False
-    """The scheduler's version is a guess: neither the user nor the snapshot named one."""
+    """Whether the scheduler's version is a guess because neither user nor snapshot named one."""
     autoscaler: AutoscalerSettings = AutoscalerSettings()
     request: Request = Request()
 
     def renamed(self, name_of: Callable[[str], str]) -> Setup:
-        """The same for a redacted snapshot, in which private scheduler names have pseudonyms."""
+        """Return the setup for a redacted snapshot, in which scheduler names have pseudonyms."""
         names = tuple(replace(own, name=name_of(own.name)) for own in self.request.other_names)
         if names == self.request.other_names:
             return self
@@ -42,17 +42,17 @@ class Setup(Record):
 
     @property
     def configured_texts(self) -> frozenset[str]:
-        """Names and labels that a redacted snapshot has to keep for the same answers."""
+        """Names and labels in the schedulers' configuration, which redaction must not change."""
         texts = (scheduler.configured_texts for scheduler in self.others.values())
         return self.scheduler.configured_texts.union(self.others, *texts)
 
     def scheduler_for(self, pod: Pod) -> Scheduler:
-        """The scheduler that decides about this pod."""
+        """Return the scheduler that is responsible for the pod."""
         return self.others.get(pod.spec.scheduler_name, self.scheduler)
 
     @property
     def batch_scheduler(self) -> Scheduler:
-        """The one that decides about queues and groups of pods. Raises KschedxError without one."""
+        """The scheduler that handles queues and pod groups. Raises KschedxError without one."""
         schedulers = (self.scheduler, *self.others.values())
         found = next((one for one in schedulers if Ability.BATCH in one.abilities), None)
         if found is None:
@@ -65,7 +65,7 @@ def set_up(
     request: Request = Request(),  # noqa: B008 - immutable
     stated: str | None = None,
 ) -> Setup:
-    """Make the schedulers that are asked for; `stated` is the version in the snapshot.
+    """Create the requested schedulers. `stated` is the Kubernetes version in the snapshot.
 
     Raises KschedxError for an engine, version, feature gate or configuration that cannot be used.
     """
@@ -88,7 +88,7 @@ def control_plane(
     settings: AutoscalerSettings,
     others: Mapping[str, Scheduler] = MappingProxyType({}),
 ) -> ControlPlane:
-    """What simulations need; with the autoscaler if the snapshot shows one."""
+    """Create the control plane for simulations, with an autoscaler if the snapshot shows one."""
     from kschedx.simulate.control_plane import Autoscaling, ControlPlane
 
     autoscaler = autoscaler_of(snapshot, scheduler, settings)
@@ -99,5 +99,5 @@ def control_plane(
 
 
 def control_plane_of(setup: Setup, snapshot: Snapshot) -> ControlPlane:
-    """The same for what the user asked for."""
+    """Create the control plane for simulations from the schedulers and settings of a Setup."""
     return control_plane(setup.scheduler, setup.server, snapshot, setup.autoscaler, setup.others)

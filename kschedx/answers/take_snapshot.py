@@ -1,4 +1,4 @@
-"""The contents of a snapshot file, and the proof that redaction changes no verdict."""
+"""The `snapshot` command's file contents, and the check that redaction changes no verdict."""
 
 from __future__ import annotations
 
@@ -28,11 +28,14 @@ GATED: Final = "Scheduling is blocked due to non-empty scheduling gates"
 
 
 class TakenSnapshot(Record):
-    """A snapshot to be written, and the report about it, still without the file's size."""
+    """A snapshot that is ready to be written, with its report. The report lacks the file size."""
 
     snapshot: Snapshot
     content: Iterator[bytes]
-    """The file in parts. Raises KschedxError before any text that must not leave."""
+    """The file's bytes in chunks.
+
+    Iterating raises KschedxError before any private text would be yielded.
+    """
     report: SnapshotReport
 
 
@@ -45,13 +48,11 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
     plain: bool = False,
     on_pod: Callable[[int, int], None] | None = None,
 ) -> TakenSnapshot:
-    """The snapshot as it will be written.
+    """Prepare the snapshot for writing, and redact it if `redact` is set.
 
-    setup: the scheduler that checks the redaction.
-    plain: without tables, however large it is.
-    on_pod: called with the number of replayed Pending pods and their total.
-
-    Raises KschedxError if redaction would change a verdict.
+    The scheduler in `setup` checks the redaction. `plain` turns off the compact tables that a large
+    snapshot otherwise gets. `on_pod` is called with the number of replayed Pending pods and their
+    total. Raises KschedxError if redaction would change a verdict.
     """
     replayed = dropped = 0
     with_tables = not plain and len(snapshot.all(Pod)) > LARGE_PODS
@@ -94,9 +95,10 @@ def _replayed(
     setup: Setup,
     on_pod: Callable[[int, int], None] | None,
 ) -> tuple[dict[str, str], int, int]:
-    """The scheduler's messages by redacted pod, and how many pods were replayed and messages dropped.
+    """Replay the Pending pods before and after redaction, and check that the results are equal.
 
-    Raises KschedxError if the redaction changes a verdict.
+    Return the scheduler's message for each redacted pod, the number of replayed pods and the number
+    of dropped messages. Raises KschedxError if the redaction changes a verdict.
     """
     before = ClusterView.of(snapshot, setup.scheduler.accounting)
     after = ClusterView.of(redaction.snapshot, setup.scheduler.accounting)
@@ -135,16 +137,19 @@ def _changes_verdict(on: str) -> KschedxError:
 
 
 class _Session(Record):
-    """What a scheduler that decides about all its pods together has decided."""
+    """The decisions of one session of a batch scheduler, such as Volcano."""
 
     attempts: Mapping[str, Attempt]
-    """By pod."""
+    """The scheduling attempt of each pod, by the pod's key."""
     groups: Sequence[object]
-    """What becomes of each PodGroup, without names, in the snapshot's order."""
+    """The outcome of each PodGroup, without any names, in the snapshot's order."""
 
 
 def _sessions(cluster: ClusterView, setup: Setup) -> _Session:
-    """Empty without PodGroups, or if no such scheduler is replayed."""
+    """Run one session of the batch scheduler.
+
+    The result is empty without PodGroups or without such a scheduler.
+    """
     schedulers = (setup.scheduler, *setup.others.values())
     scheduler = next((one for one in schedulers if Ability.BATCH in one.abilities), None)
     keys = cluster.snapshot.all(PodGroup)
@@ -166,7 +171,7 @@ def _sessions(cluster: ClusterView, setup: Setup) -> _Session:
 def _differences(
     old: Attempt, new: Attempt, redaction: Redaction, before: ClusterView
 ) -> Iterator[str]:
-    """Where two attempts for one pod differ, apart from names."""
+    """Yield how a pod's attempts before and after redaction differ, apart from names."""
     if bool(old.error) != bool(new.error):
         yield "error"
     if _shown(old.held) != _shown(new.held):
@@ -185,10 +190,11 @@ def _differences(
 
 
 def _swaps_equals(node: NodeView, redaction: Redaction) -> bool:
-    """Whether pseudonyms sort pods of equal priority and start time in another order.
+    """Whether redaction changes the name order of pods with equal priority and start time.
 
-    The replay evicts those by name, the real scheduler in any order. Names of different sorts, and
-    public ones such as "default", cannot all keep their order.
+    The replay evicts such pods in name order, the real scheduler in any order. Redaction cannot
+    keep the order of all names, because they are of different sorts and public ones such as
+    "default" stay.
     """
     equals: dict[object, list[str]] = {}
     for pod in sorted(node.pods, key=lambda pod: pod.key):
@@ -212,7 +218,7 @@ def _differences_by_node(old: Attempt, new: Attempt, redaction: Redaction) -> It
 
 
 def _shown(verdict: Verdict | None) -> object:
-    """A verdict without names, and without the order of names: plugin, causes, outcomes, numbers."""
+    """Return the parts of a verdict that redaction must keep: plugin, causes, outcomes, numbers."""
     if verdict is None:
         return None
     return verdict.plugin, sorted(
@@ -237,7 +243,11 @@ def _preempting(
     node: Callable[[str], str],
     pod: Callable[[str], str],
 ) -> object:
-    """`tied`: nodes whose victims are a matter of chance, and with them the choice of the node."""
+    """Return the parts of a preemption result that redaction must keep.
+
+    `tied` names the nodes whose victims depend on chance. If there are any, the choice of the node
+    is left out too.
+    """
     if preemption is None:
         return None
     victims = {

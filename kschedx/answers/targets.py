@@ -26,9 +26,10 @@ Item = TypeVar("Item", bound=Object)
 
 
 def find_target(snapshot: Snapshot, target: str, namespace: str | None) -> Pod | Workload:
-    """ "POD", "NAMESPACE/POD", "KIND/NAME" or "KIND/NAMESPACE/NAME".
+    """Find the pod or workload named "POD", "NAMESPACE/POD", "KIND/NAME" or "KIND/NAMESPACE/NAME".
 
-    Without a namespace, searches all. Raises KschedxError unless exactly one object matches.
+    Without a namespace, all namespaces are searched. Raises KschedxError unless exactly one object
+    matches.
     """
     if not all(target.split("/")):
         raise UsageError(
@@ -62,9 +63,10 @@ def find_target(snapshot: Snapshot, target: str, namespace: str | None) -> Pod |
 
 
 def kind_meant(snapshot: Snapshot, target: str, namespace: str | None) -> Kind | None:
-    """The kind before the slash; None if that word is a namespace, which may be called "jobs".
+    """Return the kind that the word before the slash names; None if it is not meant as a kind.
 
-    If it could be both, it is the kind: "pod/jobs/x" names the pod.
+    A namespace may be named like a kind, such as "jobs". If both readings match an object, the kind
+    wins, and "pod/jobs/x" names the pod.
     """
     word, _, name = target.partition("/")
     kind = find_kind(word) if name else None
@@ -81,9 +83,9 @@ def kind_meant(snapshot: Snapshot, target: str, namespace: str | None) -> Kind |
 
 
 def find_pod_named(snapshot: Snapshot, target: str, namespace: str | None) -> Pod:
-    """A pod that can still be scheduled, by "POD", "NAMESPACE/POD" or "pod/POD".
+    """Find the pod named "POD", "NAMESPACE/POD" or "pod/POD".
 
-    Raises KschedxError for anything else, and for a pod that has ended.
+    Raises KschedxError if the target is not a pod, or if the pod has ended.
     """
     by_key = snapshot.get(Pod, target) if namespace is None else None
     pod = by_key or find_target(snapshot, target, namespace)
@@ -103,7 +105,7 @@ def find_pod_named(snapshot: Snapshot, target: str, namespace: str | None) -> Po
 
 
 def find_node(snapshot: Snapshot, name: str) -> Node:
-    """A node by name. Raises KschedxError if there is none."""
+    """Find a node by name. Raises KschedxError if there is none."""
     node = snapshot.get(Node, name)
     if node is None:
         hint = _suggestion(name, snapshot.all(Node), "nodes")
@@ -128,7 +130,7 @@ def _find_pod(snapshot: Snapshot, name: str, namespace: str | None) -> Pod:
 
 
 def _similar_pods(name: str, keys: Mapping[str, str]) -> list[str]:
-    """Keys of the pods with similar names, then of those whose names start with this one."""
+    """Return the keys of pods with similar names, then of pods whose names start with `name`."""
     similar = difflib.get_close_matches(name, keys, n=_MOST_SIMILAR)
     similar += [other for other in keys if other.startswith(name) and other not in similar]
     return [keys[other] for other in similar[:_MOST_SIMILAR]]
@@ -137,7 +139,7 @@ def _similar_pods(name: str, keys: Mapping[str, str]) -> list[str]:
 def find_of_kind(
     snapshot: Snapshot, kind: Kind, name: str, namespace: str | None
 ) -> Pod | Workload:
-    """An object of this kind. Raises KschedxError if there is none, or more than one."""
+    """Find a pod or workload by kind and name. Raises KschedxError unless exactly one matches."""
     if kind.type is Pod:
         return _find_pod(snapshot, name, namespace)
     if kind.type not in WORKLOADS:
@@ -153,7 +155,7 @@ def find_of_kind(
 
 
 def find_named(snapshot: Snapshot, kind: Kind, name: str, namespace: str | None) -> Object:
-    """The object of this kind and name. Raises KschedxError if there is none, or more than one."""
+    """Find an object by kind and name. Raises KschedxError unless exactly one matches."""
     items = list(snapshot.all(kind.type).values())
     namespace = namespace if kind.namespaced else None
     item = _only(
@@ -181,13 +183,13 @@ def find_named(snapshot: Snapshot, kind: Kind, name: str, namespace: str | None)
 def preferred(
     snapshot: Snapshot, items: Iterable[Item], name: str, namespace: str | None
 ) -> list[Item]:
-    """The items with this name; without a namespace, those of the context if it has any."""
+    """Return the items with this name, preferring those in the kubeconfig context's namespace."""
     matches = [i for i in items if i.metadata.name == name and namespace in (None, i.namespace)]
     return [i for i in matches if i.namespace == snapshot.context_namespace] or matches
 
 
 def _only(code: str, noun: str, matches: Sequence[Item], name: str) -> Item | None:
-    """Raises KschedxError if several namespaces have an item with this name."""
+    """Return the only match, or None. Raises KschedxError if several namespaces have a match."""
     if len(matches) > 1:
         keys = listed([f"{item.namespace}/{item.name}" for item in matches])
         raise KschedxError(
@@ -199,7 +201,7 @@ def _only(code: str, noun: str, matches: Sequence[Item], name: str) -> Item | No
 
 
 def _suggestion(word: str, names: Collection[str], noun: str) -> str:
-    """Similar names, or else the first of all names."""
+    """Return a hint that lists similar names, or the first few names if none is similar."""
     if not names:
         return _nothing(noun)
     similar = difflib.get_close_matches(word, names, n=_MOST_SIMILAR)

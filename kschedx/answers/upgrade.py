@@ -1,4 +1,7 @@
-"""Would a rollout complete? One is simulated in several orders of events, all of them in short."""
+"""The `simulate-upgrade` command's answer: whether rollouts complete.
+
+A single rollout gets a full report, and several get one summary each.
+"""
 
 from __future__ import annotations
 
@@ -42,35 +45,38 @@ from kschedx.snapshot.snapshot import Snapshot, key_of
 NO_NEW_PODS = "no other pods are created during the rollout"
 NEVER_READY = "pods of the new revision never become Ready"
 _MOST_WITH_NODE = 20
-"""Stuck rollouts that are simulated with one more node."""
+"""Maximum number of stuck rollouts that are simulated again with an extra node."""
 _MOST_SIZES = 3
-"""Sizes of nodes that are tried."""
+"""Maximum number of node sizes that are tried for the extra node."""
 _WORTH_PARTS = 40
-"""Fewer workloads are simulated in one part."""
+"""Minimum number of workloads for which rollouts are simulated in parallel."""
 
 
 class UpgradeOptions(Record):
-    """How the rollout is simulated, and what else is asked."""
+    """The options of a rollout simulation, including which further analyses to run."""
 
     timing: Timing = field(default_factory=Timing)
     never_ready: bool = False
-    """The new revision never becomes Ready."""
+    """Whether to assume that pods of the new revision never become Ready."""
     also: tuple[Workload, ...] = ()
-    """Workloads that change at the same time, in this order; the first one may be among them."""
+    """Workloads that are applied at the same time, in this order.
+
+    The workload under test may be among them.
+    """
     assumptions: tuple[str, ...] = ()
-    """What was assumed when the change was made."""
+    """Assumptions that were made in preparing the change, as sentences for the report."""
     order: str = "both"
-    """Which order of events: worst, best or both."""
+    """The orders of events to simulate: worst, best or both."""
     new_pods: bool = True
-    """Whether to look for a pod that would stop the rollout if it were created meanwhile."""
+    """Whether to search for a pod that would block the rollout if it were created meanwhile."""
     undo: bool = True
-    """Whether to undo a rollout that stops."""
+    """Whether to simulate restoring the old template if the rollout gets stuck."""
     fixes: bool = True
-    """Whether to search fixes for a rollout that stops."""
+    """Whether to search for fixes if the rollout gets stuck."""
     policies: bool = True
-    """Whether to compare the scheduler with others, where fixes are searched."""
+    """Whether a search for fixes also simulates the proposed queue policies hold and reserve."""
     spread: Spread = one_by_one
-    """How the rollouts of all workloads are shared between processors."""
+    """The function that distributes the rollouts of many workloads over processors."""
 
 
 def simulate_upgrade(
@@ -80,11 +86,10 @@ def simulate_upgrade(
     options: UpgradeOptions | None = None,
     control_plane: ControlPlane | None = None,
 ) -> RolloutReport:
-    """Simulate the change, each step once nothing happens any more; search fixes if it stops.
+    """Simulate the rollout of one workload, and search for fixes if it gets stuck.
 
-    `control_plane`: that of earlier rollouts, which makes this one faster.
-
-    Raises KschedxError for a workload that the snapshot lacks.
+    Each of the `steps` is applied once the cluster is idle. Passing the `control_plane` of earlier
+    rollouts reuses its caches. Raises KschedxError if the workload is not in the snapshot.
     """
     options = options or UpgradeOptions()
     control_plane = control_plane or control_plane_of(setup, snapshot)
@@ -172,7 +177,7 @@ def _original(snapshot: Snapshot, item: Rollable, created: Sequence[Object]) -> 
 
 
 def timing_words(timing: Timing) -> str:
-    """How long pods take to stop and to become Ready."""
+    """Return a sentence about the assumed times for pods to stop and to become Ready."""
     stop = "their grace period"
     if timing.stop_seconds is not None:
         stop = f"{float(timing.stop_seconds):.12g}s"
@@ -183,13 +188,13 @@ def timing_words(timing: Timing) -> str:
 
 
 def node_words(setup: Setup, control_plane: ControlPlane) -> Iterator[str]:
-    """How long new nodes take, where an autoscaler adds any."""
+    """Yield a sentence about the assumed start time of new nodes, if there is an autoscaler."""
     if control_plane.autoscaling is not None:
         yield f"the autoscaler's new nodes are ready after {duration(setup.autoscaler.node_start_seconds)}"
 
 
 def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
-    """What the snapshot does not show."""
+    """Yield a sentence for each assumption that the simulation of this rollout has made."""
     rollout, pods = simulated.rollout, simulated.world.store.pods
     changes = [f"{item.namespace}/{item.name}" for item in rollout.first_changes]
     if len(changes) > 1:
@@ -221,7 +226,7 @@ def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
 
 
 def _assumptions_about(scheduler: Scheduler, simulated: SimulatedRollout) -> Iterator[str]:
-    """How pods are treated about which another scheduler decides."""
+    """Yield the assumptions that the simulation has made about a batch scheduler's pods."""
     if any(scheduler.serves(live.view) for live in simulated.pods):
         yield (
             f"{scheduler.name} decides once a second, after kube-scheduler, and takes the first of "
@@ -246,7 +251,7 @@ def simulate_all(
     namespace: str | None = None,
     on_progress: OnProgress = no_progress,
 ) -> RolloutList:
-    """One line per workload, as if only an annotation of its template changed.
+    """Simulate a restart of each workload, and return one summary for each.
 
     Raises KschedxError if no workloads were read.
     """
@@ -316,7 +321,7 @@ def simulate_all(
 def simulate_together(
     snapshot: Snapshot, items: Sequence[Rollable], setup: Setup, options: UpgradeOptions
 ) -> RolloutList:
-    """One line for each of the workloads that change at the same time."""
+    """Simulate workloads that change at the same time, and return one summary for each."""
     options = replace(options, fixes=False, undo=False)
     control_plane = control_plane_of(setup, snapshot)
     cluster = control_plane.initial_state(snapshot).cluster
@@ -354,7 +359,7 @@ def _summary(item: Rollable, report: RolloutReport, cluster: ClusterView) -> Rol
 
 
 def _assumptions_for_all(options: UpgradeOptions, extra: int) -> Iterator[str]:
-    """What holds for all workloads that were simulated."""
+    """Yield the assumptions that apply to all simulated workloads."""
     yield timing_words(options.timing)
     if extra and options.order != "best":
         yield (

@@ -1,4 +1,4 @@
-"""Would the rollouts complete that these manifests start?"""
+"""Simulation of the rollouts that applying a set of manifests would start."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ Answer = RolloutReport | RolloutList
 
 
 class Selection(Record):
-    """The workload that the user asks about."""
+    """The workload that the user asks about, and an optional further change to it."""
 
     stored: Rollable | None = None
-    """None: all that the manifests change."""
+    """The selected workload in the snapshot; None for all workloads that the manifests change."""
     edit: Callable[[Rollable], Rollable] | None = None
-    """A change on top of its manifest."""
+    """A function that changes the selected workload further, after its manifest is applied."""
 
 
 def simulate_manifests(
@@ -41,9 +41,10 @@ def simulate_manifests(
     selection: Selection,
     options: UpgradeOptions,
 ) -> Answer:
-    """A report for one workload, or a list for several.
+    """Simulate the rollouts that the manifests start.
 
-    Raises KschedxError if the manifests have no such workload, or the API server refuses it.
+    Return a full report for one workload, or a list for several. Raises KschedxError if the
+    manifests lack the selected workload, or if the API server would reject it.
     """
     delivery = deliver(change, snapshot, setup.server)
     doubt = doubt_about(delivery, change)
@@ -72,19 +73,19 @@ def simulate_manifests(
 
 
 def _run_once(delivery: Delivery) -> list[ObjectName]:
-    """The hooks, Jobs and bare pods that the change creates."""
+    """Return the hooks, Jobs and bare pods that the change creates."""
     created = (t for t in delivery.targets if t.change == NEW and t.shown == ObjectName.of(t.item))
     new = (target.shown for target in created if runs_to_completion(target.item))
     return list(dict.fromkeys((*(ObjectName.of(h.item) for h in delivery.manifests.hooks), *new)))
 
 
 def _written(delivery: Delivery) -> list[Target]:
-    """The workloads with rollouts that are created or changed, in the order of the manifests."""
+    """Return the created or changed workloads that have rollouts, in the order of the manifests."""
     return [t for t in delivery.targets if t.rollable is not None and t.item is not t.before]
 
 
 def _chosen(ways: Sequence[Delivery], change: ManifestChange, selection: Selection) -> list[Owner]:
-    """The workloads that the answer is about."""
+    """Return the workloads whose rollouts are to be simulated and reported."""
     every = [target for target in ways[0].targets if target.rollable is not None]
     if selection.stored is not None:
         owner = Owner.of(selection.stored)
@@ -157,7 +158,7 @@ def _outcomes(answer: Answer) -> dict[ObjectName, RolloutOutcome]:
 def _differences(
     keeping: Answer, removing: Answer, refused: str
 ) -> Iterator[tuple[ObjectName, str]]:
-    """The rollouts that get stuck or are refused in only one of the two ways."""
+    """Yield the rollouts whose result depends on whether the apply removes what manifests omit."""
     others = _outcomes(removing)
     for name, outcome in _outcomes(keeping).items():
         if refused:
@@ -168,7 +169,7 @@ def _differences(
 
 
 def _not_checked(answer: Answer, reasons: Mapping[ObjectName, str]) -> Answer:
-    """The answer in which the rollouts of these workloads are not checked."""
+    """Return the answer with the workloads in `reasons` marked as not checked."""
     unknown = RolloutOutcome.NOT_CHECKED
     if isinstance(answer, RolloutList):
         rollouts = (

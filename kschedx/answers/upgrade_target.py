@@ -1,4 +1,4 @@
-"""Which workload is rolled out, and how it changes: the user's options applied to a snapshot."""
+"""Selection of the workload for `simulate-upgrade`, and application of the requested change."""
 
 from __future__ import annotations
 
@@ -28,26 +28,27 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class RequestedChange(Record):
-    """What the user changes. If it is empty, only an annotation of the template changes."""
+    """The change that the user requests. If it is empty, only a template annotation changes."""
 
     images: Sequence[tuple[str, str]] = ()
-    """(container, image); the container may be empty if there is only one."""
+    """New images as (container, image) pairs. The name may be empty for the only container."""
     requests: Sequence[tuple[str, Mapping[str, str]]] = ()
-    """(container, its new requests)."""
+    """New resource requests as (container, requests) pairs."""
     replicas: int | None = None
     to: ManifestChange | None = None
     """The manifests of --to and --base."""
 
     @property
     def edits(self) -> bool:
-        """Whether options change one workload."""
+        """Whether the change sets an image, requests or the number of replicas."""
         return bool(self.images or self.requests) or self.replicas is not None
 
 
 def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rollable:
-    """ "NAME", "KIND/NAME" or "KIND/NAMESPACE/NAME"; without a namespace, all are searched.
+    """Find the workload named "NAME", "KIND/NAME" or "KIND/NAMESPACE/NAME".
 
-    Raises KschedxError if there is none, or more than one.
+    Without a namespace, all namespaces are searched. Raises KschedxError unless exactly one
+    workload matches.
     """
     first, slash, rest = target.partition("/")
     if slash:
@@ -88,7 +89,10 @@ def _name(item: Rollable) -> str:
 
 
 def changed_workload(item: Rollable, change: RequestedChange) -> Rollable:
-    """The workload with the options' edits. Raises KschedxError for one that does not apply to it."""
+    """Return the workload with the requested images, requests and replicas.
+
+    Raises KschedxError for a change that does not apply to the workload.
+    """
     for container, image in change.images:
         item = with_image(item, container, image)
     for container, requests in change.requests:
@@ -107,8 +111,8 @@ def simulate_change(
 ) -> RolloutReport | RolloutList:
     """Simulate the rollout of a changed workload, and of all that change with it.
 
-    `workload`: its name and namespace; without a name, all that --to changes. Raises KschedxError
-    if there is none.
+    `workload` is a (name, namespace) pair. Without a name, all workloads that --to changes are
+    simulated. Raises KschedxError if there is no such workload.
     """
     name, namespace = workload
     old = None if name is None else find_workload(snapshot, name, namespace)

@@ -1,4 +1,4 @@
-"""Compares the replay with what the cluster's own scheduler did, pod by pod."""
+"""The `verify` command's answer: a comparison of the replay with the real scheduler's results."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def verify(
     namespace: str | None = None,
     on_progress: OnProgress | None = None,
 ) -> VerifyReport:
-    """Replay every pod of a namespace, or of all namespaces."""
+    """Replay the pods of one or all namespaces, and compare with the real scheduler's results."""
     setup.scheduler.require(Ability.JUDGE_NODES)
     meter = _Meter(snapshot, setup, on_progress or (lambda what, done, total: None))
     wanted = [p for p in snapshot.all(Pod).values() if namespace in (None, p.namespace)]
@@ -42,7 +42,7 @@ def verify(
 
 
 class _Meter:
-    """Collects the results pod by pod."""
+    """Compares pods with the real scheduler's results, and collects the findings for a report."""
 
     def __init__(self, snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> None:
         self._setup = setup
@@ -133,7 +133,10 @@ class _Meter:
             self._drifted.append(Drift(reference, node.name, causes))
 
     def _drift(self, pod: PodView, node: NodeView) -> tuple[Verdict, ...]:
-        """Raises CycleError if the real scheduler would fail."""
+        """Return the verdicts of the rules that a scheduled pod no longer meets on its node.
+
+        Raises CycleError if the real scheduler would fail.
+        """
         if _has_claims(pod.pod):
             emptied = node.without((pod,))
             return self._scheduler.rules(pod, self.cluster.with_node(emptied)).drift_on(emptied)
@@ -141,7 +144,7 @@ class _Meter:
         return self._shared_rules(pod).drift_on(node, removed=(pod,))
 
     def _shared_rules(self, pod: PodView) -> Rules:
-        """The rules as prepared for the pod, or for the previous one if it is alike."""
+        """Return the pod's scheduling rules, reusing those of the previous pod if it is alike."""
         view = self.cluster.view(pod.pod.with_spec(node_name=""))
         shape = self._scheduler.shape(view)
         if self._shared is None or self._shared[0] != shape:
@@ -149,7 +152,7 @@ class _Meter:
         return self._shared[1]
 
     def report(self) -> VerifyReport:
-        """The results so far."""
+        """Return the report of all pods that have been compared."""
         return VerifyReport(
             scheduler=self._scheduler.name,
             version_assumed=self._setup.version_assumed,
@@ -169,5 +172,9 @@ def _workload(pod: Pod) -> tuple[str, str, str]:
 
 
 def _has_claims(pod: Pod) -> bool:
-    """A claim counts once however many pods use it, so that removing one pod shows nothing."""
+    """Whether the pod has a volume that is backed by a PersistentVolumeClaim.
+
+    A claim counts once however many pods use it, so the shortcut of subtracting one pod does not
+    work for it.
+    """
     return any(v.persistent_volume_claim or v.ephemeral for v in pod.spec.volumes)

@@ -1,4 +1,4 @@
-"""Which workloads have Pending pods, since when, and would preemption or a new node help?"""
+"""The `watch` command's answer: Pending pods by workload, their age, and what would help them."""
 
 from __future__ import annotations
 
@@ -34,11 +34,14 @@ _UNKNOWN: Final = (
     Situation.SCHEDULER_ERROR,
     Situation.SCHEDULER_NOT_SERVED,
 )
-"""It is not known what the pod needs."""
+"""The situations in which it is unknown what would help a pod."""
 
 
 def watch(snapshot: Snapshot, setup: Setup, namespace: str | None, now: datetime) -> WatchReport:
-    """`now`: for a snapshot that does not say when it was taken."""
+    """Summarize the Pending pods by workload and cause.
+
+    `now` is used if the snapshot does not say when it was taken.
+    """
     replays = AllReplays(snapshot, setup)
     with suppress(ValueError):
         now = datetime.fromisoformat(snapshot.taken_at or "")
@@ -82,7 +85,7 @@ def _sum(some: int | None, one: int | None) -> int | None:
 
 
 def _cause(explanation: Explanation) -> tuple[str, str]:
-    """The code of the most important cause, and the causes in words."""
+    """Return the code of the most important cause, and a short text about the causes."""
     if explanation.rejection:
         return explanation.rejection[0].code, explanation.rejection[0].message
     if explanation.blockers and explanation.situation in FITS_NO_NODE:
@@ -92,7 +95,7 @@ def _cause(explanation: Explanation) -> tuple[str, str]:
 
 
 def _age(pod: Pod, now: datetime) -> int:
-    """Seconds since the pod was created; 0 if that is not known."""
+    """Return the seconds since the pod was created; 0 if that is unknown."""
     try:
         created = datetime.fromisoformat(pod.metadata.creation_timestamp or "")
         return max(0, int((now - created).total_seconds()))
@@ -101,7 +104,7 @@ def _age(pod: Pod, now: datetime) -> int:
 
 
 def _preemption_helps(explanation: Explanation) -> int | None:
-    """1 if it makes room, 0 if not; None if that is not known."""
+    """Return 1 if preemption would get the pod a node, 0 if not, and None if that is unknown."""
     preemption = explanation.preemption
     if explanation.situation in _UNKNOWN:
         return None
@@ -113,7 +116,11 @@ def _preemption_helps(explanation: Explanation) -> int | None:
 def _new_node_helps(
     explanation: Explanation, snapshot: Snapshot, replays: AllReplays
 ) -> int | None:
-    """1 if the autoscaler would add a node, or if one like an existing node would take the pod."""
+    """Return 1 if a new node would help the pod, 0 if not, and None if that is unknown.
+
+    A new node helps if the autoscaler would add one, or if a copy of an existing node would fit the
+    pod.
+    """
     if explanation.scale_up is not None and explanation.scale_up.adds:
         return 1
     if explanation.situation in _UNKNOWN:
@@ -140,7 +147,7 @@ def _new_node_helps(
 
 
 def _new_nodes(explanation: Explanation, nodes: Mapping[str, NodeView]) -> Iterator[AddNode]:
-    """One for each size and zone of the nodes that lack nothing but room or health."""
+    """Yield one new node for each size and zone of the nodes that are only full or unhealthy."""
     unlike = {name for b in explanation.blockers if _stays(b) for name in b.nodes}
     tried = set()
     for name, node in nodes.items():

@@ -1,4 +1,4 @@
-"""Why is this pod Pending? For one pod, a workload's pods, or all that wait."""
+"""The `why` command's answer: why one pod, a workload's pods or all Pending pods are Pending."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from kschedx.reports.why import WhyReport
 from kschedx.snapshot.snapshot import Snapshot
 
 _WORTH_PARTS: Final = 20
-"""Fewer different pods are explained in one part."""
+"""Minimum number of distinct pods for which explanations are computed in parallel."""
 _RIGHTS: Final = (
     "the scheduler was not replayed. To show what is missing and to test fixes, kschedx needs the "
     "rights to list nodes, and pods in all namespaces. docs/rbac.yaml grants them"
@@ -34,23 +34,23 @@ _RIGHTS: Final = (
 
 
 class WhyQuestion(Record):
-    """What to explain."""
+    """The pods that `why` should explain, and the options of the explanation."""
 
     target: str | None = None
-    """ "POD", "NAMESPACE/POD", "KIND/NAME"; None for all Pending pods."""
+    """The pod or workload as "POD", "NAMESPACE/POD" or "KIND/NAME"; None for all Pending pods."""
     namespace: str | None = None
-    """None for all."""
+    """The namespace to look in; None for all namespaces."""
     selector: Selector = EVERYTHING
     node: str | None = None
-    """Explain the pod on this node only."""
+    """The name of the only node on which the pod is explained; None for all nodes."""
     with_nodes: bool = False
-    """List every node with its causes."""
+    """Whether to list every node with its causes."""
     with_fixes: bool = False
-    """Search fixes for a pod or for a workload's pods; ignored for all Pending pods."""
+    """Whether to search for fixes. This is ignored if no pod or workload is named."""
     all_fixes: bool = False
-    """Search for more than the first few."""
+    """Whether to search for more than the first few fixes."""
     spread: Spread = one_by_one
-    """How the explanations of many pods are shared between processors."""
+    """The function that distributes the explanations of many pods over processors."""
 
 
 def why(
@@ -59,7 +59,10 @@ def why(
     setup: Setup,
     on_progress: OnProgress = no_progress,
 ) -> WhyReport:
-    """Raises KschedxError if the snapshot does not contain what the question names."""
+    """Explain why the selected pods are Pending.
+
+    Raises KschedxError if a named pod, workload or node is not in the snapshot.
+    """
     replays = AllReplays(snapshot, setup, on_progress)
     if question.target is None:
         return _why_pending(snapshot, question, replays)
@@ -99,7 +102,7 @@ def _why_pending(snapshot: Snapshot, question: WhyQuestion, replays: AllReplays)
 
 
 def _no_pods(question: WhyQuestion) -> str:
-    """An empty answer must not look like a healthy cluster."""
+    """Return a note that no pods match, so that an empty answer is not taken for good health."""
     which = " with these labels" if not question.selector.empty else ""
     where = f" in namespace {question.namespace}" if question.namespace is not None else ""
     return f"the snapshot contains no pods{which}{where}"
@@ -119,7 +122,7 @@ def _why_workload(
 def _try_all(
     replays: AllReplays, pods: Iterable[Pod], question: WhyQuestion
 ) -> list[tuple[Pod, Explained]]:
-    """Every pod that waits, with its explanation.
+    """Return each of these pods that is Pending, with its explanation.
 
     Pods that all rules treat alike are replayed only once.
     """
@@ -167,7 +170,7 @@ def _try_all(
 
 
 def _report(replays: AllReplays, explained: list[tuple[Pod, Explained]]) -> WhyReport:
-    """Pods with the same causes are grouped, the worst group first."""
+    """Build the report, with pods of the same causes in one group and the worst group first."""
     groups: dict[object, list[tuple[Pod, Explained]]] = {}
     for pod, result in explained:
         groups.setdefault(_causes(result.explanation), []).append((pod, result))
@@ -185,7 +188,7 @@ def _report(replays: AllReplays, explained: list[tuple[Pod, Explained]]) -> WhyR
 
 
 def _sampled(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[str]:
-    """In a large cluster the scheduler does not check all nodes."""
+    """Yield a note for each pod for which the scheduler scores only a sample of the nodes."""
     for _, result in explained:
         explanation = result.explanation
         if explanation.sought is not None:
@@ -197,7 +200,7 @@ def _sampled(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[str]:
 
 
 def _causes(explanation: Explanation) -> object:
-    """Equal for pods with the same causes."""
+    """Return a grouping key that is equal for pods with the same causes."""
     return (
         explanation.situation,
         tuple((cause.code, cause.subject) for cause in explanation.rejection),
@@ -209,7 +212,7 @@ def _causes(explanation: Explanation) -> object:
 
 
 def _together(members: list[tuple[Pod, Explained]]) -> Explanation:
-    """One explanation for pods with the same causes."""
+    """Merge the explanations of pods that have the same causes into one."""
     members = sorted(members, key=lambda member: member[0].key)
     explanation = members[0][1].explanation
     pods = tuple(PodReference.of(pod) for pod, _ in members)

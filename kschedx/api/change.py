@@ -1,4 +1,4 @@
-"""Changing immutable API values, and telling them apart."""
+"""Helpers to copy, hash and convert immutable API values."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ T = TypeVar("T", bound=Struct)
 
 
 def replaced(item: T, **changes: Any) -> T:
-    """A copy with these fields changed. Raises TypeError for an unknown field."""
+    """Return a copy with these fields changed. Raises TypeError for an unknown field."""
     return msgspec.structs.replace(item, **changes)
 
 
 def fingerprint(item: Struct) -> str:
-    """A short hash of a value; fields that have their default do not count."""
+    """Return a short hash of the value, ignoring fields that have their default."""
     return hashlib.sha256(msgspec.json.encode(item, order="sorted")).hexdigest()[:10]
 
 
 def plain(value: msgspec.Struct) -> dict[str, Any]:
-    """The value as its JSON would be read: dicts, lists and scalars."""
+    """Convert the value to its JSON form: dicts, lists and scalars."""
     decoded: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(value))
     return decoded

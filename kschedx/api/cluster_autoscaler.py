@@ -1,4 +1,4 @@
-"""What Cluster Autoscaler reports about its node groups.
+"""The status that Cluster Autoscaler reports for its node groups.
 
 Upstream: kubernetes/autoscaler clusterstate/api (YAML since 1.30).
 """
@@ -10,7 +10,7 @@ from typing import Final
 from kschedx.api.meta import Struct
 
 STATUS_MAP: Final = "cluster-autoscaler-status"
-"""The ConfigMap that holds it, below the key "status"."""
+"""Name of the ConfigMap that holds the autoscaler's status, under the key "status"."""
 
 
 class BackoffInfo(Struct, frozen=True):
@@ -19,29 +19,29 @@ class BackoffInfo(Struct, frozen=True):
 
 class ScaleUpStatus(Struct, frozen=True):
     status: str = ""
-    """ "NoActivity", "InProgress" or "Backoff"."""
+    """State of the group's scale-up: "NoActivity", "InProgress" or "Backoff"."""
     backoff_info: BackoffInfo = BackoffInfo()
 
 
 class GroupHealth(Struct, frozen=True):
     status: str = ""
-    """ "Healthy" or "Unhealthy"."""
+    """Health of the node group: "Healthy" or "Unhealthy"."""
     cloud_provider_target: int = 0
-    """How many nodes it is to have."""
+    """Target number of nodes in the group."""
     min_size: int = 0
     max_size: int = 0
 
 
 class NodeGroupStatus(Struct, frozen=True):
     name: str = ""
-    """The cloud's name for the group."""
+    """The cloud provider's name for the node group."""
     health: GroupHealth = GroupHealth()
     scale_up: ScaleUpStatus = ScaleUpStatus()
 
 
 class ClusterHealth(Struct, frozen=True):
     status: str = ""
-    """While it is "Unhealthy", the autoscaler does nothing."""
+    """Health of the cluster. The autoscaler does nothing while it is "Unhealthy"."""
 
 
 class ClusterWide(Struct, frozen=True):

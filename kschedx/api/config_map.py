@@ -1,4 +1,4 @@
-"""ConfigMap. Only the settings of Volcano and the status of Cluster Autoscaler are read from one."""
+"""The ConfigMap type. It is read only for Volcano's settings and the autoscaler's status."""
 
 from __future__ import annotations
 

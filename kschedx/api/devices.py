@@ -1,4 +1,4 @@
-"""Devices, and the claims of pods for them.
+"""API types of dynamic resource allocation (DRA): devices and resource claims.
 
 Upstream: api/resource/v1 (v1.37.3).
 Differences: without the configuration of drivers, which may hold anything, and the data that they
@@ -20,9 +20,9 @@ from kschedx.api.selectors import NodeSelector
 EXACT_COUNT: Final = "ExactCount"
 ALL_DEVICES: Final = "All"
 IMPLICIT_PREFIX: Final = "deviceclass.resource.kubernetes.io/"
-"""With the name of a DeviceClass: a resource that each class provides by default."""
+"""Prefix of the extended resource that every DeviceClass provides; the class name follows."""
 EXTENDED_RESOURCE_CLAIM: Final = "resource.kubernetes.io/extended-resource-claim"
-"""The annotation of a claim that the scheduler made for a pod's extended resources."""
+"""Annotation on a ResourceClaim that the scheduler created for a pod's extended resources."""
 
 
 class CELDeviceSelector(Struct, frozen=True):
@@ -60,7 +60,7 @@ class DeviceDerivedAttribute(Struct, frozen=True):
 
 
 class DeviceSubRequest(Struct, frozen=True):
-    """One alternative of a request with firstAvailable."""
+    """One of the alternatives in the firstAvailable list of a device request."""
 
     name: str = ""
     device_class_name: str = ""
@@ -108,7 +108,7 @@ class DeviceRequestAllocationResult(Struct, frozen=True):
     """One allocated device, or a share of it."""
 
     request: str = ""
-    """ "request", or "request/alternative"."""
+    """Name of the request that the device serves: "request" or "request/subrequest"."""
     driver: str = ""
     pool: str = ""
     device: str = ""
@@ -188,7 +188,7 @@ class ResourcePool(Struct, frozen=True):
 
 
 class DeviceAttribute(Struct, frozen=True):
-    """Exactly one of the fields is set."""
+    """The value of a device attribute. Exactly one of the fields is set."""
 
     int_value: Int64 | None = msgspec.field(name="int", default=None)
     bool_value: bool | None = msgspec.field(name="bool", default=None)

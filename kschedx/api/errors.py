@@ -1,6 +1,6 @@
-"""Expected failures: input that cannot be used, wrong usage.
+"""Exceptions for expected failures, such as unusable input or wrong usage.
 
-Each has a stable code, one sentence that says where the problem is, and a hint; the command line
+Each has a stable code, a message that says where the problem is, and a hint. The command line
 prints them and exits. Any other exception that reaches the command line is a bug in kschedx.
 """
 
@@ -10,7 +10,7 @@ EXIT_INTERNAL_ERROR = 4
 
 
 class KschedxError(Exception):
-    """Input that cannot be used: no such file, not JSON, no such pod, no access to the cluster.
+    """Error for unusable input, such as a missing file, an unknown pod or no cluster access.
 
     code: the cause, in kebab-case; never changes.
     message: one sentence that names the place (file, line, object), without a full stop.
@@ -34,7 +34,7 @@ class KschedxError(Exception):
 
 
 class UsageError(KschedxError):
-    """An option or argument that is wrong whatever the input holds."""
+    """Error for an option or argument that is invalid regardless of the input."""
 
     def __init__(self, code: str, message: str, *, hint: str | None = None) -> None:
         super().__init__(code, message, hint=hint, exit_code=EXIT_USAGE)

@@ -45,7 +45,7 @@ ON_FROM: Final[Mapping[str, int]] = {
     "TaintTolerationComparisonOperators": _NEVER,
     "VolumeLimitScaling": 37,
 }
-"""Gates that affect scheduling -> the first minor version in which they are on by default."""
+"""For each gate that affects scheduling, the first minor version that enables it by default."""
 
 NOT_REPLAYED: Final[Mapping[str, bool]] = {
     "AllAlpha": True,
@@ -60,7 +60,7 @@ NOT_REPLAYED: Final[Mapping[str, bool]] = {
     "StatefulSetAutoDeletePVC": False,
     "VolumeCapacityPriority": True,
 }
-"""Gate -> the value whose effect is not replayed."""
+"""Feature gate settings that kschedx does not model, as a map from gate to value."""
 
 _HISTORY: Final = """
 --------. AllocatorPoolBufferCap CertificateSigningRequestMLDSA ClientsAllowConnectionPool
@@ -222,12 +222,15 @@ ttt------ APIListChunking AdmissionWebhookMatchConditions AggregatedDiscoveryEnd
           EfficientWatchResumption RemainingItemCount WatchBookmark
 tttttttt- PodSchedulingReadiness
 """
-"""One column a version, 1.30 to 1.38: "." can be set, "t" and "f" are locked to true and false, "-" is
-a version without the gate."""
+"""Table of the state of each feature gate, with one column per version from 1.30 to 1.38.
+
+"." means that the gate can be set, "t" and "f" that it is locked to true or false, and "-" that it
+does not exist in that version.
+"""
 
 HISTORIES: Final[Mapping[str, str]] = {
     gate: columns
     for columns, gates in re.findall(r"(?m)^([-.tf]+)((?: .+\n)+)", _HISTORY)
     for gate in gates.split()
 }
-"""Gate -> its columns in the table above."""
+"""State of each feature gate as one character per version, in the notation of `_HISTORY`."""

@@ -13,9 +13,9 @@ Operation = Mapping[str, Any]
 
 
 def json_patch(before: Struct, after: Struct, path: str = "") -> tuple[Operation, ...]:
-    """The operations, on a document that holds the value at `path`.
+    """Return the JSON patch that turns `before` into `after`, located at `path` in a document.
 
-    Lists are changed item by item: items may have fields that kschedx does not read.
+    Lists are patched item by item, because items may have fields that kschedx does not read.
     """
     return tuple(_operations(_document(before), _document(after), path))
 
@@ -65,5 +65,5 @@ def _list_operations(items: list[Any], after: list[Any], path: str) -> Iterator[
 
 
 def _escaped(key: str) -> str:
-    """A key as one step of a JSON pointer."""
+    """Escape a key for use in a JSON pointer."""
     return key.replace("~", "~0").replace("/", "~1")

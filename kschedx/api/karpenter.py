@@ -1,4 +1,4 @@
-"""Karpenter's objects, and the machines that a cloud sells.
+"""Karpenter's API objects and the instance types of a cloud provider.
 
 Upstream: sigs.k8s.io/karpenter pkg/apis/v1/{nodepool,nodeclaim}.go (v1.15.0).
 Differences: only fields that decide whether a new node comes.
@@ -19,11 +19,11 @@ from kschedx.api.selectors import NodeSelectorRequirement
 Amounts = dict[str, Quantity]
 
 READY: Final = ("ValidationSucceeded", "NodeClassReady", "Ready")
-"""The conditions that a NodePool must meet before it is used."""
+"""Conditions that a NodePool must meet before Karpenter uses it."""
 HEALTHY: Final = "NodeRegistrationHealthy"
-"""The condition of a NodePool that is False if its newest machines did not become nodes."""
+"""NodePool condition that is False if the pool's latest instances did not become nodes."""
 NEVER_JOINED: Final = "RegistrationFailed"
-"""Its reason if the machines started."""
+"""Reason of NodeRegistrationHealthy=False when instances started but never registered."""
 
 
 class Condition(Struct, frozen=True):
@@ -40,13 +40,16 @@ class NodeClassReference(Struct, frozen=True):
 
 
 class FlexibleRequirement(NodeSelectorRequirement, frozen=True):
-    """A requirement that can ask for a choice. Upstream: NodeSelectorRequirementWithMinValues."""
+    """A node requirement with an optional minValues.
+
+    Upstream: NodeSelectorRequirementWithMinValues.
+    """
 
     min_values: Int32 | None = None
 
 
 class NodeClaimSpec(Struct, frozen=True):
-    """Of a NodeClaim, and in the template of a NodePool."""
+    """The spec of a NodeClaim, also used in the template of a NodePool."""
 
     taints: tuple[Taint, ...] = ()
     startup_taints: tuple[Taint, ...] = ()
@@ -76,7 +79,7 @@ class NodePool(Object, frozen=True, kw_only=True):
 
     @property
     def provider(self) -> str:
-        """The API group of its node class."""
+        """API group of the pool's node class, which identifies the cloud provider."""
         return self.spec.template.spec.node_class_ref.group
 
 
@@ -103,13 +106,13 @@ class EC2NodeClassStatus(Struct, frozen=True):
 
 
 class EC2NodeClass(Object, frozen=True, kw_only=True):
-    """What NodePools on AWS refer to."""
+    """The node class that NodePools on AWS refer to."""
 
     status: EC2NodeClassStatus = EC2NodeClassStatus()
 
 
 class Offering(Struct, frozen=True):
-    """One way to buy an instance type."""
+    """The price and availability of an instance type in one zone and capacity type."""
 
     zone: str = ""
     capacity_type: str = ""
@@ -120,15 +123,15 @@ class Offering(Struct, frozen=True):
 
 
 class InstanceType(Struct, frozen=True):
-    """A kind of machine."""
+    """A cloud instance type, with its labels, resources and offerings."""
 
     name: str = ""
     requirements: tuple[NodeSelectorRequirement, ...] = ()
     capacity: Amounts = {}
     allocatable: Amounts | None = None
-    """What pods can have of the capacity; None for all of it."""
+    """Resources available to pods. None means the whole capacity."""
     offerings: tuple[Offering, ...] = ()
     volume_attachment_limits: dict[str, int] = {}
-    """By CSI driver."""
+    """Maximum number of attached volumes, by CSI driver."""
     node_pools: tuple[str, ...] = ()
-    """The only NodePools that can use it; empty for all."""
+    """Names of the NodePools that can use this instance type. Empty means all."""

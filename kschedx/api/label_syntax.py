@@ -58,7 +58,7 @@ def _too_long(text: str, limit: int) -> list[str]:
 
 @lru_cache(maxsize=4096)
 def key_complaint(key: str) -> str:
-    """The errors in a label key, joined by "; "; empty if it is valid."""
+    """Return the validation errors of a label key, joined by "; ", or "" if it is valid."""
     parts = key.split("/")
     if len(parts) > 2:  # noqa: PLR2004  # a prefix and a name
         return _MANY_SLASHES
@@ -83,7 +83,7 @@ def _prefix_complaints(prefix: str) -> list[str]:
 
 @lru_cache(maxsize=4096)
 def value_complaint(value: str) -> str:
-    """The errors in a label value, joined by "; "; empty if it is valid."""
+    """Return the validation errors of a label value, joined by "; ", or "" if it is valid."""
     complaints = _too_long(value, _MAX_NAME)
     if _VALUE_SHAPE.fullmatch(value) is None:
         complaints.append(_VALUE_RULE)
@@ -91,12 +91,12 @@ def value_complaint(value: str) -> str:
 
 
 def is_label(key: str, value: str) -> bool:
-    """Whether an object can have this label."""
+    """Return whether the key and value form a valid label."""
     return not key_complaint(key) and not value_complaint(value)
 
 
 def invalid(field: str, bad: str | Sequence[str] | None, detail: str) -> str:
-    """An "Invalid value" error as upstream prints it."""
+    """Format an "Invalid value" error the way Kubernetes does."""
     if isinstance(bad, str):
         shown = quoted(bad)
     else:
@@ -122,7 +122,7 @@ _FOUR_DIGITS: Final = 0xFFFF
 
 
 def quoted(text: str) -> str:
-    """A string in double quotes as Go's %q prints it."""
+    """Put a string in double quotes the way Go's %q does."""
     return f'"{"".join(_escaped(character) for character in text)}"'
 
 
@@ -138,7 +138,7 @@ def _escaped(character: str) -> str:
 
 
 def joined(complaints: Sequence[str]) -> str:
-    """Several errors in one line, without duplicates.
+    """Join several error messages into one line, without duplicates.
 
     Upstream: apimachinery pkg/util/errors/errors.go, Aggregate.
     """
@@ -147,7 +147,7 @@ def joined(complaints: Sequence[str]) -> str:
 
 
 def wording(complaint: str, minor: int) -> str:
-    """The error message in the words of Kubernetes 1.<minor>."""
+    """Return the error message as Kubernetes 1.<minor> words it."""
     if minor <= 34:  # noqa: PLR2004  # the last version with the old messages
         for new, old in _UNTIL_34:
             complaint = complaint.replace(new, old)

@@ -17,7 +17,7 @@ StringMap = dict[str, str]
 
 
 class Struct(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True, gc=False):
-    """Base of all API values: immutable, camelCase in JSON, without fields that have their default."""
+    """Base class of API types: immutable, and encoded as camelCase JSON without default values."""
 
 
 _BUILT_IN: Final = frozenset(
@@ -31,7 +31,7 @@ _BUILT_IN: Final = frozenset(
         "StatefulSet",
     )
 )
-"""Kinds that own pods, and whose names other API groups use as well."""
+"""Built-in kinds that own pods. Other API groups may have kinds with the same names."""
 
 
 class OwnerReference(Struct, frozen=True):
@@ -58,9 +58,10 @@ class ObjectMeta(Struct, frozen=True):
 
     @property
     def controller(self) -> OwnerReference | None:
-        """The owner that manages this object, if it has one.
+        """The owner reference that is marked as controller, if there is one.
 
-        A kind of another API group gets a name of its own: "StatefulSet.apps.kruise.io".
+        If a custom kind has the name of a built-in one, its API group is appended to the kind:
+        "StatefulSet.apps.kruise.io".
         """
         for owner in self.owner_references:
             if owner.controller:

@@ -23,7 +23,7 @@ class Taint(Struct, frozen=True):
     effect: str = ""
 
     def __str__(self) -> str:
-        """As kubectl writes it: "key=value:Effect", or "key:Effect" without a value."""
+        """Format the taint as kubectl does: "key=value:Effect" or "key:Effect"."""
         return (
             f"{self.key}={self.value}:{self.effect}" if self.value else f"{self.key}:{self.effect}"
         )
@@ -45,7 +45,7 @@ class ContainerImage(Struct, frozen=True):
 
 
 def reported_name(image: str) -> str:
-    """An image's name as nodes report it: with ":latest" if it has neither tag nor digest."""
+    """Return the image name as nodes report it, with ":latest" if it has no tag or digest."""
     return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"
 
 
@@ -53,7 +53,10 @@ _WITH_DIGEST: Final = re.compile(r"([^@]*@sha256:[0-9a-f]{12})[0-9a-f]{52}")
 
 
 def short_name(image: str) -> str:
-    """With the first 12 digits of its digest: how nodes in a large snapshot name unused images."""
+    """Shorten the digest in an image name to 12 digits.
+
+    Large snapshots store the unused images of nodes in this form.
+    """
     match = _WITH_DIGEST.fullmatch(image)
     return image if match is None else match[1]
 
@@ -86,24 +89,24 @@ class Node(Object, frozen=True, kw_only=True):
         return self.metadata.labels
 
     def cordoned(self, *, unschedulable: bool) -> Node:
-        """The node cordoned or uncordoned, including the taint."""
+        """Return a cordoned or uncordoned copy of the node, with the taint set to match."""
         taints = tuple(taint for taint in self.spec.taints if taint.key != UNSCHEDULABLE.key)
         if unschedulable:
             taints += (UNSCHEDULABLE,)
         return replace(self, spec=replace(self.spec, unschedulable=unschedulable, taints=taints))
 
     def without_taint(self, taint: Taint) -> Node:
-        """The node without this taint."""
+        """Return a copy of the node without this taint."""
         left = tuple(own for own in self.spec.taints if own != taint)
         return replace(self, spec=replace(self.spec, taints=left))
 
     def with_label(self, key: str, value: str) -> Node:
-        """The node with this label."""
+        """Return a copy of the node with this label."""
         labels = {**self.metadata.labels, key: value}
         return replace(self, metadata=replace(self.metadata, labels=labels))
 
     def with_room(self, resource: str, quantity: Quantity) -> Node:
-        """The node with this capacity of a resource."""
+        """Return a copy of the node with a resource's capacity and allocatable set."""
         status = self.status
         return replace(
             self,
@@ -115,12 +118,12 @@ class Node(Object, frozen=True, kw_only=True):
         )
 
     def with_allocatable(self, resource: str, quantity: Quantity) -> Node:
-        """The node with as much of a resource left for pods."""
+        """Return a copy of the node with this allocatable amount of a resource."""
         allocatable = {**self.status.allocatable, resource: quantity}
         return replace(self, status=replace(self.status, allocatable=allocatable))
 
     def labels_as(self, name: str) -> StringMap:
-        """The labels that the node would have under another name."""
+        """Return the node's labels with the hostname label, if any, set to `name`."""
         labels = {**self.metadata.labels}
         if "kubernetes.io/hostname" in labels:
             labels["kubernetes.io/hostname"] = name

@@ -1,6 +1,6 @@
-"""Whole numbers as Go holds them: the API's fields have 32 or 64 bits.
+"""The 32-bit and 64-bit integer types of API fields.
 
-An API server refuses a larger number, and so does decoding.
+Decoding rejects a number that is out of range, as an API server does.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _INTEGER: Final = re.compile(r"([+-]?)0*(\d{1,19})", re.ASCII)
 
 
 def parse_integer(text: str) -> int | None:
-    """Like strconv.ParseInt(text, 10, 64); None if the text is not such a number."""
+    """Parse an integer like Go's strconv.ParseInt(text, 10, 64). Return None on failure."""
     match = _INTEGER.fullmatch(text)
     if match is None:
         return None

@@ -64,11 +64,11 @@ class NodeAffinityArgs(PluginArgs, frozen=True, kw_only=True):
 _UNITS: Final = {"h": 3600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
 _DURATION: Final = r"\+?(?:0|(?:[0-9]+(?:\.[0-9]*)?(?:h|ms|m|s|us|µs|ns))+)"
 Duration = Annotated[str, msgspec.Meta(pattern=rf"^{_DURATION}$")]
-"""A time such as "1m30s" or "20ms"."""
+"""A Go duration, such as "1m30s" or "20ms"."""
 
 
 def seconds(duration: Duration) -> float:
-    """How long a duration is."""
+    """Convert a Go duration to seconds."""
     parts = re.findall(r"([0-9.]+)([a-zµ]+)", duration)
     return sum(float(number) * _UNITS[unit] for number, unit in parts)
 
@@ -97,7 +97,7 @@ T = TypeVar("T", bound=PluginArgs)
 
 
 def unusable_args(plugin: str, problem: str) -> KschedxError:
-    """The error for arguments that the real scheduler rejects."""
+    """Return the error for plugin arguments that kube-scheduler rejects."""
     return KschedxError(
         "scheduler-config-unreadable",
         f"scheduler configuration: arguments of {plugin}: {problem}",
@@ -106,7 +106,7 @@ def unusable_args(plugin: str, problem: str) -> KschedxError:
 
 
 def read_args(kind: type[T], plugin: str, args: Mapping[str, Any]) -> T:
-    """The arguments as a typed value. Raises KschedxError for wrong types and unknown fields."""
+    """Decode the arguments of a plugin. Raises KschedxError for wrong types and unknown fields."""
     try:
         return msgspec.convert({k: v for k, v in args.items() if v is not None}, kind)
     except msgspec.ValidationError as problem:

@@ -21,7 +21,7 @@ ResourceList = dict[str, Quantity]
 SUCCEEDED = "Succeeded"
 FAILED = "Failed"
 MIRROR = "kubernetes.io/config.mirror"
-"""Annotation of a static pod: its kubelet runs it from a file, and no scheduler has placed it."""
+"""Annotation that marks a static pod, which the kubelet runs without a scheduler."""
 
 
 class ResourceClaimUse(Struct, frozen=True):
@@ -31,7 +31,10 @@ class ResourceClaimUse(Struct, frozen=True):
 
 @lru_cache(maxsize=16384, typed=True)
 def _amounts(*parts: str | float) -> dict[str, str | int | float]:
-    """Names, then their quantities. Equal amounts are one object: large clusters repeat them a lot."""
+    """Build a resource map from all resource names followed by all their quantities.
+
+    Equal maps share one object, because large clusters repeat them often.
+    """
     names, quantities = parts[: len(parts) // 2], parts[len(parts) // 2 :]
     if not all(map(is_quantity, quantities)):
         raise ValueError("not a quantity")
@@ -71,7 +74,7 @@ class SeccompProfile(Struct, frozen=True):
 
 
 class SecurityContext(Struct, frozen=True):
-    """That of a pod or of a container."""
+    """The security context of a pod or a container."""
 
     seccomp_profile: SeccompProfile | None = None
 
@@ -87,7 +90,7 @@ class Container(Struct, frozen=True):
     security_context: SecurityContext | None = None
 
     def without_host_port(self, port: int, protocol: str) -> Container:
-        """The container without this host port."""
+        """Return a copy of the container without this host port."""
         kept = tuple(
             replace(own, host_port=0)
             if own.host_port == port and (own.protocol or "TCP") == protocol
@@ -98,7 +101,7 @@ class Container(Struct, frozen=True):
 
     @property
     def restartable(self) -> bool:
-        """An init container with restartPolicy Always: a sidecar."""
+        """Whether restartPolicy is Always, which makes an init container a sidecar."""
         return self.restart_policy == "Always"
 
 
@@ -112,7 +115,7 @@ class Toleration(Struct, frozen=True, cache_hash=True):
 
 @lru_cache(maxsize=4096)
 def _shared(tolerations: tuple[Toleration, ...]) -> tuple[Toleration, ...]:
-    """Equal tolerations, which exist already: most pods have the same."""
+    """Return a cached tuple equal to `tolerations`, so that pods share one copy."""
     return tolerations
 
 
@@ -131,7 +134,7 @@ class WeightedPodAffinityTerm(Struct, frozen=True):
 
 
 class PodAffinity(Struct, frozen=True):
-    """Both podAffinity and podAntiAffinity have this shape."""
+    """The terms of a pod's podAffinity or podAntiAffinity."""
 
     required: tuple[PodAffinityTerm, ...] = msgspec.field(
         name="requiredDuringSchedulingIgnoredDuringExecution", default=()
@@ -156,18 +159,18 @@ class Affinity(Struct, frozen=True):
     pod_anti_affinity: PodAffinity | None = None
 
     def without_required_nodes(self) -> Affinity:
-        """Without the required node affinity; preferences stay."""
+        """Return a copy without the required node affinity, keeping the preferred terms."""
         return replace(self, node_affinity=_only_preferred(self.node_affinity))
 
     def accepting(self, key: str, value: str) -> Affinity:
-        """With one more accepted value for a label in the required node affinity."""
+        """Return a copy whose required node affinity also accepts this value for `key`."""
         own = self.node_affinity
         if own is None or own.required is None:
             return self
         return replace(self, node_affinity=replace(own, required=own.required.widened(key, value)))
 
     def without_required_pods(self, topology_key: str, *, anti: bool) -> Affinity:
-        """Without the required pod affinity or anti-affinity terms for this topology key."""
+        """Return a copy without the required pod (anti-)affinity terms for a topology key."""
         side = self.pod_anti_affinity if anti else self.pod_affinity
         if side is None:
             return self
@@ -176,7 +179,7 @@ class Affinity(Struct, frozen=True):
         return replace(self, **{"pod_anti_affinity" if anti else "pod_affinity": changed})
 
     def near_within(self, topology_key: str, wider: str) -> Affinity:
-        """With a wider topology key in the required pod affinity terms."""
+        """Return a copy whose required pod affinity uses `wider` instead of `topology_key`."""
         side = self.pod_affinity
         if side is None:
             return self
@@ -358,12 +361,12 @@ class ContainerStatus(Struct, frozen=True):
 
 
 class PodResourceClaimStatus(Struct, frozen=True):
-    """The claim that was made from a template."""
+    """The ResourceClaim that was generated for a pod from a template."""
 
     name: str = ""
-    """The name in spec.resourceClaims."""
+    """Name of the entry in the pod's spec.resourceClaims."""
     resource_claim_name: str | None = None
-    """None: no claim is needed."""
+    """Name of the generated ResourceClaim, or None if no claim is needed."""
 
 
 class ContainerExtendedResourceRequest(Struct, frozen=True):
@@ -373,7 +376,7 @@ class ContainerExtendedResourceRequest(Struct, frozen=True):
 
 
 class PodExtendedResourceClaimStatus(Struct, frozen=True):
-    """The claim for extended resources that a DeviceClass serves."""
+    """The ResourceClaim generated for a pod's extended resources that a DeviceClass provides."""
 
     request_mappings: tuple[ContainerExtendedResourceRequest, ...] = ()
     resource_claim_name: str = ""
@@ -400,7 +403,7 @@ class PodStatus(Struct, frozen=True):
     extended_resource_claim_status: PodExtendedResourceClaimStatus | None = None
 
     def __post_init__(self) -> None:
-        """A pod that is Ready has passed the steps to it: most pods of a cluster, so drop those."""
+        """Drop the conditions that Ready implies. This saves memory, as most pods are Ready."""
         for own in self.conditions:
             if own.type == "Ready" and own.status == "True":
                 kept = [other for other in self.conditions if other.type not in _PART_OF_READY]
@@ -414,7 +417,7 @@ class Pod(Object, frozen=True, kw_only=True):
 
     @property
     def key(self) -> str:
-        """ "namespace/name", unique among living pods."""
+        """The pod's "namespace/name", which is unique among existing pods."""
         return f"{self.metadata.namespace}/{self.metadata.name}"
 
     @property
@@ -423,12 +426,12 @@ class Pod(Object, frozen=True, kw_only=True):
 
     @property
     def priority(self) -> int:
-        """Upstream: corev1helpers.PodPriority: an absent priority counts as 0."""
+        """The pod's priority, or 0 if it is unset. Upstream: corev1helpers.PodPriority."""
         return self.spec.priority or 0
 
     @property
     def terminal(self) -> bool:
-        """Succeeded or Failed: the scheduler ignores it."""
+        """Whether the pod has Succeeded or Failed, so that the scheduler ignores it."""
         return self.status.phase in (SUCCEEDED, FAILED)
 
     @property
@@ -436,18 +439,18 @@ class Pod(Object, frozen=True, kw_only=True):
         return self.metadata.deletion_timestamp is not None
 
     def with_spec(self, **changes: Any) -> Pod:
-        """A copy with these fields of the spec changed."""
+        """Return a copy of the pod with these fields of the spec changed."""
         return replace(self, spec=replace(self.spec, **changes))
 
     def with_containers(self, change: Callable[[Container], Container]) -> Pod:
-        """A copy with every container and init container changed."""
+        """Return a copy of the pod with `change` applied to all containers and init containers."""
         return self.with_spec(
             containers=tuple(map(change, self.spec.containers)),
             init_containers=tuple(map(change, self.spec.init_containers)),
         )
 
     def recreated(self) -> Pod:
-        """The replacement that its controller creates: the same spec, without a node."""
+        """Return the pod as its controller would recreate it: Pending, without a node."""
         return replace(
             self,
             metadata=replace(self.metadata, uid="", deletion_timestamp=None, finalizers=()),

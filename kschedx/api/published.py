@@ -1,4 +1,7 @@
-"""What reports publish of a value type: every field, and the computed values marked here."""
+"""Markers that control how a type appears in JSON reports.
+
+By default, reports include every field and no property.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ if TYPE_CHECKING:
 else:
 
     class published(property):  # noqa: N801  # used like `property`
-        """A computed value that is published like a field."""
+        """A property that JSON reports include like a field."""
 
 
 T = TypeVar("T")
@@ -20,8 +23,8 @@ NAMED: Final = "named"
 HIDDEN: Final = "hidden"
 
 NodeNames = Annotated[tuple[str, ...], SHORTENED]
-"""Node names, possibly thousands: published as the first few, with their exact number."""
+"""A list of node names that JSON reports shorten to the first few and the total count."""
 Facts = Annotated[Mapping[str, Any], NAMED]
-"""Values by the name of a Python field: the names are published in camelCase."""
+"""A map keyed by Python field names, which JSON reports convert to camelCase."""
 Hidden = Annotated[T, HIDDEN]
-"""A field that is not published."""
+"""A field that JSON reports leave out."""

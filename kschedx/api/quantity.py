@@ -1,4 +1,4 @@
-"""Kubernetes quantities ("1500m", "2Gi", "1e3") as exact integers, and amounts as text.
+"""Parsing and formatting of Kubernetes quantities ("1500m", "2Gi", "1e3") as exact integers.
 
 Upstream: apimachinery pkg/api/resource/quantity.go (v0.35.4), ParseQuantity, Value, MilliValue.
 Differences: `nano`, `milli` and `whole` are not limited to 64 bits; `amount` is, like the scheduler.
@@ -17,7 +17,7 @@ _SYNTAX: Final = (
     r"(?:[KMGTPE]i|[numkMGTPE]|[eE][+-]?0*[0-9]{1,9})?\s*$"
 )
 Quantity = Annotated[str, msgspec.Meta(pattern=_SYNTAX)] | int | float
-"""A quantity as a manifest has it. Decoding rejects any other text."""
+"""A quantity as written in a manifest. Decoding rejects strings with invalid syntax."""
 
 CPU: Final = "cpu"
 MEMORY: Final = "memory"
@@ -30,24 +30,33 @@ _DECIMAL: Final = {"n": -9, "u": -6, "m": -3, "k": 3, "M": 6, "G": 9, "T": 12, "
 _STORED_UNITS: Final = {"E": 18, "P": 15, "T": 12, "G": 9, "M": 6, "k": 3, "": 0, "m": -3}
 _NANO_DIGITS: Final = 9
 _MOST_DIGITS: Final = 100
-"""An API server takes quantities of any length. More digits than this before or after the point
-change neither the low 64 bits nor the rounding."""
+"""Maximum number of digits that are kept before and after the decimal point.
+
+An API server accepts longer quantities, but further digits change neither the low 64 bits nor the
+rounding.
+"""
 _MAX_INT64: Final = 2**63 - 1
 _MIN_INT64: Final = -(2**63)
 _SMALL_DIGITS: Final = 18
-"""Any number with this many decimal digits fits into 64 bits."""
+"""Number of decimal digits that always fit into 64 bits."""
 _BINARY_DIGITS: Final = 14
-"""The same before a binary suffix, minus about three for each factor of 1024."""
+"""Number of digits before a binary suffix that always fit into 64 bits.
+
+Subtract about three for each factor of 1024 in the suffix.
+"""
 _SHORT: Final = 7
-"""Exact amounts up to this length are easy to read: "99999Mi"."""
+"""Maximum length of an amount that is shown without rounding, such as "99999Mi"."""
 
 
 class QuantityError(ValueError):
-    """A text that is not a Kubernetes quantity."""
+    """Error for a string that is not a Kubernetes quantity."""
 
 
 def _parse(quantity: Quantity) -> tuple[bool, str, str, str]:
-    """(negative, digits before the point, digits after it, suffix). Raises QuantityError."""
+    """Split a quantity into (is negative, integer digits, fraction digits, suffix).
+
+    Raises QuantityError.
+    """
     text = quantity.strip() if isinstance(quantity, str) else repr(quantity)
     if re.search(_SYNTAX, text) is None:
         raise QuantityError(f"{text[:60]!r} is not a quantity")
@@ -58,7 +67,7 @@ def _parse(quantity: Quantity) -> tuple[bool, str, str, str]:
 
 @lru_cache(maxsize=65536)
 def is_quantity(value: Quantity) -> bool:
-    """Whether the text is a Kubernetes quantity."""
+    """Return whether the text is a Kubernetes quantity."""
     try:
         _parse(value)
     except QuantityError:
@@ -68,7 +77,7 @@ def is_quantity(value: Quantity) -> bool:
 
 @lru_cache(maxsize=65536)
 def nano(quantity: Quantity) -> int:
-    """The quantity in units of 10^-9, rounded away from zero.
+    """Return the quantity in units of 10^-9, rounded away from zero.
 
     Raises QuantityError if the text is not a quantity.
     """
@@ -90,7 +99,10 @@ def nano(quantity: Quantity) -> int:
 
 
 def _shortened(integer: str, fraction: str, exponent: int) -> tuple[str, str]:
-    """The digits before and after the point, without the exponent and at most _MOST_DIGITS + 1."""
+    """Apply the exponent, and return the digits before and after the decimal point.
+
+    Each part is cut to at most _MOST_DIGITS + 1 digits.
+    """
     digits = (integer + fraction).lstrip("0")
     point = len(digits) - len(fraction) + exponent
     if point > 0:
@@ -110,7 +122,7 @@ def _shortened(integer: str, fraction: str, exponent: int) -> tuple[str, str]:
 
 @lru_cache(maxsize=65536)
 def canonical(quantity: Quantity) -> str:
-    """The text that an API server stores for a request: "3000m" becomes "3", "1024Mi" "1Gi".
+    """Return a quantity as an API server stores it: "3000m" as "3", "1024Mi" as "1Gi".
 
     Upstream: Quantity.CanonicalizeBytes.
     Differences: upstream keeps some texts with three decimals or an exponent as they are.
@@ -119,12 +131,15 @@ def canonical(quantity: Quantity) -> str:
 
 
 def suffix_of(quantity: Quantity) -> str:
-    """The suffix that a quantity is written with, such as "Mi", "m" or "e3"."""
+    """Return the suffix that a quantity is written with, such as "Mi", "m" or "e3"."""
     return _parse(quantity)[3]
 
 
 def stored(value: int, suffix: str) -> str:
-    """An amount in thousandths as an API server stores it if it was written with this suffix."""
+    """Format an amount, given in thousandths, as an API server stores it.
+
+    The original `suffix` decides between binary, decimal and exponent notation.
+    """
     if suffix in _BINARY and abs(value) >= 1024 * 1000 and value % 1000 == 0:
         return _exact_bytes(value // 1000)
     for name, exponent in _STORED_UNITS.items():
@@ -141,22 +156,22 @@ def _away_from_zero(value: int, unit: int) -> int:
 
 @lru_cache(maxsize=65536)
 def milli(quantity: Quantity) -> int:
-    """The quantity in thousandths, rounded away from zero: "100m" is 100, "2" is 2000."""
+    """Return the quantity in thousandths, rounded away from zero: "100m" is 100."""
     return _away_from_zero(nano(quantity), 10**6)
 
 
 @lru_cache(maxsize=65536)
 def whole(quantity: Quantity) -> int:
-    """The quantity in whole units, rounded away from zero: "1500m" is 2, "1Ki" is 1024."""
+    """Return the quantity in whole units, rounded away from zero: "1500m" is 2."""
     return _away_from_zero(nano(quantity), 10**9)
 
 
 @lru_cache(maxsize=65536)
 def amount(resource: str, quantity: Quantity) -> int:
-    """The quantity as the scheduler counts it: cpu in milli, everything else in whole units.
+    """Return the quantity as the scheduler counts it: cpu in millicores, others in whole units.
 
-    Beyond 64 bits this is what upstream's arithmetic returns: 0 for a quantity that upstream
-    stores as a 64-bit number with a power of ten, otherwise the low 64 bits.
+    If the value overflows 64 bits, the result matches upstream's. That is 0 for a quantity that
+    upstream stores as a 64-bit number with a power of ten, and otherwise the low 64 bits.
     """
     value = milli(quantity) if resource == CPU else whole(quantity)
     if _MIN_INT64 <= value <= _MAX_INT64:
@@ -175,7 +190,7 @@ def _stored_as_int64(quantity: Quantity) -> bool:
 
 
 def wrapped(value: int) -> int:
-    """The low 64 bits of a number, signed."""
+    """Wrap a number around to a signed 64-bit integer, as an overflow in Go does."""
     return (value - _MIN_INT64) % 2**64 + _MIN_INT64
 
 
@@ -184,19 +199,19 @@ def _in_bytes(resource: str) -> bool:
 
 
 def unit(resource: str) -> str:
-    """The unit of `amount`: "milli", "bytes", or "" for a plain number."""
+    """Return the unit in which a resource is counted: "milli", "bytes", or "" for none."""
     if resource == CPU:
         return "milli"
     return "bytes" if _in_bytes(resource) else ""
 
 
 def show(resource: str, value: int) -> str:
-    """An amount as text: 1500 cpu is "1500m", 2147483648 memory is "2Gi"."""
+    """Format an amount for display: 1500 cpu as "1500m", 2147483648 memory as "2Gi"."""
     return show_bytes(value) if _in_bytes(resource) else exact(resource, value)
 
 
 def exact(resource: str, value: int) -> str:
-    """An amount as text for a manifest: like `show`, but never rounded."""
+    """Format an amount without rounding, for use in a manifest."""
     if _in_bytes(resource):
         return _exact_bytes(value)
     if resource == CPU:
@@ -205,7 +220,7 @@ def exact(resource: str, value: int) -> str:
 
 
 def round_down(resource: str, value: int) -> int:
-    """The largest amount up to this one that is easy to write: whole Mi, or whole huge pages."""
+    """Round an amount of bytes down to whole Mi or whole huge pages, if it is at least one."""
     unit = 1 << 20 if _in_bytes(resource) else 1
     page = resource.removeprefix("hugepages-")
     if page != resource and is_quantity(page):
@@ -214,7 +229,7 @@ def round_down(resource: str, value: int) -> int:
 
 
 def show_each(resource: str, *values: int) -> list[str]:
-    """Several amounts as text, exact if rounding would make different amounts look equal."""
+    """Format several amounts, without rounding if that would make different ones look equal."""
     shown = [show(resource, value) for value in values]
     if len(set(shown)) < len(set(values)):
         return [exact(resource, value) for value in values]
@@ -222,14 +237,14 @@ def show_each(resource: str, *values: int) -> list[str]:
 
 
 def show_miss(resource: str, missing: int, of: int) -> str:
-    """A missing amount as text, in bytes if it is less than one percent of `of`."""
+    """Format a missing amount. Use plain bytes if it is less than one percent of `of`."""
     if _in_bytes(resource) and missing * 100 < of:
         return f"{missing} bytes"
     return show(resource, missing)
 
 
 def show_bytes(value: int) -> str:
-    """Bytes with a binary suffix: exact if that is short, otherwise with one decimal."""
+    """Format bytes with a binary suffix, rounded to one decimal if the exact text is long."""
     text = _exact_bytes(value)
     if len(text) <= _SHORT or abs(value) < 1 << 20:
         return text

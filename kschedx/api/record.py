@@ -1,4 +1,4 @@
-"""Record: the base of all values that kschedx makes."""
+"""Record, the base class of kschedx's own immutable values."""
 
 from typing import dataclass_transform
 
@@ -9,12 +9,12 @@ from msgspec.structs import replace as replace
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 class _RecordType(msgspec.StructMeta):
-    """Tells type checkers that records are frozen."""
+    """Metaclass that tells type checkers that records are frozen."""
 
 
 class Record(msgspec.Struct, metaclass=_RecordType, frozen=True):
     """An immutable value with named fields.
 
-    Like a frozen dataclass, but its class is made 40 times as fast: a command has hundreds of them.
-    Say `dict=True` if it has cached properties.
+    It works like a frozen dataclass, but its class is created 40 times as fast. That matters
+    because a command loads hundreds of them. Pass `dict=True` if the class has cached properties.
     """

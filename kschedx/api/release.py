@@ -16,41 +16,43 @@ OLDEST: Final = 30
 NEWEST: Final = 38
 DEFAULT: Final = 35
 _OLDEST_NEAR: Final = 18
-"""The oldest version for which 1.30 is near enough."""
+"""Oldest minor version that is accepted. Versions before 1.30 are treated as 1.30."""
 _VERSION: Final = re.compile(r"v?1\.([0-9]{1,9})(?:\.([0-9]{1,9}))?")
 
 
 class Release(Record):
-    """Kubernetes 1.<minor>.<patch>, with the feature gates that differ from their defaults."""
+    """A Kubernetes version, with the feature gates that differ from their defaults."""
 
     minor: int = DEFAULT
     patch: int | None = None
-    """None: the newest patch release."""
+    """Patch version. None means the newest patch release."""
     overrides: Mapping[str, bool] = field(default_factory=dict)
     instead_of: str = ""
-    """The requested version, if it is unknown and this is the nearest one."""
+    """The unsupported version that was requested and that this release replaces, if any."""
 
     def enabled(self, gate: str) -> bool:
-        """Whether a feature gate is on. Raises KeyError for a gate that affects nothing here."""
+        """Return whether a feature gate is on.
+
+        Raises KeyError if the gate does not affect scheduling.
+        """
         return self.overrides.get(gate, self.minor >= ON_FROM[gate])
 
     def since(self, minor: int, patch: int = 0) -> bool:
-        """Whether this is 1.<minor>.<patch> or newer."""
+        """Return whether this release is 1.<minor>.<patch> or newer."""
         own = math.inf if self.patch is None else self.patch
         return (self.minor, own) >= (minor, patch)
 
     @property
     def version(self) -> str:
-        """ "1.35.4", or "1.35" without a patch release."""
+        """The version as text: "1.35.4", or "1.35" if no patch version is set."""
         return f"1.{self.minor}" if self.patch is None else f"1.{self.minor}.{self.patch}"
 
 
 def parse_release(version: str, gates: Mapping[str, bool] | None = None) -> Release:
-    """A version such as "1.35" or "v1.35.4-gke.1" as a release.
+    """Parse a version such as "1.35" or "v1.35.4-gke.1".
 
-    For 1.18 to 1.29, and for versions that are too new, this is the nearest known one.
-
-    Raises KschedxError for other versions, and for a feature gate that the release does not accept.
+    Versions 1.18 to 1.29, and versions that are too new, give the nearest supported release. Raises
+    KschedxError for older versions, and for a feature gate that the release does not accept.
     """
     match = _VERSION.match(version.strip())
     wanted = int(match.group(1)) if match else -1
@@ -72,7 +74,7 @@ def parse_release(version: str, gates: Mapping[str, bool] | None = None) -> Rele
 
 
 def _refuse_impossible(gate: str, minor: int, *, on: bool) -> None:
-    """Raises UsageError for a setting that the release does not accept, or that is not replayed."""
+    """Raise UsageError for a gate setting that the release rejects or kschedx does not model."""
     setting = f"{gate}={str(on).lower()}"
     history = HISTORIES.get(gate)
     if history is None:

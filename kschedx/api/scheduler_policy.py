@@ -75,7 +75,7 @@ class ManagedResource(msgspec.Struct, frozen=True, rename=_lower):
 
 
 class ExtenderConfig(msgspec.Struct, frozen=True, rename=_lower):
-    """Upstream reads the names of its fields in any case."""
+    """A scheduler extender in a Policy file. Its field names are case-insensitive."""
 
     url_prefix: str = ""
     filter_verb: str = ""
@@ -88,16 +88,16 @@ class ExtenderConfig(msgspec.Struct, frozen=True, rename=_lower):
 
 class Policy(Struct, frozen=True):
     predicates: tuple[PredicatePolicy, ...] | None = None
-    """None for the default ones."""
+    """Predicates to run. None means the default predicates."""
     priorities: tuple[PriorityPolicy, ...] | None = None
-    """None for the default ones."""
+    """Priority functions to run. None means the default priorities."""
     extenders: tuple[ExtenderConfig, ...] = ()
     hard_pod_affinity_symmetric_weight: Int64 = 0
     always_check_all_predicates: bool = False
 
 
 def read_policy(value: Mapping[str, Any], source: str) -> Policy:
-    """A parsed Policy file as a typed value; `source` is the file's name, for errors.
+    """Decode the content of a Policy file. `source` is the file name for error messages.
 
     Raises KschedxError for values of the wrong type.
     """
@@ -110,7 +110,7 @@ def read_policy(value: Mapping[str, Any], source: str) -> Policy:
 
 
 def unusable_policy(source: str, problem: str, hint: str = "") -> KschedxError:
-    """The error for a policy with which the real scheduler would not start."""
+    """Return the error for a policy that kube-scheduler rejects at start-up."""
     return KschedxError(
         "scheduler-config-unreadable",
         f"{source}: {problem}",

@@ -7,7 +7,7 @@ from kschedx.api.numbers import Int32
 from kschedx.api.pod import ResourceList, Toleration
 
 PREEMPT_NEVER = "Never"
-"""The preemptionPolicy of pods that evict no others."""
+"""The preemptionPolicy of pods that never preempt other pods."""
 SYSTEM_PRIORITIES = {"system-node-critical": 2000001000, "system-cluster-critical": 2000000000}
 
 

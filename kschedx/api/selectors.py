@@ -41,7 +41,7 @@ class NodeSelector(Struct, frozen=True):
     node_selector_terms: tuple[NodeSelectorTerm, ...] = ()
 
     def widened(self, key: str, value: str) -> NodeSelector:
-        """The selector with this value added to every "key in (...)"."""
+        """Return a copy with `value` added to every "key in (...)" requirement for `key`."""
         terms = tuple(
             replace(
                 term,
@@ -56,7 +56,7 @@ class NodeSelector(Struct, frozen=True):
 
 
 def takes(requirement: NodeSelectorRequirement, key: str, value: str) -> bool:
-    """Whether this value can be added to a "key in (...)"."""
+    """Return whether the requirement is "key in (...)" and does not list `value` yet."""
     return requirement.key == key and requirement.operator == IN and value not in requirement.values
 
 
@@ -66,7 +66,7 @@ class PreferredSchedulingTerm(Struct, frozen=True):
 
 
 class SelectorError(ValueError):
-    """A selector that the API machinery rejects, with its own message (since 1.35)."""
+    """Error for an invalid selector, with the message that Kubernetes 1.35 gives."""
 
 
 _NEEDS_VALUES: Final = "for 'in', 'notin' operators, values set can't be empty"
@@ -76,7 +76,7 @@ _NEEDS_INTEGER: Final = "for 'Gt', 'Lt' operators, the value must be an integer"
 
 
 def _complaints(key: str, operator: str, values: tuple[str, ...]) -> list[str]:
-    """The errors that labels.NewRequirement returns, in the same order."""
+    """Return the errors that labels.NewRequirement reports, in the same order."""
     if operator not in _OPERATORS:
         return [_unsupported(operator, _OPERATORS)]
     complaints = []
@@ -108,12 +108,12 @@ def _unsupported(operator: str, supported: tuple[str, ...]) -> str:
 
 
 class Requirement:
-    """One parsed requirement on labels: key, operator, values."""
+    """A parsed label requirement: a key, an operator and values."""
 
     __slots__ = ("bound", "key", "operator", "values")
 
     def __init__(self, key: str, operator: str, values: tuple[str, ...]) -> None:
-        """Like labels.NewRequirement. Raises SelectorError."""
+        """Validate the requirement like labels.NewRequirement. Raises SelectorError."""
         complaints = _complaints(key, operator, values)
         if complaints:
             raise SelectorError(joined(complaints))
@@ -168,7 +168,7 @@ class Selector:
         return True
 
     def also(self, other: Selector) -> Selector:
-        """A selector that requires both. Upstream: Selector.Add."""
+        """Return a selector that requires both this one and `other`. Upstream: Selector.Add."""
         if self.requirements is None or other.requirements is None:
             return NOTHING
         both = Selector({}, self.requirements + other.requirements)
@@ -176,7 +176,7 @@ class Selector:
         return both
 
     def __str__(self) -> str:
-        """The selector as for kubectl -l, or "nothing" or "everything"."""
+        """Format the selector as for kubectl -l, or as "nothing" or "everything"."""
         if self._text is None:
             self._text = self._words()
         return self._text
@@ -189,7 +189,7 @@ class Selector:
 
     @property
     def empty(self) -> bool:
-        """Matches every object."""
+        """Whether the selector has no requirements, and so matches every object."""
         return self.requirements == () and not self.exact
 
 
@@ -198,9 +198,9 @@ EVERYTHING: Final = Selector({}, ())
 
 
 def parse(selector: LabelSelector | None) -> Selector:
-    """metav1.LabelSelectorAsSelector: None matches nothing, an empty selector everything.
+    """Parse a label selector. None matches nothing, and an empty selector matches everything.
 
-    Raises SelectorError if the API machinery rejects the selector.
+    Raises SelectorError if the selector is invalid. Upstream: metav1.LabelSelectorAsSelector.
     """
     if selector is None:
         return NOTHING
@@ -221,7 +221,10 @@ def _expression(expression: LabelSelectorRequirement) -> Requirement:
 
 
 def from_labels(labels: Mapping[str, str]) -> Selector:
-    """labels.SelectorFromSet: every pair must match; nothing is validated."""
+    """Return a selector that requires all these labels, without validating them.
+
+    Upstream: labels.SelectorFromSet.
+    """
     return Selector(labels, ())
 
 
@@ -235,7 +238,7 @@ class NodeTerm:
         self.labels: tuple[Requirement, ...] = ()
         self.valid = bool(term.match_expressions or term.match_fields)
         self.fields: tuple[tuple[str, bool, str], ...] = ()
-        """(field, must be equal, value)"""
+        """The term's matchFields, each as (field, whether it must equal the value, value)."""
         try:
             self.labels = tuple(
                 Requirement(e.key, e.operator, e.values) for e in term.match_expressions
@@ -245,7 +248,7 @@ class NodeTerm:
             self.valid = False
 
     def matches(self, name: str, labels: Mapping[str, str]) -> bool:
-        """Whether a node of this name with these labels satisfies the whole term."""
+        """Return whether a node with this name and these labels satisfies the term."""
         return (
             self.valid
             and all(r.matches(labels) for r in self.labels)
@@ -265,7 +268,7 @@ def _field(requirement: NodeSelectorRequirement) -> tuple[str, bool, str]:
 
 
 def term_complaints(term: NodeSelectorTerm) -> Iterator[str]:
-    """All errors in a term, each with its path."""
+    """Yield all validation errors of a node selector term, each with its field path."""
     for index, each in enumerate(term.match_expressions):
         for complaint in _complaints(each.key, each.operator, each.values):
             yield f"matchExpressions[{index}].{complaint}"
@@ -277,12 +280,12 @@ def term_complaints(term: NodeSelectorTerm) -> Iterator[str]:
 
 
 def node_terms(selector: NodeSelector) -> tuple[NodeTerm, ...]:
-    """The parsed terms in order. A node has to satisfy one of them."""
+    """Parse the terms of a node selector. A node has to satisfy one of them."""
     return tuple(NodeTerm(term) for term in selector.node_selector_terms)
 
 
 def any_term(terms: tuple[NodeTerm, ...], name: str, labels: Mapping[str, str]) -> bool:
-    """Whether a node satisfies one of the terms; without terms, no node does."""
+    """Return whether a node satisfies one of the terms. Without terms, no node does."""
     return any(term.matches(name, labels) for term in terms)
 
 
@@ -298,7 +301,7 @@ _PART: Final = re.compile(
 
 
 def parse_selector_text(text: str) -> Selector:
-    """A selector as for kubectl -l: "app=web,tier in (a, b),!legacy". Raises UsageError.
+    """Parse a selector as for kubectl -l: "app=web,tier in (a, b),!legacy". Raises UsageError.
 
     Upstream: labels.Parse. Differences: Gt and Lt are not supported.
     """
@@ -340,7 +343,7 @@ def _refused(text: str, why: str) -> UsageError:
 
 
 def show_requirement(requirement: NodeSelectorRequirement | LabelSelectorRequirement) -> str:
-    """A requirement as text: "disk in (ssd)", "gen > 3", "pool exists"."""
+    """Format a requirement as text, such as "disk in (ssd)", "gen > 3" or "pool exists"."""
     key, operator = requirement.key, requirement.operator
     values = ", ".join(value or '""' for value in requirement.values)
     words = {
@@ -355,5 +358,5 @@ def show_requirement(requirement: NodeSelectorRequirement | LabelSelectorRequire
 
 
 def show_node_term(term: NodeSelectorTerm) -> str:
-    """All requirements of a node selector term, joined by "and"."""
+    """Format the requirements of a node selector term, joined by "and"."""
     return " and ".join(show_requirement(r) for r in (*term.match_expressions, *term.match_fields))

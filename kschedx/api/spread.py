@@ -1,4 +1,4 @@
-"""Spread: how work in independent parts is shared between processors."""
+"""Splitting work into independent parts that can run in parallel."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final, Protocol, TypeVar
 from kschedx.api.words import OnProgress
 
 PARTS: Final = 4
-"""Whatever the number of processors, so that an answer does not depend on it."""
+"""Number of parts. It is fixed, so that results do not depend on the number of processors."""
 
 Item = TypeVar("Item")
 Part = TypeVar("Part")
@@ -17,7 +17,7 @@ Work = Callable[[Part, OnProgress], Result]
 
 
 class Spread(Protocol):
-    """Does the work for each part; the results have the order of the parts."""
+    """A function that runs `work` on each part and returns the results in the same order."""
 
     def __call__(
         self, work: Work[Part, Result], parts: Sequence[Part], on_progress: OnProgress
@@ -25,7 +25,7 @@ class Spread(Protocol):
 
 
 def in_parts(items: Sequence[Item], worth: int) -> list[Sequence[Item]]:
-    """The items in PARTS of equal size; fewer than `worth` stay together."""
+    """Split the items evenly into PARTS parts, or keep them in one part if there are few."""
     count = PARTS if len(items) >= worth else 1
     return [items[part::count] for part in range(count)]
 
@@ -33,5 +33,5 @@ def in_parts(items: Sequence[Item], worth: int) -> list[Sequence[Item]]:
 def one_by_one(
     work: Work[Part, Result], parts: Sequence[Part], on_progress: OnProgress
 ) -> list[Result]:
-    """On this processor alone."""
+    """Run `work` on each part, one after the other, in the current process."""
     return [work(part, on_progress) for part in parts]

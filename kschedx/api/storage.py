@@ -14,7 +14,7 @@ from kschedx.api.selectors import NodeSelector
 WAIT_FOR_FIRST_CONSUMER = "WaitForFirstConsumer"
 IMMEDIATE = "Immediate"
 BETA_CLASS = "volume.beta.kubernetes.io/storage-class"
-"""Annotation of claims and volumes that overrides the field."""
+"""Annotation on claims and volumes that overrides spec.storageClassName."""
 _DEFAULT_CLASS: Final = (
     "storageclass.kubernetes.io/is-default-class",
     "storageclass.beta.kubernetes.io/is-default-class",
@@ -53,7 +53,7 @@ class PersistentVolumeClaim(Object, frozen=True, kw_only=True):
 
     @property
     def takes_default(self) -> bool:
-        """The claim gets the default StorageClass as soon as there is one."""
+        """Whether the claim sets no StorageClass, and so gets the default one."""
         return BETA_CLASS not in self.metadata.annotations and self.spec.storage_class_name is None
 
 
@@ -79,7 +79,7 @@ class PersistentCSI(Struct, frozen=True):
 
 
 class PersistentDisk(Struct, frozen=True):
-    """The old in-tree volume sources. Each of them uses some of these fields."""
+    """A legacy in-tree volume source. Each volume type uses only some of the fields."""
 
     pd_name: str = ""
     volume_id: str = msgspec.field(name="volumeID", default="")
@@ -141,7 +141,7 @@ class StorageClass(Object, frozen=True, kw_only=True):
 
     @property
     def is_default(self) -> bool:
-        """Whether claims without a class get this one."""
+        """Whether this StorageClass is marked as the default."""
         annotations = self.metadata.annotations
         return any(annotations.get(key) == "true" for key in _DEFAULT_CLASS)
 
@@ -151,7 +151,7 @@ class VolumeNodeResources(Struct, frozen=True):
 
 
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
-"""The annotation of a claim that names the node for which its volume is provisioned."""
+"""Annotation on a claim that names the node for which its volume is provisioned."""
 
 
 class CSINodeDriver(Struct, frozen=True):

@@ -14,14 +14,14 @@ from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate, ResourceList
 
 VOLCANO: Final = "volcano"
-"""The schedulerName that calls for it."""
+"""The schedulerName that selects Volcano."""
 GROUP_ANNOTATION: Final = "scheduling.k8s.io/group-name"
-"""Names the PodGroup of a pod."""
+"""Annotation that names the PodGroup of a pod."""
 TASK_ANNOTATION: Final = "volcano.sh/task-spec"
-"""An annotation or a label: the pod's role in its job."""
+"""Annotation or label that names the task of a pod in its Volcano job."""
 DEFAULT_QUEUE: Final = "default"
 CONFIG_MAP: Final = "volcano-scheduler-configmap"
-"""The ConfigMap with the scheduler's settings."""
+"""Name of the ConfigMap that holds the Volcano scheduler's settings."""
 ACTIONS: Final = (
     "enqueue",
     "allocate",
@@ -45,7 +45,7 @@ PLUGINS: Final = (
     "capacity",
     "sla",
 )
-"""Those that are replayed."""
+"""Names of the Volcano plugins that kschedx models."""
 
 
 class NetworkTopology(Struct, frozen=True):
@@ -69,7 +69,7 @@ class PodGroupSpec(Struct, frozen=True):
     queue: str = ""
     priority_class_name: str = ""
     min_resources: ResourceList | None = None
-    """None and no resources at all differ: only the former skips the queue's checks."""
+    """Minimum resources of the group. None skips the queue's checks; an empty map does not."""
     network_topology: NetworkTopology | None = None
     sub_group_policy: tuple[SubGroupPolicy, ...] = ()
 
@@ -91,7 +91,7 @@ class PodGroupStatus(Struct, frozen=True):
 
 
 class PodGroup(Object, frozen=True, kw_only=True):
-    """A gang: the scheduler calls it a job."""
+    """A group of pods that Volcano schedules together (a gang). Its scheduler calls it a job."""
 
     spec: PodGroupSpec = PodGroupSpec()
     status: PodGroupStatus = PodGroupStatus()
@@ -117,7 +117,7 @@ class QueueStatus(Struct, frozen=True):
 
 
 class Queue(Object, frozen=True, kw_only=True):
-    """A share of the cluster; PodGroups wait in it."""
+    """A Volcano queue, which holds PodGroups and has a share of the cluster's resources."""
 
     spec: QueueSpec = QueueSpec()
     status: QueueStatus = QueueStatus()

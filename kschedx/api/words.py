@@ -1,4 +1,4 @@
-"""Words for names and numbers in sentences."""
+"""Helpers that format names and numbers, and that escape untrusted text for output."""
 
 from __future__ import annotations
 
@@ -8,31 +8,35 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 Paragraph = tuple[str, str]
-"""A heading and its text. Paragraphs in a row may share a heading; an empty one continues."""
+"""A heading and its text. An empty or repeated heading continues the previous paragraph."""
 
 OnProgress = Callable[[str, int, int], None]
-"""Called from any thread with (what is counted, how many are done, how many there are or 0)."""
+"""Progress callback that takes (name of the items, number done, total or 0 if unknown).
+
+It may be called from any thread.
+"""
 
 
 def no_progress(what: str, done: int, total: int) -> None:
-    """For callers that show none."""
+    """Ignore a progress update. This is the callback for callers that show no progress."""
 
 
 MOST_NAMED: Final = 3
-"""Up to so many names are listed before the rest is counted."""
+"""Number of names that a long list shows before it says "and N more"."""
 
 CI_COMMAND: Final = re.compile(
     r":(?=:(error|warning|notice|debug|group|endgroup|echo|[a-z]+-[a-z-]+)\b)|#(?=#\w*\[)",
     re.IGNORECASE,
 )
-"""How commands begin that CI servers take from a log, also in the middle of a line.
+"""Pattern for the start of a command that CI servers read from logs, even in mid-line.
 
-::error:: and ##[error] on GitHub, ##vso[task.setvariable] on Azure, ##teamcity[...].
+Examples are ::error:: and ##[error] on GitHub, ##vso[task.setvariable] on Azure, and
+##teamcity[...].
 """
 
 
 def listed(names: Sequence[str], last: str = "and") -> str:
-    """ "a, b and c"; of more names "a, b, c and 4 more"."""
+    """Join names as "a, b and c", or as "a, b, c and 4 more" if there are many."""
     shown = list(names if len(names) == MOST_NAMED + 1 else names[:MOST_NAMED])
     more = len(names) - len(shown)
     if more:
@@ -43,12 +47,12 @@ def listed(names: Sequence[str], last: str = "and") -> str:
 
 
 def counted(count: int, noun: str) -> str:
-    """ "1 node", "3 nodes"."""
+    """Format a count with its noun, such as "1 node" or "3 nodes"."""
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
 def printable(text: str) -> str:
-    r"""Text from a cluster or a file name that cannot steer a terminal, forge a line or reorder it.
+    r"""Escape untrusted text so that it cannot control a terminal, or forge or reorder a line.
 
     Such characters become visible: "\x1b", "\n", "\u202e". A CI server finds no command in it.
     """
@@ -64,12 +68,12 @@ def _visible(character: str) -> str:
 
 
 def has_hidden_characters(text: str) -> bool:
-    """Whether JSON or YAML holds characters that can steer a terminal or reorder a line."""
+    """Return whether the text has non-printable characters other than newlines."""
     return not text.replace("\n", "").isprintable()
 
 
 def visible_json(text: str) -> str:
-    """JSON with the same meaning, but without hidden characters and commands for CI servers."""
+    """Escape non-printable characters and CI commands in JSON, without changing its value."""
     if has_hidden_characters(text):
         text = "".join(json.dumps(c)[1:-1] if has_hidden_characters(c) else c for c in text)
     return CI_COMMAND.sub(lambda start: f"\\u{ord(start[0]):04x}", text)

@@ -1,1 +1,1 @@
-"""Views of a cluster, and the rules of Kubernetes that no scheduler owns."""
+"""Views of a cluster, and Kubernetes rules that are independent of any scheduler."""

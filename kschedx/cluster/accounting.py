@@ -1,4 +1,4 @@
-"""How much of each resource a pod takes: which step, sidecar or field decides.
+"""Computation of a pod's effective requests and limits from its containers and status.
 
 Upstream: component-helpers resource/helpers.go (v0.34.4 to v0.38.0-rc.0), PodRequests;
 pkg/scheduler/framework/types.go CalculateResource, pkg/scheduler/util/pod_resources.go.
@@ -28,7 +28,7 @@ from kschedx.api.record import Record, field
 from kschedx.api.release import Release
 
 Amounts = Mapping[str, int]
-"""Resource name to amount: cpu in milli, everything else in whole units."""
+"""Amounts by resource name, with cpu in millicores and everything else in whole units."""
 
 DEFAULT_MILLI_CPU: Final = 100
 DEFAULT_MEMORY: Final = 200 * 1024 * 1024
@@ -38,33 +38,44 @@ _QUOTA: Final = "requests."
 
 
 class Accounting(Record):
-    """What differs between versions in counting a pod's resources."""
+    """The version-dependent rules for counting a pod's resources."""
 
     pod_level: bool = True
-    """PodLevelResources: spec.resources overrides the containers' sum."""
+    """Whether spec.resources overrides the sum of the containers (PodLevelResources)."""
     resize_status: bool = True
-    """InPlacePodVerticalScaling: pods on nodes count what is allocated and actuated too."""
+    """Whether the resources in container statuses count too (InPlacePodVerticalScaling)."""
     pod_level_resize_status: bool = False
-    """InPlacePodLevelResourcesVerticalScaling: the same for spec.resources."""
+    """Whether the pod-level resources in the pod's status count too.
+
+    The feature gate is InPlacePodLevelResourcesVerticalScaling.
+    """
     resize_by_pod_sums: bool = False
-    """1.37: the largest of the three pod-wide sums, instead of the sum of each largest."""
+    """Whether spec, allocated and actuated requests are compared per pod (since 1.37).
+
+    Older versions take the largest of the three for each container, and add these up.
+    """
     status_includes_overhead: bool = False
-    """1.38: overhead is subtracted from the pod's own status, so that it does not count twice."""
+    """Whether the pod's status includes its overhead, which must not count twice (since 1.38)."""
     allocated_counts_alone: bool = False
-    """1.38: the pod's status.allocatedResources counts even without status.resources."""
+    """Whether status.allocatedResources counts even without status.resources (since 1.38)."""
     stand_ins_always: bool = False
-    """1.38: containers get stand-ins for all that spec.resources does not request."""
+    """Whether pod-level requests leave the scoring defaults of containers in place (since 1.38).
+
+    Containers then get a default for every resource that spec.resources does not request.
+    """
     nonzero_counts_sidecars: bool = True
-    """1.32 on: the non-zero stand-ins of existing pods sum sidecars and honour pod-level."""
+    """Whether scoring counts sidecars and pod-level requests of existing pods (since 1.32)."""
     ports_of_sidecars: bool = True
-    """1.33 on: the host ports of sidecars count."""
+    """Whether the host ports of sidecars count (since 1.33)."""
     plain: bool = False
-    """1.11: sidecars, overhead and spec.resources are unknown; pods on nodes count without init
-    containers."""
+    """Whether to count as 1.11 does, without sidecars, overhead and spec.resources.
+
+    The init containers of pods that are already on a node do not count either.
+    """
 
     @classmethod
     def of(cls, release: Release) -> Accounting:
-        """How this release counts."""
+        """Return the accounting rules of this release."""
         return cls(
             pod_level=release.enabled("PodLevelResources"),
             resize_status=release.enabled("InPlacePodVerticalScaling"),
@@ -80,7 +91,7 @@ class Accounting(Record):
 
 @lru_cache(maxsize=4096)
 def is_extended(resource: str) -> bool:
-    """A resource outside Kubernetes' own names, such as "nvidia.com/gpu".
+    """Return whether this is an extended resource, such as "nvidia.com/gpu".
 
     Upstream: pkg/apis/core/v1/helper IsExtendedResourceName.
     """
@@ -94,7 +105,7 @@ def is_extended(resource: str) -> bool:
 
 @lru_cache(maxsize=4096)
 def is_scalar(resource: str) -> bool:
-    """A counted resource besides cpu, memory and ephemeral storage.
+    """Return whether this is a scalar resource, such as huge pages or an extended resource.
 
     Upstream: pkg/scheduler/util IsScalarResourceName.
     """
@@ -107,7 +118,7 @@ def is_scalar(resource: str) -> bool:
 
 @lru_cache(maxsize=4096)
 def counts(resource: str) -> bool:
-    """Whether the scheduler keeps track of a resource of this name at all.
+    """Return whether the scheduler tracks this resource.
 
     Upstream: framework Resource.Add.
     """
@@ -115,16 +126,19 @@ def counts(resource: str) -> bool:
 
 
 def supported_at_pod_level(resource: str) -> bool:
-    """Upstream: IsSupportedPodLevelResource."""
+    """Return whether spec.resources may set this resource.
+
+    Upstream: IsSupportedPodLevelResource.
+    """
     return resource in (CPU, MEMORY) or resource.startswith(_HUGEPAGES)
 
 
 _BEYOND: Final = 2**63
-"""The first number that 64 bits with a sign do not hold."""
+"""Smallest positive number that overflows a signed 64-bit integer."""
 
 
 def thousandths(amounts: ResourceList) -> dict[str, int]:
-    """Each quantity in thousandths."""
+    """Convert each quantity to thousandths."""
     return {name: milli(quantity) for name, quantity in amounts.items()}
 
 
@@ -142,10 +156,11 @@ def _raise(total: dict[str, int], other: Amounts) -> None:
 def in_units(
     thousandths: Amounts, written: Callable[[str], Iterable[Quantity]] = lambda _: ()
 ) -> dict[str, int]:
-    """Sums in thousandths as the scheduler keeps them: cpu in milli, the rest rounded up.
+    """Convert sums from thousandths to the scheduler's units, dropping untracked resources.
 
-    `written` gives the quantities that a resource's sum is made of: beyond 64 bits a single one
-    reads as its spelling has it, and a sum wraps round.
+    cpu stays in millicores, and the others are rounded up to whole units. `written` returns the
+    quantities that make up a resource's sum. They matter only if it overflows 64 bits: a sum wraps
+    around, and the result for a single quantity depends on its notation.
     """
     units = {
         name: value if name == CPU else -(-value // 1000)
@@ -161,18 +176,18 @@ def in_units(
 
 
 def resize_infeasible(pod: Pod) -> bool:
-    """The kubelet has said that the wanted resize can never fit its node."""
+    """Return whether the kubelet reports that the pod's resize can never fit on its node."""
     pending = pod.condition("PodResizePending")
     return pending is not None and pending.reason == "Infeasible"
 
 
 class _Seen(NamedTuple):
-    """A container and what its kubelet says of it."""
+    """A container and the status that the kubelet reports for it."""
 
     container: Container
     status: ContainerStatus | None
     infeasible: bool
-    """The wanted resize can never fit the node."""
+    """Whether the pod's requested resize can never fit on the node."""
 
 
 def _spec(seen: _Seen) -> dict[str, int]:
@@ -180,7 +195,7 @@ def _spec(seen: _Seen) -> dict[str, int]:
 
 
 def _largest(seen: _Seen) -> dict[str, int]:
-    """Until 1.36: the largest of wanted, actuated and allocated, container by container."""
+    """Return the largest of a container's spec, actuated and allocated requests (until 1.36)."""
     status = seen.status
     if status is None or status.resources is None:
         return _spec(seen)
@@ -204,13 +219,13 @@ def _actuated(seen: _Seen) -> dict[str, int]:
 
 
 class _Sum(Record):
-    """How the requests of a pod's containers are added up."""
+    """Settings for adding up the requests of a pod's containers."""
 
     stand_ins: Amounts
     statuses: Mapping[str, ContainerStatus] = field(default_factory=dict)
     infeasible: bool = False
     init_statuses: bool = False
-    """1.37: the status of an init container that runs to its end counts as well."""
+    """Whether the statuses of init containers that are not sidecars count too (since 1.37)."""
 
     def _need(
         self, container: Container, share: Callable[[_Seen], dict[str, int]], *, with_status: bool
@@ -222,7 +237,7 @@ class _Sum(Record):
         return requests
 
     def of(self, pod: Pod, share: Callable[[_Seen], dict[str, int]]) -> dict[str, int]:
-        """What all containers need at the worst moment, in thousandths.
+        """Return the peak total request of the pod's containers, in thousandths.
 
         Upstream: AggregateContainerRequests.
         """
@@ -247,7 +262,7 @@ class _Sum(Record):
 
 
 def _reports_resources(pod: Pod) -> bool:
-    """Whether the kubelet says anything of the pod's resources that differs from the spec."""
+    """Return whether the pod's status may report resources that differ from its spec."""
     status = pod.status
     if status.resources is not None or (status.allocated_resources and pod.spec.resources):
         return True
@@ -263,7 +278,7 @@ def _reports_resources(pod: Pod) -> bool:
 
 
 def _differs(report: ContainerStatus, containers: Iterable[Container]) -> bool:
-    """Whether the kubelet reports requests that differ from the container's spec."""
+    """Return whether the kubelet reports requests that differ from the container's spec."""
     actuated, allocated = report.resources, report.allocated_resources
     if actuated is None and not allocated:
         return False
@@ -281,7 +296,7 @@ def _statuses(pod: Pod) -> Iterable[ContainerStatus]:
 
 
 def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
-    """The larger of what is actuated and what is allocated for the whole pod, in thousandths."""
+    """Return the larger of the pod-level actuated and allocated requests, in thousandths."""
     status = pod.status
     total = thousandths(status.resources.requests) if status.resources is not None else {}
     _raise(total, thousandths(status.allocated_resources))
@@ -292,7 +307,7 @@ def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
 
 
 def _with_statuses(pod: Pod, accounting: Accounting, stand_ins: Amounts) -> dict[str, int]:
-    """The containers of a pod on a node: also what its kubelet has allocated and actuated."""
+    """Sum the container requests of a running pod, including allocated and actuated amounts."""
     status = pod.status
     infeasible = resize_infeasible(pod)
     statuses = {s.name: s for s in _statuses(pod)}
@@ -314,7 +329,7 @@ def _with_statuses(pod: Pod, accounting: Accounting, stand_ins: Amounts) -> dict
 
 
 def _at_pod_level(pod: Pod, accounting: Accounting, *, use_status: bool) -> dict[str, int]:
-    """What spec.resources puts in the place of the containers' sum, in thousandths."""
+    """Return the pod-level requests that replace the sum of the containers, in thousandths."""
     wanted = pod.spec.resources.requests if pod.spec.resources is not None else {}
     if not any(supported_at_pod_level(name) for name in wanted):
         return {}
@@ -339,11 +354,11 @@ def pod_requests(
     stand_ins: Amounts | None = None,
     pod_level: bool | None = None,
 ) -> dict[str, int]:
-    """What the pod takes of each resource, in thousandths. Upstream: PodRequests.
+    """Return the pod's effective requests, in thousandths. Upstream: PodRequests.
 
-    `use_status` counts what the kubelet has allocated and actuated (pods on nodes);
-    `stand_ins` (thousandths) replace missing container requests; `pod_level` overrides the
-    accounting's own choice.
+    `use_status` also counts what the kubelet has allocated and actuated, for pods on nodes.
+    `stand_ins` are defaults, in thousandths, for missing container requests. `pod_level` overrides
+    `accounting.pod_level`.
     """
     use_status = use_status and accounting.resize_status and _reports_resources(pod)
     if use_status:
@@ -358,7 +373,7 @@ def pod_requests(
 
 
 def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
-    """The pod's limits, in thousandths. Upstream: PodLimits."""
+    """Return the pod's limits, in thousandths. Upstream: PodLimits."""
     total = _Sum({}).of(pod, lambda seen: thousandths(seen.container.resources.limits))
     whole_pod = pod.spec.resources
     if accounting.pod_level and whole_pod is not None:
@@ -371,19 +386,23 @@ def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
 
 
 STAND_INS: Final[Amounts] = {CPU: DEFAULT_MILLI_CPU, MEMORY: DEFAULT_MEMORY * 1000}
-"""Thousandths that a container without a request counts for in scoring."""
+"""Default requests, in thousandths, that scoring assumes for a container without them."""
 
 _MOST_SHAPES: Final = 16384
 _by_shape: Final[dict[tuple[object, ...], tuple[Amounts, PodSpec]]] = {}
-"""Sums for pods whose containers request the same. The spec keeps the ids in the key valid."""
+"""Cache of total requests, shared by pods whose containers have equal requests.
+
+Each entry keeps its spec alive, so that the object ids in the key stay valid.
+"""
 
 
 def counted_requests(
     pod: Pod, accounting: Accounting, *, use_status: bool, stand_ins: bool = False
 ) -> Amounts:
-    """What the pod takes of each resource that the scheduler keeps track of; not to be changed.
+    """Return the pod's requests for the resources that the scheduler tracks.
 
-    `stand_ins`: use the defaults of scoring for missing requests.
+    The result is shared, so do not modify it. With `stand_ins`, missing requests get the defaults
+    that scoring uses.
     """
     if accounting.plain:
         return _plainly_counted(pod, steps=not use_status)
@@ -417,7 +436,9 @@ def _counted(pod: Pod, accounting: Accounting, *, use_status: bool, stand_ins: b
 
 
 def _plainly_counted(pod: Pod, *, steps: bool) -> Amounts:
-    """The sum of the containers, or the largest init container if that is more (`steps`).
+    """Return the pod's requests as 1.11 counts them: the sum of its containers.
+
+    With `steps`, the largest init container counts instead if it requests more.
 
     Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), GetResourceRequest;
     pkg/scheduler/cache/node_info.go, calculateResource.
@@ -435,7 +456,7 @@ def _plainly_counted(pod: Pod, *, steps: bool) -> Amounts:
 
 @lru_cache(maxsize=16384)
 def _rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts:
-    """The sum of containers, each of them rounded up to whole units."""
+    """Sum the requests of containers, rounding each one up to the scheduler's units first."""
     total: dict[str, int] = {}
     for container in shape:
         _add(total, {name: amount(name, own) for name, own in container if counts(name)})
@@ -443,7 +464,7 @@ def _rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts:
 
 
 def _written(pod: Pod, resource: str) -> list[Quantity]:
-    """Every quantity of a resource in the pod's spec."""
+    """Return every request and overhead for this resource in the pod's spec."""
     spec = pod.spec
     lists = [own.resources.requests for own in (*spec.containers, *spec.init_containers)]
     lists.append(spec.overhead)
@@ -453,7 +474,7 @@ def _written(pod: Pod, resource: str) -> list[Quantity]:
 
 
 def nonzero_requests(pod: Pod, accounting: Accounting) -> tuple[int, int]:
-    """(milli cpu, memory bytes) that scoring counts for a pod on a node.
+    """Return the (millicores, memory bytes) that scoring counts for a pod on a node.
 
     Upstream: framework PodInfo.CalculateResource.
     """
@@ -475,7 +496,10 @@ def _nonzero_of_containers(pod: Pod) -> tuple[int, int]:
 
 
 def _nonzero_until_1_31(pod: Pod) -> tuple[int, int]:
-    """Regular containers alone are added up; sidecars count beside an init container only."""
+    """Return the (millicores, memory bytes) that scoring counts for a pod up to 1.31.
+
+    Sidecars are added to init containers only, not to the regular containers.
+    """
     cpu, memory = _nonzero_of_containers(pod)
     sidecars: dict[str, int] = {}
     for container in pod.spec.init_containers:

@@ -1,4 +1,4 @@
-"""A pod's inter-pod affinity, parsed once per shape: most pods share theirs with many others.
+"""Parsed inter-pod affinity terms, cached because many pods have equal ones.
 
 Upstream: k8s.io/kube-scheduler framework types.go, AffinityTerm, GetAffinityTerms; kubernetes
 pkg/scheduler/framework/types.go, PodInfo.Update (v1.35.4).
@@ -25,7 +25,7 @@ class AffinityTerm:
     __slots__ = ("namespace_selector", "namespaces", "selector", "term", "topology_key", "weight")
 
     def __init__(self, term: PodAffinityTerm, own_namespace: str, weight: int = 0) -> None:
-        """Raises SelectorError for a selector that cannot be parsed."""
+        """Parse the term. Raises SelectorError if one of its selectors is invalid."""
         self.term = term
         self.topology_key = term.topology_key
         self.selector: Selector = parse(term.label_selector)
@@ -39,33 +39,33 @@ class AffinityTerm:
     def matches(
         self, namespace: str, labels: Mapping[str, str], namespace_labels: Mapping[str, str]
     ) -> bool:
-        """Whether the term selects a pod with these labels in this namespace."""
+        """Return whether the term selects a pod with these labels in this namespace."""
         return (
             namespace in self.namespaces or self.namespace_selector.matches(namespace_labels)
         ) and self.selector.matches(labels)
 
     def may_match(self, namespace: str, labels: Mapping[str, str]) -> bool:
-        """Whether it selects such a pod, if the labels of the pod's namespace are right."""
+        """Return whether the term selects such a pod, assuming its namespaceSelector matches."""
         named = namespace in self.namespaces or self.namespace_selector is not NOTHING
         return named and self.selector.matches(labels)
 
 
 class AffinityTerms(Record, eq=False):
-    """A pod's four lists of terms. A list of which one term cannot be parsed is empty."""
+    """A pod's parsed (anti-)affinity terms. A list that has an invalid term is left empty."""
 
     required: tuple[AffinityTerm, ...] = ()
     required_anti: tuple[AffinityTerm, ...] = ()
     preferred: tuple[AffinityTerm, ...] = ()
     preferred_anti: tuple[AffinityTerm, ...] = ()
     error: str = ""
-    """What upstream says of the lists that could not be parsed (framework.NewPodInfo)."""
+    """Upstream's error message for the invalid terms (framework.NewPodInfo); empty if none."""
 
 
 NO_TERMS: Final = AffinityTerms()
 
 
 class _AffinityShape:
-    """A pod's affinity and namespace as a key: most pods share theirs with many others."""
+    """Cache key made of a pod's inter-pod affinity and its namespace."""
 
     __slots__ = ("affinity", "key", "namespace")
 
@@ -133,7 +133,10 @@ def _preferred(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]
 
 
 def affinity_terms(affinity: Affinity, namespace: str) -> AffinityTerms:
-    """The terms of a pod in this namespace. Equal ones are one object, so it can be a key."""
+    """Parse the inter-pod affinity of a pod in this namespace.
+
+    Equal inputs return the same object, so the result can be used as a key.
+    """
     return _parse_terms(_AffinityShape(affinity, namespace))
 
 
@@ -141,7 +144,7 @@ def affinity_terms(affinity: Affinity, namespace: str) -> AffinityTerms:
 def required_anti_terms(
     affinities: frozenset[AffinityTerms],
 ) -> LabelIndex[tuple[AffinityTerm, AffinityTerms]]:
-    """An index of the required anti-affinity terms. Each comes with its affinity."""
+    """Index the required anti-affinity terms by label, each paired with its AffinityTerms."""
     return LabelIndex(
         ((term, own), pin_of(term.selector)) for own in affinities for term in own.required_anti
     )

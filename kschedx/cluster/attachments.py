@@ -1,4 +1,4 @@
-"""Volumes that can be attached to only one node at a time, and who uses them.
+"""Volumes that can be attached to only one node at a time, and the pods that use them.
 
 A pod on another node cannot start until the volume is detached: "Multi-Attach error". The scheduler
 ignores that.
@@ -32,15 +32,15 @@ class Disk(Record):
     """A volume of a pod that only one node can use at a time."""
 
     volume: str
-    """The PersistentVolume."""
+    """Name of the PersistentVolume."""
     claim: str
-    """ "namespace/name"."""
+    """The PersistentVolumeClaim, as "namespace/name"."""
     driver: str = ""
-    """Set if the snapshot does not show whether this CSI driver attaches volumes at all."""
+    """Name of the CSI driver if it is unknown whether it attaches volumes; otherwise empty."""
 
 
 def disks_of(pod: Pod, snapshot: Snapshot) -> Iterator[Disk]:
-    """The pod's volumes that can be attached to only one node at a time."""
+    """Yield the pod's volumes that can be attached to only one node at a time."""
     for claim, item in bound_volumes(pod, snapshot):
         if not _is_exclusive(item):
             continue
@@ -52,7 +52,7 @@ def disks_of(pod: Pod, snapshot: Snapshot) -> Iterator[Disk]:
 
 
 def _is_exclusive(volume: PersistentVolume) -> bool:
-    """Whether it is of a kind that is attached, and not to several nodes."""
+    """Return whether the volume needs attaching and allows only one node at a time."""
     spec = volume.spec
     sources = (
         spec.csi,
@@ -73,41 +73,41 @@ def _is_exclusive(volume: PersistentVolume) -> bool:
 
 
 def holds_volumes(pod: Pod) -> bool:
-    """Whether volumes stay attached to the pod's node: also while a deleted pod still exists."""
+    """Return whether the pod keeps its volumes attached. A terminating pod still does."""
     return bool(pod.spec.node_name) and (pod.terminating or not pod.terminal)
 
 
 class Attached(Record):
-    """Where a volume is attached, and who uses it."""
+    """The node that a volume is attached to, and the pods that use the volume."""
 
     node: str
     users: dict[str, dict[str, None]]
-    """Node -> its pods that use the volume, "namespace/name"; those on other nodes wait for it."""
+    """Pods that use the volume, as "namespace/name", by node. Pods on other nodes wait for it."""
 
 
 class AttachedElsewhere(Record):
     """A volume that keeps a pod from starting, because it is attached to another node."""
 
     claim: str
-    """ "namespace/name"."""
+    """The PersistentVolumeClaim, as "namespace/name"."""
     volume: str
-    """The PersistentVolume."""
+    """Name of the PersistentVolume."""
     node: str
-    """The node that has it."""
+    """Name of the node that the volume is attached to."""
     pods: tuple[str, ...]
-    """The first pods that use it there, "namespace/name"."""
+    """The first few pods that use the volume on that node, as "namespace/name"."""
     pod_count: int
-    """How many pods use it there."""
+    """Number of pods that use the volume on the node that it is attached to."""
     driver: str = ""
-    """Set if the snapshot does not show whether this CSI driver attaches volumes at all."""
+    """Name of the CSI driver if it is unknown whether it attaches volumes; otherwise empty."""
 
     @published
     def message(self) -> str:
-        """The same in one sentence."""
+        """One sentence that says where the volume is attached and which pods use it."""
         return self.sentence()
 
     def sentence(self, namespace: str = "") -> str:
-        """For a reader in this namespace."""
+        """Describe the conflict in one sentence, leaving out `namespace` from names."""
         claim, *pods = (key.removeprefix(f"{namespace}/") for key in (self.claim, *self.pods))
         text = f"the volume of claim {claim} is attached to {self.node}"
         if pods:
@@ -119,7 +119,7 @@ class AttachedElsewhere(Record):
 
 
 def attached(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, Attached]:
-    """Where the pods' volumes are attached, by PersistentVolume. O(pods)."""
+    """Return where the pods' volumes are attached, by PersistentVolume name. O(pods)."""
     users: dict[str, list[Pod]] = {}
     for pod in pods:
         if pod.spec.volumes and holds_volumes(pod):
@@ -132,7 +132,7 @@ def attached(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, Attached]:
     }
 
     def doubt(volume: str, pod: Pod) -> tuple[object, ...]:
-        """The volume is on the node of the pod for which this is lowest."""
+        """Return a sort key that is lowest for the pod whose node most likely has the volume."""
         ready = pod.condition("Ready")
         return (
             (volume, pod.spec.node_name) not in recorded,
@@ -154,7 +154,7 @@ def attached(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, Attached]:
 def attached_elsewhere(
     pod: Pod, snapshot: Snapshot, where: Mapping[str, Attached]
 ) -> Iterator[AttachedElsewhere]:
-    """The volumes that keep a pod from starting on its node."""
+    """Yield the pod's volumes that are attached to another node, and so keep it from starting."""
     for disk in disks_of(pod, snapshot):
         found = where.get(disk.volume)
         if found is not None and found.node != pod.spec.node_name:
@@ -168,7 +168,7 @@ def attached_elsewhere(
 def unattachable(
     pod: Pod, nodes: Iterable[str], cluster: ClusterView
 ) -> Mapping[str, AttachedElsewhere]:
-    """Those of the nodes on which a pod could not start, with the volume that prevents it."""
+    """Return the nodes on which the pod could not start, each with the blocking volume."""
     if next(disks_of(pod, cluster.snapshot), None) is None:
         return {}
     users = (

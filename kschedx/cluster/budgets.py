@@ -1,4 +1,4 @@
-"""Disruption budgets: which pods they cover, and how many of these must stay healthy.
+"""PodDisruptionBudgets: the pods that they cover, and how many must stay healthy.
 
 Upstream: pkg/controller/disruption/disruption.go getPodsForPdb, getExpectedPodCount (v1.35.4).
 Differences: none.
@@ -19,7 +19,7 @@ _Parsed = tuple[str, PodDisruptionBudget, Selector]
 
 
 def by_namespace(budgets: Iterable[PodDisruptionBudget]) -> dict[str, LabelIndex[_Parsed]]:
-    """Each budget with its key and its selector, unless the selector is invalid."""
+    """Index the budgets by namespace and label, skipping those with an invalid selector."""
     found: dict[str, list[tuple[_Parsed, Pin | None]]] = {}
     for budget in budgets:
         try:
@@ -32,7 +32,7 @@ def by_namespace(budgets: Iterable[PodDisruptionBudget]) -> dict[str, LabelIndex
 
 
 class BudgetIndex:
-    """The budgets of a snapshot, and the pods that each covers in it.
+    """Index of the PodDisruptionBudgets of a snapshot and the pods that each one covers.
 
     An absent selector covers no pod, an empty one every pod of the namespace.
     """
@@ -41,13 +41,13 @@ class BudgetIndex:
         self._selectors = by_namespace(budgets.values())
         self._known: dict[tuple[str, frozenset[tuple[str, str]]], list[str]] = {}
         self.pods: dict[str, list[str]] = {}
-        """Budget -> the keys of its pods."""
+        """Keys of the pods that each budget covers, by the budget's key."""
         for pod in pods:
             for key in self.of(pod):
                 self.pods.setdefault(key, []).append(pod.key)
 
     def of(self, pod: Pod) -> list[str]:
-        """The keys of the budgets that cover the pod."""
+        """Return the keys of the budgets that cover the pod."""
         if pod.namespace not in self._selectors:
             return []
         shape = pod.namespace, frozenset(pod.labels.items())  # that of its siblings, too
@@ -60,22 +60,25 @@ class BudgetIndex:
 
 
 class Health(Record):
-    """What a budget's status reports of its pods."""
+    """The pod counts in the status of a PodDisruptionBudget."""
 
     healthy: int
     desired: int
-    """How many pods must stay healthy."""
+    """Number of pods that must stay healthy."""
     expected: int
-    """How many pods there should be."""
+    """Total number of pods that the budget expects."""
 
     @property
     def allowed(self) -> int:
-        """How many healthy pods may be evicted."""
+        """Number of healthy pods that may be evicted."""
         return max(self.healthy - self.desired, 0) if self.expected > 0 else 0
 
 
 def health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) -> Health:
-    """Percentages are rounded up. A budget without a number allows no eviction."""
+    """Compute a budget's status from its spec and its pod counts.
+
+    Percentages are rounded up. A budget without minAvailable or maxUnavailable allows no eviction.
+    """
     if spec.max_unavailable is not None:
         unavailable = scaled_value(spec.max_unavailable, expected, default=0, round_up=True)
         return Health(healthy, max(expected - unavailable, 0), expected)
@@ -86,12 +89,12 @@ def health(spec: PodDisruptionBudgetSpec, healthy: int, expected: int) -> Health
 
 
 def never_allows(spec: PodDisruptionBudgetSpec, pods: int) -> bool:
-    """Whether no pod may be evicted even while all of so many are healthy."""
+    """Return whether the budget allows no eviction even if all its pods are healthy."""
     return health(spec, pods, pods).allowed == 0
 
 
 def rule(spec: PodDisruptionBudgetSpec) -> str:
-    """Such as "minAvailable 2"."""
+    """Format the budget's limit, such as "minAvailable 2"."""
     if spec.max_unavailable is not None:
         return f"maxUnavailable {spec.max_unavailable}"
     if spec.min_available is not None:

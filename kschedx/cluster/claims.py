@@ -1,4 +1,4 @@
-"""Claims, their classes, and the volumes that they can be bound to.
+"""PersistentVolumeClaims, their StorageClasses, and the volumes that they can bind to.
 
 Upstream: component-helpers storage/ephemeral/ephemeral.go, storage/volume/{helpers,pv_helpers}.go
 (v0.35.4), FindMatchingVolume.
@@ -25,7 +25,7 @@ AVAILABLE: Final = "Available"
 
 
 def claim_name(pod: Pod, volume: Volume) -> str | None:
-    """The name of the volume's claim in the pod's namespace; None if it uses no claim."""
+    """Return the name of the claim that a pod's volume uses, or None if it uses none."""
     if volume.persistent_volume_claim is not None:
         return volume.persistent_volume_claim.claim_name
     if volume.ephemeral is not None:
@@ -34,13 +34,13 @@ def claim_name(pod: Pod, volume: Volume) -> str | None:
 
 
 def volume_of(claim: str, snapshot: Snapshot) -> PersistentVolume | None:
-    """The volume that a claim ("namespace/name") is bound to, if both are in the snapshot."""
+    """Return the volume that a claim ("namespace/name") is bound to, or None if not found."""
     item = snapshot.get(PersistentVolumeClaim, claim)
     return snapshot.get(PersistentVolume, item.spec.volume_name) if item is not None else None
 
 
 def bound_volumes(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVolume]]:
-    """The volumes of the pod's claims, with each claim's "namespace/name"."""
+    """Yield (claim as "namespace/name", PersistentVolume) for each bound claim of the pod."""
     for volume in pod.spec.volumes:
         claim = f"{pod.namespace}/{claim_name(pod, volume)}"
         bound = volume_of(claim, snapshot)
@@ -49,48 +49,47 @@ def bound_volumes(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, Persisten
 
 
 def made_for(claim: PersistentVolumeClaim, pod: Pod) -> bool:
-    """Whether the claim of a generic ephemeral volume was created for this pod."""
+    """Return whether the claim of a generic ephemeral volume was created for this pod."""
     owner = claim.metadata.controller
     return owner is not None and owner.uid == pod.metadata.uid
 
 
 def class_of(claim: PersistentVolumeClaim) -> str:
-    """The claim's StorageClass; empty for none."""
+    """Return the name of the claim's StorageClass, or "" if it has none."""
     return claim.metadata.annotations.get(BETA_CLASS, claim.spec.storage_class_name or "")
 
 
 def volume_class(volume: PersistentVolume) -> str:
-    """The volume's StorageClass; empty for none."""
+    """Return the name of the volume's StorageClass, or "" if it has none."""
     return volume.metadata.annotations.get(BETA_CLASS, volume.spec.storage_class_name)
 
 
 def storage_nano(amounts: Mapping[str, Quantity]) -> int:
-    """The storage of a capacity or request in units of 10^-9 bytes, to compare exactly."""
+    """Return the storage in a capacity or request in 10^-9 bytes, for exact comparison."""
     return nano(amounts.get(STORAGE, 0))
 
 
 def storage_bytes(amounts: Mapping[str, Quantity]) -> int:
-    """The storage of a capacity or request; 0 if there is none."""
+    """Return the storage in a capacity or request in bytes, or 0 if it is not set."""
     return whole(amounts.get(STORAGE, 0))
 
 
 def parse_terms(terms: tuple[NodeSelectorTerm, ...] | None) -> tuple[NodeTerm, ...] | None:
-    """A volume's required node affinity; one matching term suffices, None matches every node."""
+    """Parse a volume's node affinity terms. One term must match, and None matches all nodes."""
     return None if terms is None else tuple(NodeTerm(term) for term in terms)
 
 
 def affinity_of(volume: PersistentVolume) -> tuple[NodeTerm, ...] | None:
-    """The volume's own required node affinity; None where it can be used from every node."""
+    """Return the volume's required node affinity, or None if any node can use the volume."""
     affinity = volume.spec.node_affinity
     required = affinity.required if affinity is not None else None
     return parse_terms(None if required is None else required.node_selector_terms)
 
 
 def reaches(terms: tuple[NodeTerm, ...] | None, labels: Mapping[str, str]) -> bool:
-    """Whether a volume with this affinity can be used from a node with these labels.
+    """Return whether a node with these labels satisfies a volume's node affinity.
 
-    Only labels count: upstream does not tell the check the node's name, so that requirements on
-    fields are always met.
+    matchFields requirements always pass, because upstream does not give this check the node's name.
     """
     return terms is None or any(
         term.valid and all(requirement.matches(labels) for requirement in term.labels)
@@ -114,20 +113,19 @@ def _pin(terms: tuple[NodeTerm, ...] | None) -> Pin | None:
 
 
 class Matches(Record):
-    """The volumes that a claim could be bound to, as far as this does not depend on the node."""
+    """The volumes that a claim could bind to, before node affinity is considered."""
 
     reserved: tuple[StaticVolume, ...]
-    """Bound to the claim from their side; by name."""
+    """Volumes whose claimRef already points to the claim, sorted by name."""
     free: LabelIndex[StaticVolume]
-    """Smallest first."""
+    """Available volumes that match the claim, smallest first."""
     of_class: int
-    """How many volumes of the claim's class there are at all."""
+    """Total number of volumes in the claim's StorageClass."""
 
     def on(self, labels: Mapping[str, str], taken: Collection[str]) -> StaticVolume | None:
-        """The volume for a node with these labels, apart from volumes already taken by name.
+        """Return the volume to bind on a node with these labels, skipping names in `taken`.
 
-        A volume that is reserved for the claim rules all others out, even where it does not
-        reach the node.
+        A volume that is reserved for the claim excludes all others, even if the node cannot use it.
         """
         for volume in self.reserved:
             if volume.name not in taken:
@@ -142,13 +140,13 @@ class Matches(Record):
         )
 
     def anywhere(self, taken: Collection[str]) -> StaticVolume | None:
-        """The volume for a claim that does not wait for a node."""
+        """Return the volume to bind regardless of the node, skipping names in `taken`."""
         volumes = (*self.reserved, *self.free)
         return next((volume for volume in volumes if volume.name not in taken), None)
 
 
 def _bound_to(volume: PersistentVolume, claim: PersistentVolumeClaim) -> bool:
-    """Upstream: IsVolumeBoundToClaim."""
+    """Return whether the volume's claimRef points to the claim. Upstream: IsVolumeBoundToClaim."""
     ref = volume.spec.claim_ref
     return (
         ref is not None
@@ -158,7 +156,7 @@ def _bound_to(volume: PersistentVolume, claim: PersistentVolumeClaim) -> bool:
 
 
 class MatchFinder:
-    """All volumes by class, for the claims of one pod."""
+    """Index of PersistentVolumes by StorageClass, used to match the claims of one pod."""
 
     def __init__(self, volumes: Iterable[PersistentVolume], minor: int) -> None:
         self._attributes_class = minor >= 34
@@ -167,7 +165,7 @@ class MatchFinder:
             self._by_class[volume_class(volume)].append(volume)
 
     def matches(self, claim: PersistentVolumeClaim) -> Matches:
-        """What the claim could be bound to.
+        """Return the volumes that the claim could bind to.
 
         Raises SelectorError for a claim whose selector cannot be parsed.
         """
@@ -201,7 +199,7 @@ class MatchFinder:
         )
 
     def _suits(self, claim: PersistentVolumeClaim, volume: PersistentVolume) -> bool:
-        """What even a volume that is reserved for the claim must meet."""
+        """Return whether the volume passes the checks that also apply to reserved volumes."""
         want, have = claim.spec, volume.spec
         return (
             (have.claim_ref is None or _bound_to(volume, claim))

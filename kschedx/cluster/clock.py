@@ -1,4 +1,4 @@
-"""Time in a simulation: seconds since the snapshot was taken, and how long kubelets take."""
+"""Simulated time, in seconds since the snapshot, and the time that pods take to start and stop."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ _EPOCH: Final = "2000-01-01T00:00:00Z"
 
 
 def clock(seconds: Seconds) -> str:
-    """ "12.5s"."""
+    """Format a simulated time, such as "12.5s"."""
     return f"{round(float(seconds), 1):.12g}s"
 
 
 def duration(seconds: Seconds) -> str:
-    """ "45s", "12m30s", "3h5m"."""
+    """Format a duration, such as "45s", "12m30s" or "3h5m"."""
     whole = round(float(seconds))
     if whole < 60:
         return f"{whole}s"
@@ -31,19 +31,19 @@ def duration(seconds: Seconds) -> str:
 
 
 class Timing(Record):
-    """How long kubelets take, and when a simulation ends."""
+    """The time that pods take to start and stop, and the idle time that ends a simulation."""
 
     stop_seconds: Seconds | None = None
-    """From the deletion of a pod until its containers have stopped; None: its grace period."""
+    """Seconds from deleting a pod until its containers stop. None means its grace period."""
     gone_seconds: Seconds = 1
-    """From then until the pod object is removed."""
+    """Seconds from the stop of a pod's containers until the pod object is removed."""
     start_seconds: Seconds = 10
-    """From binding to Ready."""
+    """Seconds from binding a pod to a node until the pod is Ready."""
     still_seconds: Seconds | None = None
-    """Without a change for this long the simulation ends; None: when no event is left."""
+    """Seconds without a change that end the simulation. None runs it until no event is left."""
 
     def stop(self, pod: Pod) -> Seconds:
-        """How long this pod takes to stop."""
+        """Return the seconds that this pod takes to stop."""
         if self.stop_seconds is not None:
             return self.stop_seconds
         grace = pod.spec.termination_grace_period_seconds
@@ -54,16 +54,16 @@ _LATEST: Final = "9999-12-31T23:59:59Z"
 
 
 class Calendar(Record):
-    """Converts between seconds and timestamps."""
+    """Converter between simulated seconds and timestamps."""
 
     start: datetime
-    """Second 0."""
+    """The date and time at second 0 of the simulation."""
     known: bool
-    """The snapshot says when it was taken."""
+    """Whether the snapshot records when it was taken."""
 
     @classmethod
     def of(cls, snapshot: Snapshot) -> Calendar:
-        """Second 0 is when the snapshot was taken; if unknown, its latest timestamp."""
+        """Return a calendar that starts at the snapshot's time, or else its latest timestamp."""
         start = snapshot.taken_at or max(_timestamps(snapshot), default=_EPOCH)
         try:
             return cls(datetime.fromisoformat(start), snapshot.taken_at is not None)
@@ -77,7 +77,7 @@ class Calendar(Record):
             return _LATEST
 
     def seconds(self, timestamp: str | None) -> int | None:
-        """Negative for the past; None if it is not a timestamp."""
+        """Convert a timestamp to simulated seconds (negative in the past), or None if invalid."""
         if timestamp is None:
             return None
         try:

@@ -1,4 +1,4 @@
-"""Which nodes run a DaemonSet's pod, and which pods a new node starts with.
+"""The nodes that run a DaemonSet's pod, and the pods that a new node starts with.
 
 Upstream: pkg/controller/daemon/daemon_controller.go NodeShouldRunDaemonPod,
 util/daemonset_util.go AddOrUpdateDaemonPodTolerations (v1.35.4).
@@ -24,7 +24,10 @@ _SCHEDULE: Final = ("disk-pressure", "memory-pressure", "pid-pressure", "unsched
 
 
 def added_tolerations(*, host_network: bool) -> tuple[Toleration, ...]:
-    """What the controller adds to every pod. Upstream: AddOrUpdateDaemonPodTolerations."""
+    """Return the tolerations that the DaemonSet controller adds to every pod.
+
+    Upstream: AddOrUpdateDaemonPodTolerations.
+    """
     added = [Toleration(_PREFIX + name, "Exists", "", NO_EXECUTE) for name in _EXECUTE]
     added += [Toleration(_PREFIX + name, "Exists", "", NO_SCHEDULE) for name in _SCHEDULE]
     if host_network:
@@ -33,13 +36,13 @@ def added_tolerations(*, host_network: bool) -> tuple[Toleration, ...]:
 
 
 def all_tolerations(item: DaemonSet) -> tuple[Toleration, ...]:
-    """Those of the template, and those that the controller adds."""
+    """Return the tolerations of the DaemonSet's template plus those that its controller adds."""
     spec = item.spec.template.spec
     return (*spec.tolerations, *added_tolerations(host_network=spec.host_network))
 
 
 class DaemonNodes:
-    """The nodes that should run a pod of the set. Free resources, ports and volumes are ignored."""
+    """The nodes that should run a DaemonSet's pod, ignoring resources, ports and volumes."""
 
     def __init__(self, item: DaemonSet) -> None:
         spec = item.spec.template.spec
@@ -48,7 +51,7 @@ class DaemonNodes:
         self._tolerations = all_tolerations(item)
 
     def include(self, node: NodeView) -> bool:
-        """Upstream: NodeShouldRunDaemonPod."""
+        """Return whether the node should run the pod. Upstream: NodeShouldRunDaemonPod."""
         if self._name not in ("", node.name):
             return False
         taints = node.node.spec.taints
@@ -56,9 +59,9 @@ class DaemonNodes:
 
 
 def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod]:
-    """The pods that a new node gets at once: those of DaemonSets, and static ones as on `like`.
+    """Yield the DaemonSet pods of a new node, and copies of the static pods on node `like`.
 
-    They come before all others, since they tolerate a node that is not ready yet.
+    These pods are placed before all others, because they tolerate a node that is not ready yet.
     """
     view, sets = NodeView(node), cluster.snapshot.all(DaemonSet)
     for key, item in sets.items():
@@ -82,7 +85,7 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
 
 
 def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
-    """The pods that a kubelet runs from files, as `like` has them; they have no node yet."""
+    """Yield copies of the static pods on node `like`, named for `node` but not bound to it."""
     for view in like.pods:
         owner = view.pod.metadata.controller
         if owner is not None and owner.kind == "Node":
@@ -94,12 +97,12 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
 
 
 def _limits_requested(container: Container) -> Container:
-    """The API server takes limits for requests that are not set."""
+    """Default the container's missing requests to its limits, as the API server does."""
     own = container.resources
     return replaced(container, resources=replaced(own, requests={**own.limits, **own.requests}))
 
 
 def _set_of(pod: Pod) -> str:
-    """The key of the pod's DaemonSet; empty if it has none."""
+    """Return the key of the pod's DaemonSet; empty if it has none."""
     owner = pod.metadata.controller
     return f"{pod.namespace}/{owner.name}" if owner and owner.kind == "DaemonSet" else ""

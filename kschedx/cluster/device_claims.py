@@ -1,4 +1,4 @@
-"""The device claims of pods: made from templates with a pod, given back once it has ended.
+"""Creation of a pod's ResourceClaims from templates, and their release when the pod ends.
 
 Upstream: pkg/controller/resourceclaim/controller.go (v1.35.4), handleClaim, syncClaim.
 Differences: the controller takes no time; claims of pods that are gone stay, without devices.
@@ -16,7 +16,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def device_claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
-    """The name of the claim that an entry of the pod's spec stands for; None if it has none yet."""
+    """Return the ResourceClaim name for an entry in spec.resourceClaims, or None if it has none."""
     if entry.resource_claim_name is not None:
         return entry.resource_claim_name
     made = (each for each in pod.status.resource_claim_statuses if each.name == entry.name)
@@ -24,9 +24,10 @@ def device_claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
 
 
 def with_claims(pod: Pod, snapshot: Snapshot) -> tuple[Pod, tuple[ResourceClaim, ...]]:
-    """A pod with the names of the claims that its templates describe, and those that are new.
+    """Create the pod's missing ResourceClaims from templates; return the pod and new claims.
 
-    A template that does not exist makes no claim: the pod waits for it.
+    The returned pod has the claim names in its status. If a template does not exist, no claim is
+    created and the pod waits for it.
     """
     made = tuple(_from_templates(pod, snapshot))
     if not made:
@@ -62,7 +63,7 @@ def _from_templates(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, Resourc
 
 
 def created(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
-    """The cluster once these pods have been created: with the claims that their templates describe."""
+    """Return the snapshot with the ResourceClaims that these pods get from their templates."""
     for pod in pods:
         known, claims = with_claims(pod, snapshot)
         if claims:
@@ -71,7 +72,7 @@ def created(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
 
 
 def given_back(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
-    """The cluster once these pods have ended: devices that nobody else uses are free."""
+    """Return the snapshot with the devices released that only these pods used."""
     gone = {(pod.namespace, pod.name, pod.metadata.uid) for pod in pods}
     changed = []
     for claim in snapshot.all(ResourceClaim).values():

@@ -1,6 +1,6 @@
-"""LabelIndex: things that apply to some nodes or pods, found by their labels.
+"""An index that finds the items whose selectors may match a set of labels.
 
-With one local volume or one capacity per node, a node looks at its own and not at all the others'.
+For example, if each node has a local volume, a node is checked against its own volume only.
 """
 
 from __future__ import annotations
@@ -14,23 +14,23 @@ from kschedx.api.selectors import IN, Selector
 T = TypeVar("T")
 
 Pin = tuple[str, frozenset[str]]
-"""A label and its values, one of which a node or pod must have."""
+"""A label key and a set of values. A matching node or pod must have one of these values."""
 
 
 def narrowest(pins: Iterable[Pin]) -> Pin | None:
-    """The pin with the fewest values; None where there is none."""
+    """Return the label requirement with the fewest values, or None if there are none."""
     return min(pins, key=lambda pin: (len(pin[1]), pin[0]), default=None)
 
 
 def pin_of(selector: Selector) -> Pin | None:
-    """One of the labels that the selector requires."""
+    """Return the selector's label requirement with the fewest values, for indexing, or None."""
     pins = [(key, frozenset((value,))) for key, value in selector.exact]
     pins += [(r.key, r.values) for r in selector.requirements or () if r.operator == IN]
     return narrowest(pins)
 
 
 class LabelIndex(Generic[T]):
-    """Items in a fixed order, each with a pin that labels must meet, or None for any labels."""
+    """Ordered items, each indexed by one label that it requires, or by None if it needs none."""
 
     def __init__(self, items: Iterable[tuple[T, Pin | None]]) -> None:
         self._items: list[T] = []
@@ -53,7 +53,7 @@ class LabelIndex(Generic[T]):
         return iter(self._items)
 
     def near(self, labels: Mapping[str, str]) -> Iterator[T]:
-        """In their order, all items whose pin these labels meet."""
+        """Yield, in order, the items whose indexed label requirement these labels meet."""
         met = [self._anywhere] if self._anywhere else []
         for key, places in self._by_label.items():
             value = labels.get(key)

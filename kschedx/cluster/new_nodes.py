@@ -1,4 +1,4 @@
-"""What a new node has in common with an existing one of its kind."""
+"""Creation of a new node from an existing one as its template."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from kschedx.ecosystem.taints import PASSING, STARTING
 
 
 def lasting_taints(node: Node) -> tuple[Taint, ...]:
-    """The taints that a new, healthy node of this kind has."""
+    """Return the node's taints, without the temporary ones that a new, healthy node lacks."""
     return tuple(
         [
             own
@@ -19,7 +19,7 @@ def lasting_taints(node: Node) -> tuple[Taint, ...]:
 
 
 def twin(node: Node, name: str) -> Node:
-    """A new, healthy node of the same shape and labels, with those taints that stay."""
+    """Return a new, healthy copy of the node with this name and without temporary taints."""
     return replace(
         node,
         metadata=replace(node.metadata, name=name, uid="", labels=node.labels_as(name)),

@@ -1,4 +1,4 @@
-"""What the drivers of a new node publish: how many volumes it can attach, and its devices."""
+"""The CSINode and ResourceSlices that drivers publish for a new node."""
 
 from __future__ import annotations
 
@@ -11,7 +11,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def drivers_objects(name: str, like: str, snapshot: Snapshot) -> Iterator[CSINode | ResourceSlice]:
-    """As on an existing or removed node; nothing if the new node has that one's name."""
+    """Yield copies of the CSINode and ResourceSlices of node `like` for the new node `name`.
+
+    Node `like` may already be removed. Nothing is yielded if both names are equal.
+    """
     if name == like:
         return
     volumes = snapshot.get(CSINode, like)

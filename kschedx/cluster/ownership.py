@@ -1,4 +1,4 @@
-"""Ownership: which workload a pod belongs to, and what follows from that.
+"""Functions that find the workload of a pod and the pods of a workload.
 
 Upstream: pkg/controller/deployment/util/deployment_util.go ListReplicaSets,
 pkg/controller/statefulset/stateful_set_utils.go getParentNameAndOrdinal (v1.35.4).
@@ -34,7 +34,7 @@ ONE_PER_NODE: Final = frozenset(
 
 
 class Owner(NamedTuple):
-    """A controller by kind, namespace and name."""
+    """The identity of a controller: its kind, namespace and name."""
 
     kind: str
     namespace: str
@@ -45,12 +45,12 @@ class Owner(NamedTuple):
 
     @classmethod
     def of(cls, item: Object) -> Owner:
-        """The object itself as an owner."""
+        """Return the Owner that identifies this object."""
         return cls(type(item).__name__, item.namespace, item.name)
 
 
 def owner_of(metadata: ObjectMeta) -> Owner | None:
-    """The controller that manages an object, if it has one."""
+    """Return the controller that manages an object; None if it has none."""
     reference = metadata.controller
     if reference is None:
         return None
@@ -58,7 +58,7 @@ def owner_of(metadata: ObjectMeta) -> Owner | None:
 
 
 def is_one_per_node(pod: Pod) -> bool:
-    """Whether the pod belongs to its node: no other node takes it, and each like it has one."""
+    """Whether the pod is tied to its node, like a DaemonSet pod or a static pod."""
     owner = pod.metadata.controller
     return owner is not None and owner.kind in ONE_PER_NODE
 
@@ -73,9 +73,10 @@ def replica_sets_of(snapshot: Snapshot, workload: Workload) -> tuple[ReplicaSet,
 
 
 def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
-    """The workload's pods, including finished ones, in the snapshot's order.
+    """Return the workload's pods, including finished ones, in the snapshot's order.
 
-    If a Deployment's ReplicaSet is not in the snapshot, its pods are recognized by its name.
+    If a Deployment's ReplicaSet is not in the snapshot, the pods are recognized by the name of that
+    ReplicaSet.
     """
     owner = Owner.of(workload)
     pods = snapshot.all(Pod).values()
@@ -94,7 +95,7 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
 
 
 def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
-    """As `pods_of`, for all workloads at once. O(pods). None has the pods without a controller."""
+    """Return the pods of every workload in O(pods). Pods without a controller have the key None."""
     found = defaultdict[Owner | None, list[Pod]](list)
     for pod in snapshot.all(Pod).values():
         own = owner_of(pod.metadata)
@@ -112,22 +113,23 @@ def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
 
 
 def controllers(pod: Object, snapshot: Snapshot) -> tuple[Templated, ...]:
-    """The pod's controller and, above a ReplicaSet, its Deployment, if they are in the snapshot."""
+    """Return the pod's controller and, for a ReplicaSet, its Deployment, if in the snapshot."""
     owner = _templated_owner(pod, snapshot)
     above = _templated_owner(owner, snapshot) if isinstance(owner, ReplicaSet) else None
     return tuple(item for item in (owner, above) if item is not None)
 
 
 def template_owner(pod: Pod, snapshot: Snapshot) -> Templated | None:
-    """The workload whose template the pod is created from; None if it is not in the snapshot."""
+    """Return the workload whose template defines the pod; None if it is not in the snapshot."""
     return next(reversed(controllers(pod, snapshot)), None)
 
 
 def source_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
-    """The topmost controller above a pod, whose manifest decides; None for a pod without one.
+    """Return the pod's topmost controller; None for a pod without a controller.
 
-    Each controller undoes changes of the objects below it. A Deployment that is not in the snapshot
-    is recognized by the name of its ReplicaSet.
+    That controller's manifest is the one to edit, because each controller undoes changes of the
+    objects below it. A Deployment that is not in the snapshot is recognized by the name of its
+    ReplicaSet.
     """
     top, passed = pod.metadata.controller, set[str]()
     while top is not None and top.kind in WORKLOADS_BY_NAME and top.kind not in passed:
@@ -169,7 +171,7 @@ def replicas_of(item: Object) -> int:
 
 
 def ordinal(pod: Pod) -> int | None:
-    """The number at the end of a StatefulSet pod's name; None for other pods."""
+    """Return the number at the end of a StatefulSet pod's name; None for other pods."""
     owner, digits = pod.metadata.controller, pod.name.rpartition("-")[2]
     if owner is None or owner.kind not in _WITH_ORDINALS or not digits.isdecimal():
         return None
@@ -177,7 +179,7 @@ def ordinal(pod: Pod) -> int | None:
 
 
 def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
-    """Whether a StatefulSet creates the pod only once its other pod is ready."""
+    """Whether a StatefulSet creates `pod` only after its pod `other` is Ready."""
     owner, own, others = owner_of(pod.metadata), ordinal(pod), ordinal(other)
     if owner is None or own is None or others is None or owner != owner_of(other.metadata):
         return False

@@ -1,4 +1,4 @@
-"""Which nodes a pod accepts by its labels and affinity, and which taints it tolerates.
+"""Matching of a pod's nodeSelector, node affinity and tolerations against nodes.
 
 Upstream: component-helpers scheduling/corev1/{helpers,nodeaffinity/nodeaffinity}.go,
 api/core/v1/toleration.go (v0.35.4).
@@ -24,18 +24,18 @@ REGION: Final = "topology.kubernetes.io/region"
 BETA_ZONE: Final = "failure-domain.beta.kubernetes.io/zone"
 BETA_REGION: Final = "failure-domain.beta.kubernetes.io/region"
 CURRENT: Final = {BETA_ZONE: ZONE, BETA_REGION: REGION}
-"""Old label -> the label that replaced it."""
+"""Map from each deprecated topology label to the label that replaced it."""
 SEVERAL: Final = "__"
-"""Separates the zones of a regional volume in one label value."""
+"""Separator between the zones of a regional volume in one label value."""
 
 
 class RequiredNodeAffinity(Record):
     """A pod's nodeSelector and required node affinity, parsed once."""
 
     labels: tuple[tuple[str, str], ...] = ()
-    """nodeSelector: the node must have all of them."""
+    """The labels in the pod's nodeSelector. A node must have all of them."""
     terms: tuple[NodeTerm, ...] | None = None
-    """One matching term suffices; None if the pod requires none."""
+    """The required node affinity terms, one of which must match. None if the pod has none."""
 
     @classmethod
     def of(cls, pod: Pod) -> RequiredNodeAffinity:
@@ -61,9 +61,9 @@ _INTEGER: Final = re.compile(r"0|-?[1-9][0-9]*", re.ASCII)
 
 
 def tolerates(toleration: Toleration, taint: Taint, *, comparing: bool = False) -> bool:
-    """Whether this one toleration covers the taint. Upstream: Toleration.ToleratesTaint.
+    """Return whether the toleration matches the taint. Upstream: Toleration.ToleratesTaint.
 
-    `comparing`: the gate TaintTolerationComparisonOperators is on.
+    Set `comparing` if the feature gate TaintTolerationComparisonOperators is on.
     """
     if toleration.effect and toleration.effect != taint.effect:
         return False
@@ -80,12 +80,12 @@ def tolerates(toleration: Toleration, taint: Taint, *, comparing: bool = False) 
 
 
 def _number(text: str) -> int | None:
-    """A whole number of 64 bits as people write it: no sign but "-", no leading zeros."""
+    """Parse a 64-bit integer without a plus sign or leading zeros, or return None."""
     return parse_integer(text) if _INTEGER.fullmatch(text) else None
 
 
 def tolerated(taint: Taint, tolerations: Sequence[Toleration], *, comparing: bool = False) -> bool:
-    """Whether any of the tolerations covers the taint."""
+    """Return whether any of the tolerations covers the taint."""
     return any(tolerates(toleration, taint, comparing=comparing) for toleration in tolerations)
 
 
@@ -96,7 +96,7 @@ def untolerated(
     *,
     comparing: bool = False,
 ) -> list[Taint]:
-    """The taints with one of these effects that no toleration covers, in the node's order."""
+    """Return the taints with one of these effects that are not tolerated, in their order."""
     return [
         taint
         for taint in taints

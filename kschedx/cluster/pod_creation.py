@@ -1,4 +1,4 @@
-"""Creating a pod: what the API server stores, and why it refuses a pod.
+"""Pod creation: the pod that the API server stores, and the reasons why it rejects one.
 
 Upstream: plugin/pkg/admission/{limitranger,priority,runtimeclass}, pkg/apis/core/validation
 ValidateResourceRequirements; apiserver admission/plugin/resourcequota,
@@ -41,41 +41,41 @@ from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.defaults import pod_defaults
 
 REPLICA_SETS: Final = "count/replicasets.apps"
-"""The number of ReplicaSets in a quota."""
+"""Name of the quota resource that limits the number of ReplicaSets."""
 
 
 class Refusal(Record):
-    """Why the API server does not create a pod."""
+    """A reason why the API server rejects a new pod."""
 
     code: str
     about: str
-    """The object or resource that causes it: tells refusals with one code apart."""
+    """The object or resource at fault. It distinguishes rejections that have the same code."""
     message: str
 
 
 class QuotaRefusal(Refusal):
-    """A quota does not allow one more object."""
+    """A rejection because a ResourceQuota does not allow one more object."""
 
     quota: str
-    """ "namespace/name"."""
+    """The ResourceQuota, as "namespace/name"."""
     resource: str
     used: int
     need: int
-    """How much the object needs; 0 if it lacks a value that the quota requires."""
+    """Amount that the new object needs, or 0 if it omits a value that the quota requires."""
 
     def hard_for(self, more: int) -> str:
-        """The limit in spec.hard that allows so many more objects."""
+        """Return the spec.hard value that would allow `more` additional objects."""
         return exact(_unprefixed(self.resource), self.used + self.need * more)
 
 
 def admitted(pod: Pod, admission: Admission, uid: str) -> Pod:
-    """The pod as the API server stores it, after defaults and admission."""
+    """Return the pod as the API server stores it, after defaults and admission."""
     stored, _ = admission.pod(pod_defaults(pod, admission.server))
     return replaced(stored, metadata=replaced(stored.metadata, uid=uid))
 
 
 def next_pod_of(item: Object, admission: Admission) -> Pod:
-    """The next pod that a workload creates, as the API server stores it; a bare pod itself."""
+    """Return the next pod of a workload, or a bare pod itself, as the API server stores it."""
     template = template_of(item)
     metadata = template.metadata
     if not isinstance(item, Pod):
@@ -84,7 +84,7 @@ def next_pod_of(item: Object, admission: Admission) -> Pod:
 
 
 def refusals(pod: Pod, admission: Admission) -> Iterator[Refusal]:
-    """Everything but quotas that prevents the creation of an admitted pod."""
+    """Yield the reasons, other than quotas, why the API server rejects this defaulted pod."""
     yield from _missing_classes(pod, admission)
     yield from _invalid_resources(pod)
     accounting = Accounting.of(admission.server)
@@ -120,7 +120,10 @@ def _containers(pod: Pod) -> tuple[Container, ...]:
 
 
 def _invalid_resources(pod: Pod) -> Iterator[Refusal]:
-    """No request may exceed its limit; those of resources without overcommit must be equal."""
+    """Yield a rejection for each request that does not agree with its limit.
+
+    No request may exceed its limit. For extended resources and huge pages, both must be equal.
+    """
     for container in _containers(pod):
         requests, limits = container.resources.requests, container.resources.limits
         for name in sorted(requests):
@@ -143,7 +146,7 @@ def _invalid_resources(pod: Pod) -> Iterator[Refusal]:
 def _outside_limits(
     pod: Pod, limit_range: str, item: LimitRangeItem, accounting: Accounting
 ) -> Iterator[Refusal]:
-    """Upstream: PodValidateLimitFunc."""
+    """Yield the pod's violations of a LimitRange item. Upstream: PodValidateLimitFunc."""
     checked: list[tuple[str, Amounts, Amounts]] = []
     if item.type == "Container":
         for container in _containers(pod):
@@ -164,7 +167,7 @@ def _outside_limits(
 def _violations(
     item: LimitRangeItem, requests: Amounts, limits: Amounts
 ) -> Iterator[tuple[str, str, str]]:
-    """(kind of bound, resource, problem); amounts are in thousandths."""
+    """Yield (bound, resource, message) for each violated bound. Amounts are in thousandths."""
     for name, quantity in sorted(item.min.items()):
         least, request, limit = milli(quantity), requests.get(name), limits.get(name)
         if request is None or request < least:
@@ -210,10 +213,10 @@ def quota_refusals(
     *,
     by_status: bool = False,
 ) -> Iterator[QuotaRefusal]:
-    """The quotas that prevent the creation of an admitted pod, by name.
+    """Yield the rejections of a new pod by ResourceQuotas, ordered by quota name.
 
-    `others` are the pods that exist; with `by_status` the use that a quota reports counts instead,
-    if it reports any.
+    Usage is summed over `others`, the existing pods. With `by_status`, the usage in a quota's
+    status counts instead, if it has one.
     """
     own = [quota for quota in quotas if quota.namespace == pod.namespace]
     counted = not by_status or any(not quota.status.hard for quota in own)
@@ -258,7 +261,7 @@ def _refusal(
 def count_refusal(
     resource: str, namespace: str, existing: int, quotas: Iterable[ResourceQuota]
 ) -> QuotaRefusal | None:
-    """The first quota that prevents one more object, such as one of "count/replicasets.apps"."""
+    """Return the first rejection by a quota on object counts, such as "count/replicasets.apps"."""
     for quota in sorted(quotas, key=lambda quota: quota.name):
         hard = quota.spec.hard.get(resource) if quota.namespace == namespace else None
         if hard is not None and existing + 1 > amount(resource, hard):
@@ -268,12 +271,12 @@ def count_refusal(
 
 
 def _unprefixed(resource: str) -> str:
-    """ "cpu" for "requests.cpu" and "limits.cpu"."""
+    """Strip "requests." or "limits." from the name of a quota resource."""
     return resource.removeprefix("requests.").removeprefix("limits.")
 
 
 def _use(pod: PodView, resource: str) -> int:
-    """How much of a resource in a quota a pod uses."""
+    """Return how much of a quota resource the pod uses."""
     if resource in (PODS, "count/pods"):
         return 1
     if resource.startswith("limits."):
@@ -283,7 +286,7 @@ def _use(pod: PodView, resource: str) -> int:
 
 
 def _must_be_set(resource: str, pod: PodView) -> bool:
-    """Whether a container lacks a value that the quota requires. Upstream: Constraints."""
+    """Return whether a container omits a value that the quota requires. Upstream: Constraints."""
     kind, _, name = resource.rpartition(".")
     if name not in (CPU, MEMORY) or kind not in ("", "requests", "limits"):
         return False
@@ -295,7 +298,7 @@ def _must_be_set(resource: str, pod: PodView) -> bool:
 
 
 def _covers(quota: ResourceQuota, pod: Pod) -> bool:
-    """Whether the pod is in all scopes of the quota."""
+    """Return whether the pod is in all scopes of the quota."""
     scopes = [ScopedResourceSelectorRequirement(scope, "Exists") for scope in quota.spec.scopes]
     if quota.spec.scope_selector is not None:
         scopes += quota.spec.scope_selector.match_expressions
@@ -303,7 +306,7 @@ def _covers(quota: ResourceQuota, pod: Pod) -> bool:
 
 
 def _in_scope(scope: ScopedResourceSelectorRequirement, pod: Pod) -> bool:
-    """Upstream: podMatchesScopeFunc."""
+    """Return whether the pod is in this quota scope. Upstream: podMatchesScopeFunc."""
     match scope.scope_name:
         case "NotTerminating":
             return True
@@ -328,7 +331,7 @@ def _in_scope(scope: ScopedResourceSelectorRequirement, pod: Pod) -> bool:
 
 
 def _best_effort(pod: Pod) -> bool:
-    """No container sets cpu or memory. Upstream: GetPodQOS."""
+    """Return whether the pod has no cpu or memory requests or limits. Upstream: GetPodQOS."""
     resources = [container.resources for container in _containers(pod)]
     if pod.spec.resources is not None:
         resources.append(pod.spec.resources)

@@ -1,4 +1,4 @@
-"""The PodGroups that Volcano makes: for its own jobs, for pods of other controllers, for bare pods.
+"""The PodGroups that Volcano creates for its jobs, for other workloads and for bare pods.
 
 Upstream: pkg/controllers/podgroup/pg_controller_handler.go, pkg/controllers/job (v1.15).
 Differences: annotations count only on the pod itself.
@@ -31,17 +31,17 @@ _MIN_MEMBER: Final = "scheduling.volcano.sh/group-min-member"
 
 
 def group_name(pod: Pod) -> str:
-    """The PodGroup that the pod names; empty if it names none."""
+    """Return the name of the pod's PodGroup, or "" if it has none."""
     return pod.metadata.annotations.get(GROUP_ANNOTATION, "")
 
 
 def unread_kinds(snapshot: Snapshot) -> tuple[str, ...]:
-    """The kinds that were not read, and without which nothing is known about queues."""
+    """Return which of the kinds PodGroup and Queue were not read into the snapshot."""
     return tuple(kind.__name__ for kind in (PodGroup, Queue) if not snapshot.read(kind))
 
 
 def new_group(pod: PodView) -> PodGroup:
-    """The group of the pod and of all others that its controller makes."""
+    """Return the PodGroup that Volcano would create for all pods of this pod's controller."""
     meta, spec = pod.pod.metadata, pod.pod.spec
     owner = meta.controller
     least = meta.annotations.get(_MIN_MEMBER, "")
@@ -62,13 +62,13 @@ def new_group(pod: PodView) -> PodGroup:
 
 
 def with_group(pod: Pod, name: str) -> Pod:
-    """The pod as a member of this group."""
+    """Return a copy of the pod that is a member of this PodGroup."""
     annotations = {**pod.metadata.annotations, GROUP_ANNOTATION: name}
     return replaced(pod, metadata=replaced(pod.metadata, annotations=annotations))
 
 
 def group_of_new_job(job: VolcanoJob, pods: Sequence[PodView]) -> PodGroup:
-    """The group that the job's controller makes first. `pods`: all that the job will have."""
+    """Return the PodGroup that Volcano creates for a new job. `pods` are all pods of the job."""
     tasks = {
         task.name: task.replicas if task.min_available is None else task.min_available
         for task in job.spec.tasks

@@ -1,4 +1,4 @@
-"""How reports name objects: enough to find them again, and to tell two of one name apart."""
+"""References to objects in reports, with enough detail to identify them."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from kschedx.snapshot.snapshot import key_of
 
 
 class ObjectName(Record, order=True):
-    """An object by name."""
+    """The kind, namespace and name of an object."""
 
     kind: str
     namespace: str
-    """Empty for cluster-scoped objects."""
+    """Namespace of the object; empty for cluster-scoped objects."""
     name: str
 
     def __str__(self) -> str:
@@ -24,20 +24,20 @@ class ObjectName(Record, order=True):
 
     @classmethod
     def of(cls, item: Object) -> ObjectName:
-        """The name of an object; its type names its kind."""
+        """Return the kind, namespace and name of the object. The kind is its class name."""
         namespace, _, name = key_of(item).rpartition("/")
         return cls(type(item).__name__, namespace, name)
 
 
 class ObjectIdentity(Record):
-    """An object as it was when the snapshot was taken."""
+    """A reference to an object, in the version that the snapshot has."""
 
     kind: str
     namespace: str
-    """Empty for cluster-scoped objects."""
+    """Namespace of the object; empty for cluster-scoped objects."""
     name: str
     uid: str = ""
-    """Empty for an object that is not in the cluster yet."""
+    """UID of the object; empty if it is not in the cluster yet."""
     resource_version: str = ""
 
     @classmethod
@@ -48,7 +48,7 @@ class ObjectIdentity(Record):
 
 
 class PodReference(Record):
-    """A pod as it was when the snapshot was taken."""
+    """A reference to a pod, in the version that the snapshot has."""
 
     namespace: str
     name: str
@@ -56,7 +56,7 @@ class PodReference(Record):
     resource_version: str = ""
     priority: int = 0
     owner: str = ""
-    """Its controller as "Kind/name"; empty without one."""
+    """The pod's controller as "Kind/name"; empty if it has none."""
 
     @classmethod
     def of(cls, pod: Pod) -> PodReference:
@@ -77,20 +77,22 @@ class PodReference(Record):
 
 
 class TerminatingPod(Record):
-    """A pod that is being deleted and still takes room."""
+    """A pod that is being deleted and still uses resources on its node."""
 
     pod: PodReference
     since: str
-    """The deletion timestamp: when its grace period ends."""
+    """The pod's deletionTimestamp, which is when its grace period ends."""
     grace_seconds: int | None
     finalizers: tuple[str, ...]
     overdue_seconds: int | None = None
-    """How long after that time the snapshot was taken, or the waiting pod created; null if not
-    known."""
+    """Seconds that the pod is past the end of its grace period; null if unknown.
+
+    They are measured at the time of the snapshot, or else at the creation of the pending pod.
+    """
 
     @published
     def message(self) -> str:
-        """The same in one sentence."""
+        """One sentence that describes the pod, its grace period and its finalizers."""
         parts = [f"{self.pod.key} (priority {self.pod.priority}), terminating until {self.since}"]
         if self.grace_seconds is not None:
             parts.append(f"grace period {self.grace_seconds} s")
@@ -112,7 +114,7 @@ class TerminatingPod(Record):
 
 
 def _seconds_between(first: str | None, then: str | None) -> int | None:
-    """0 where the second is the earlier one; None where a time is missing or unreadable."""
+    """Return the seconds from `first` to `then`, at least 0, or None if either is invalid."""
     try:
         passed = datetime.fromisoformat(then or "") - datetime.fromisoformat(first or "")
     except (ValueError, TypeError):

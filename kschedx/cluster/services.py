@@ -1,4 +1,4 @@
-"""Which Services select a pod.
+"""Lookup of the Services that select a pod.
 
 Upstream: client-go listers/core/v1 service_expansion.go (v1.11), GetPodServices;
 kubernetes pkg/scheduler/framework/plugins/helper/spread.go (v1.35.4), GetPodServices.
@@ -16,7 +16,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def services_of(pod: PodView, snapshot: Snapshot) -> Iterator[Service]:
-    """Services without a selector select no pod."""
+    """Yield the Services that select the pod. A Service without a selector selects no pod."""
     for service in snapshot.all(Service).values():
         selector = service.spec.selector
         mine = selector and service.namespace == pod.namespace

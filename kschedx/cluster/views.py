@@ -1,4 +1,4 @@
-"""ClusterView, NodeView, PodView: what a rule may look at. Values: a change makes a new view."""
+"""Immutable views of the cluster, its nodes and its pods, which scheduling rules read."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ from kschedx.snapshot.snapshot import Snapshot
 
 EVERY_ADDRESS: Final = "0.0.0.0"
 HostPort = tuple[str, str, int]
-"""(ip, protocol, port); the ip may be EVERY_ADDRESS."""
+"""A host port as (ip, protocol, port). The ip is "0.0.0.0" for all addresses."""
 
 
 def host_ports_of(containers: Iterable[Container]) -> tuple[HostPort, ...]:
-    """The host ports that these containers use."""
+    """Return the host ports that these containers use."""
     return tuple(
         [
             (port.host_ip or EVERY_ADDRESS, port.protocol or "TCP", port.host_port)
@@ -38,15 +38,15 @@ def host_ports_of(containers: Iterable[Container]) -> tuple[HostPort, ...]:
 
 
 def ports_overlap(one: HostPort, other: HostPort) -> bool:
-    """Whether two pods on a node cannot both have their port."""
+    """Return whether two host ports conflict on the same node."""
     return one[1:] == other[1:] and (one[0] == other[0] or EVERY_ADDRESS in (one[0], other[0]))
 
 
 class HostPorts:
-    """The host ports of some pods, to look up in constant time."""
+    """Index of the host ports that a set of pods uses, for lookups in constant time."""
 
     def __init__(self, held: Iterable[tuple[str, HostPort]]) -> None:
-        """`held`: pods, by key, and their ports."""
+        """Index `held`, which has one (pod key, host port) pair for each port in use."""
         self._first: dict[HostPort, tuple[int, str, str]] = {}
         for order, (key, port) in enumerate(held):
             address, protocol, number = port
@@ -54,7 +54,7 @@ class HostPorts:
             self._first.setdefault(("", protocol, number), (order, key, address))
 
     def holder(self, wanted: HostPort) -> tuple[str, str] | None:
-        """The first pod that prevents the use of a port, and the address on which it has it."""
+        """Return (pod key, address) of the first pod whose port conflicts with `wanted`."""
         address, protocol, number = wanted
         held_on = ("",) if address == EVERY_ADDRESS else (address, EVERY_ADDRESS)
         found = [self._first.get((each, protocol, number)) for each in held_on]
@@ -63,7 +63,7 @@ class HostPorts:
 
 
 class PodView(Record, dict=True, eq=False):
-    """A pod with what rules derive from it, computed once. Upstream: framework PodInfo."""
+    """A pod with cached derived values, such as its requests. Upstream: framework PodInfo."""
 
     pod: Pod
     accounting: Accounting
@@ -74,13 +74,13 @@ class PodView(Record, dict=True, eq=False):
     priority: int
     terminating: bool
     has_affinity: bool
-    """Any inter-pod term, required or preferred."""
+    """Whether the pod has inter-pod affinity or anti-affinity, required or preferred."""
     requests: Amounts
-    """What it takes from the node that it is on: cpu in milli, the rest in whole units."""
+    """Resources that the pod uses on its node: cpu in millicores, others in whole units."""
 
     @classmethod
     def of(cls, pod: Pod, accounting: Accounting, key: str = "") -> PodView:
-        """`key`: the pod's key, if the caller has it."""
+        """Return the view of a pod. Pass the pod's `key` if it is known, to save building it."""
         meta, affinity = pod.metadata, pod.spec.affinity
         return cls(
             pod,
@@ -100,12 +100,12 @@ class PodView(Record, dict=True, eq=False):
 
     @cached_property
     def asked(self) -> Amounts:
-        """What it asks for when it is scheduled: the spec alone, no resize in progress."""
+        """Requests that count when the pod is scheduled: from its spec, ignoring any resize."""
         return counted_requests(self.pod, self.accounting, use_status=False)
 
     @cached_property
     def nonzero(self) -> tuple[int, int]:
-        """(milli cpu, memory bytes) with stand-ins for containers that request none."""
+        """The pod's (millicores, memory bytes) for scoring, with defaults for missing requests."""
         return nonzero_requests(self.pod, self.accounting)
 
     @cached_property
@@ -119,7 +119,7 @@ class PodView(Record, dict=True, eq=False):
 
     @cached_property
     def affinity(self) -> AffinityTerms:
-        """Parsed inter-pod terms; equal ones in one namespace are one object."""
+        """The pod's parsed inter-pod affinity. Equal terms in a namespace share one object."""
         affinity = self.pod.spec.affinity
         if affinity is None or not (affinity.pod_affinity or affinity.pod_anti_affinity):
             return NO_TERMS
@@ -127,7 +127,7 @@ class PodView(Record, dict=True, eq=False):
 
     @property
     def is_nominated(self) -> bool:
-        """A node is held for it, but it has none yet."""
+        """Whether the pod has a nominated node but is not bound yet."""
         return bool(self.pod.status.nominated_node_name) and not self.pod.spec.node_name
 
     @property
@@ -138,7 +138,7 @@ class PodView(Record, dict=True, eq=False):
 
 
 class NodeView:
-    """A node and the pods that hold room on it. Upstream: framework NodeInfo."""
+    """A node and the pods that use its resources. Upstream: framework NodeInfo."""
 
     def __init__(self, node: Node, pods: tuple[PodView, ...] = ()) -> None:
         self.node = node
@@ -151,7 +151,7 @@ class NodeView:
 
     @cached_property
     def allocatable(self) -> Amounts:
-        """What pods may take in all. A resource that is not reported counts as 0."""
+        """The node's allocatable resources. A resource that is not listed counts as 0."""
         return {name: amount(name, q) for name, q in self.node.status.allocatable.items()}
 
     @cached_property
@@ -159,7 +159,7 @@ class NodeView:
         return frozenset([name for image in self.node.status.images for name in image.names])
 
     def most_of(self, pod: PodView) -> int:
-        """How many such pods the node could hold if it were empty."""
+        """Return how many copies of the pod the node's allocatable resources could hold."""
         needs = {PODS: 1, **pod.requests}
         return min(
             self.allocatable.get(name, 0) // need for name, need in needs.items() if need > 0
@@ -167,7 +167,7 @@ class NodeView:
 
     @cached_property
     def requested(self) -> Amounts:
-        """What the pods take together."""
+        """Total requests of the pods on the node."""
         total: dict[str, int] = {}
         for pod in self.pods:
             for name, value in pod.requests.items():
@@ -176,7 +176,7 @@ class NodeView:
 
     @cached_property
     def nonzero_requested(self) -> tuple[int, int]:
-        """(milli cpu, memory bytes) that scoring counts."""
+        """Total (millicores, memory bytes) of the node's pods, as scoring counts them."""
         cpu = memory = 0
         for pod in self.pods:
             more_cpu, more_memory = pod.nonzero
@@ -186,12 +186,12 @@ class NodeView:
 
     @cached_property
     def load(self) -> str:
-        """Equal for nodes that have the same resources, and as much of them in use."""
+        """A key that is equal for nodes with equal allocatable and requested resources."""
         return repr((self.allocatable, self.requested, self.nonzero_requested))
 
     @cached_property
     def lowest_priority(self) -> float:
-        """Of its pods; infinity without any."""
+        """Lowest priority of the pods on the node, or infinity if it has no pods."""
         return min((pod.priority for pod in self.pods), default=math.inf)
 
     @cached_property
@@ -208,11 +208,11 @@ class NodeView:
 
     @cached_property
     def required_anti_affinities(self) -> frozenset[AffinityTerms]:
-        """Those of its pods, each once."""
+        """The distinct affinities of the node's pods that have required anti-affinity."""
         return frozenset(pod.affinity for pod in self.pods_with_required_anti_affinity)
 
     def selected(self, pods: Sequence[PodView], selector: Selector) -> list[PodView]:
-        """The pods that match the selector. All of `pods` must be on this node."""
+        """Return the pods that match the selector. All of `pods` must be on this node."""
         if len(pods) > 1 and not self._pod_labels.issuperset(selector.exact):
             return []
         return [pod for pod in pods if selector.matches(pod.labels)]
@@ -222,11 +222,11 @@ class NodeView:
         return frozenset([label for pod in self.pods for label in pod.labels.items()])
 
     def with_pod(self, pod: PodView) -> NodeView:
-        """The same node with one more pod."""
+        """Return a copy of the node view with one more pod."""
         return self._changed((*self.pods, pod), (pod,), ())
 
     def without(self, pods: Iterable[PodView]) -> NodeView:
-        """The same node without these pods, which are identified by key."""
+        """Return a copy of the node view without these pods, which are matched by key."""
         here = {pod.key for pod in self.pods}
         gone = tuple([pod for pod in pods if pod.key in here])
         keys = {pod.key for pod in gone}
@@ -235,7 +235,7 @@ class NodeView:
     def _changed(
         self, pods: tuple[PodView, ...], added: tuple[PodView, ...], gone: tuple[PodView, ...]
     ) -> NodeView:
-        """Carry the sums along instead of adding everything up again."""
+        """Return a view with `pods`, updating the cached totals instead of recomputing them."""
         view = NodeView(self.node, pods)
         own, new = self.__dict__, view.__dict__
         if "allocatable" in own:
@@ -262,9 +262,9 @@ class NodeView:
 
 
 class ClusterView:
-    """Nodes with their pods, and everything else that rules look up. Upstream: Snapshot, listers.
+    """The nodes with their pods, and all other objects. Upstream: Snapshot, listers.
 
-    Terminal pods are not in it. A pod whose node does not exist is on no node and in no sum.
+    Succeeded and Failed pods are left out. A pod whose node does not exist counts on no node.
     """
 
     def __init__(
@@ -275,11 +275,11 @@ class ClusterView:
         waiting: dict[str, PodView],
         by_namespace: Mapping[str, Mapping[str, Sequence[PodView]]],
     ) -> None:
-        """Use `ClusterView.of`; the parts must agree with each other."""
+        """Store parts that must be consistent with each other. Use `ClusterView.of` instead."""
         self.snapshot = snapshot
         self.accounting = accounting
         self.nodes = nodes
-        """In the snapshot's order."""
+        """The nodes by name, in the snapshot's order."""
         self.waiting = waiting
         """Pods without a node, by key, in the snapshot's order."""
         self._by_namespace = by_namespace
@@ -291,9 +291,9 @@ class ClusterView:
         accounting: Accounting | None = None,
         like: ClusterView | None = None,
     ) -> ClusterView:
-        """The view of a whole snapshot. O(pods + nodes).
+        """Build the view of a whole snapshot. O(pods + nodes).
 
-        Views of what is the same in `like`, counted the same way, are taken from there.
+        The views of unchanged pods and nodes are reused from `like`, if its accounting is the same.
         """
         accounting = accounting or Accounting()
         if like is not None and like.accounting != accounting:
@@ -321,13 +321,13 @@ class ClusterView:
         return cls(snapshot, accounting, nodes, waiting, dict(gathered))
 
     def pod_views(self) -> dict[str, PodView]:
-        """Every pod that waits or is on a node, by key."""
+        """Return all pending pods and all pods on nodes, by key."""
         placed = {view.key: view for node in self.nodes.values() for view in node.pods}
         return placed | self.waiting
 
     @cached_property
     def nominated(self) -> Mapping[str, tuple[PodView, ...]]:
-        """Waiting pods by the node that is held for them (status.nominatedNodeName)."""
+        """Pending pods, grouped by their status.nominatedNodeName."""
         held: dict[str, list[PodView]] = {}
         for pod in self.waiting.values():
             if pod.pod.status.nominated_node_name:
@@ -336,12 +336,12 @@ class ClusterView:
 
     @cached_property
     def terminating(self) -> tuple[PodView, ...]:
-        """Pods that are being deleted and still hold room on a node."""
+        """Pods that are being deleted and still use resources on a node."""
         return tuple([pod for node in self.nodes.values() for pod in node.pods if pod.terminating])
 
     @cached_property
     def affinity_nodes(self) -> tuple[NodeView, ...]:
-        """Nodes that hold a pod with any inter-pod term."""
+        """Nodes that run a pod with inter-pod affinity or anti-affinity."""
         return tuple(node for node in self.nodes.values() if node.pods_with_affinity)
 
     @cached_property
@@ -350,14 +350,14 @@ class ClusterView:
 
     @cached_property
     def required_anti_affinities(self) -> frozenset[AffinityTerms]:
-        """Those of all pods on nodes, each once."""
+        """The distinct affinities of all pods on nodes that have required anti-affinity."""
         nodes = self.required_anti_affinity_nodes
         return frozenset[AffinityTerms]().union(*(node.required_anti_affinities for node in nodes))
 
     def pods_that_may_repel(self, pod: PodView) -> Iterator[tuple[NodeView, list[PodView]]]:
-        """Those on nodes with a required anti-affinity that selects the pod, by node.
+        """Yield, for each node, the pods whose required anti-affinity may select `pod`.
 
-        Supposes that the labels of the pod's namespace are right.
+        Every namespaceSelector is assumed to match the pod's namespace.
         """
         terms = required_anti_terms(self.required_anti_affinities).near(pod.labels)
         selecting = {own for term, own in terms if term.may_match(pod.namespace, pod.labels)}
@@ -367,7 +367,7 @@ class ClusterView:
                 yield node, [other for other in pods if other.affinity in selecting]
 
     def pods_in_namespace(self, namespace: str) -> Mapping[str, Sequence[PodView]]:
-        """The namespace's pods on nodes, by node name."""
+        """Return the namespace's pods on nodes, by node name."""
         return self._by_namespace.get(namespace, {})
 
     @property
@@ -375,9 +375,9 @@ class ClusterView:
         return self._by_namespace.keys()
 
     def waiting_partners(self, pod: PodView) -> tuple[str, ...]:
-        """Pods that the pod must be near, and that have no node either: "namespace/name".
+        """Return the keys of the pending pods that match the pod's required pod affinity.
 
-        Those of its own controller wait for the same reason, and do not count.
+        Pods of the same controller are left out, because they are pending for the same reason.
         """
         terms, owner = pod.affinity.required, pod.pod.metadata.controller
         return tuple(
@@ -393,12 +393,15 @@ class ClusterView:
         )
 
     def namespace_labels(self, name: str) -> Mapping[str, str]:
-        """The labels of a namespace; none if it does not exist."""
+        """Return the labels of a namespace, or no labels if it does not exist."""
         namespace = self.snapshot.get(Namespace, name)
         return namespace.metadata.labels if namespace is not None else {}
 
     def find(self, key: str) -> PodView | None:
-        """A living pod by "namespace/name": waiting, on a node, or bound to one that is missing."""
+        """Return the pod with this "namespace/name", or None if it is absent or has finished.
+
+        A pod that is bound to a missing node is found too.
+        """
         if key in self.waiting:
             return self.waiting[key]
         for pods in self.pods_in_namespace(key.partition("/")[0]).values():
@@ -413,17 +416,17 @@ class ClusterView:
         return self.view(lost)
 
     def runs(self, pod: Pod) -> bool:
-        """Whether the pod is on one of the nodes and stays there."""
+        """Return whether the pod is on an existing node, and neither finished nor terminating."""
         return pod.spec.node_name in self.nodes and not pod.terminal and not pod.terminating
 
     def view(self, pod: Pod) -> PodView:
-        """A pod as this cluster's rules count it."""
+        """Return a PodView of the pod that uses this cluster's accounting rules."""
         return PodView.of(pod, self.accounting)
 
     def _replaced(
         self, nodes: Mapping[str, NodeView | None], waiting: dict[str, PodView] | None = None
     ) -> ClusterView:
-        """These nodes changed (None: gone), the namespace index along with them."""
+        """Return a view with these nodes replaced, or removed where the value is None."""
         waiting = self.waiting if waiting is None else waiting
         if not nodes:
             own = self.nodes, waiting, self._by_namespace
@@ -458,7 +461,7 @@ class ClusterView:
         return self._known_to(new, self._unaffected_by(nodes))
 
     def _unaffected_by(self, nodes: Mapping[str, NodeView | None]) -> Iterable[str]:
-        """The cached properties that stay valid if these nodes change."""
+        """Return the names of the cached properties that stay valid if these nodes change."""
         pairs = [(self.nodes.get(name), view) for name, view in nodes.items()]
         if not any(view and view.pods_with_affinity for pair in pairs for view in pair):
             return _OF_NODES
@@ -466,46 +469,46 @@ class ClusterView:
         return ("required_anti_affinities",) if same else ()
 
     def _known_to(self, new: ClusterView, names: Iterable[str]) -> ClusterView:
-        """The new view, with these cached properties if they were needed here."""
+        """Copy the named cached properties, if already computed, to `new` and return it."""
         for name in self.__dict__.keys() & names:
             new.__dict__[name] = self.__dict__[name]
         return new
 
     def with_node(self, view: NodeView) -> ClusterView:
-        """This node added or replaced, with the pods of the view."""
+        """Return a cluster view with this node and its pods added or replaced."""
         return self._replaced({view.name: view})
 
     def with_nodes(self, views: Iterable[NodeView]) -> ClusterView:
-        """These nodes added or replaced, with the pods of the views."""
+        """Return a cluster view with these nodes and their pods added or replaced."""
         return self._replaced({view.name: view for view in views})
 
     def without_node(self, name: str) -> ClusterView:
-        """This node gone, and the pods on it as well; their devices are free."""
+        """Return a cluster view without this node and its pods, releasing their devices."""
         ended = [pod.pod for pod in self.nodes[name].pods]
         return self._replaced({name: None}).with_snapshot(given_back(ended, self.snapshot))
 
     def with_pod_on(self, pod: PodView, node: str) -> ClusterView:
-        """The pod placed on an existing node; it no longer waits, if it did."""
+        """Return a cluster view with the pod placed on an existing node and no longer pending."""
         return self._without_waiting(pod.key, {node: self.nodes[node].with_pod(pod)})
 
     def with_successor(self, pod: Pod) -> tuple[PodView, ClusterView]:
-        """The pod that replaces one of a controller, and the cluster with the successor's claims."""
+        """Return the pod's replacement, and a cluster view with its new ResourceClaims."""
         successor, claims = with_claims(pod.recreated(), self.snapshot)
         cluster = self.with_snapshot(self.snapshot.with_objects(claims)) if claims else self
         return self.view(successor), cluster
 
     def with_waiting(self, pod: PodView) -> ClusterView:
-        """One more pod that waits for a node, or another in the place of one with its key."""
+        """Return a cluster view with this pending pod added, replacing one with the same key."""
         new = self._replaced({}, {**self.waiting, pod.key: pod})
         nominated = pod.pod.status.nominated_node_name or pod.key in self.waiting
         return new if nominated else self._known_to(new, ("nominated",))
 
     def without_waiting(self, name: str) -> ClusterView:
-        """Without this waiting pod, or without the reservation of this name. O(waiting pods)."""
+        """Return a cluster view without this pending pod or reservation. O(pending pods)."""
         return self._without_waiting(name, {})
 
     def _without_waiting(self, name: str, nodes: Mapping[str, NodeView]) -> ClusterView:
-        """These nodes changed, and this pod does not wait any more, if it did."""
+        """Return a view with these nodes replaced, and without the pending pod `name`."""
         others = dict(self.waiting)
         pod = others.pop(name, None)
         new = self._replaced(nodes, others)
@@ -513,11 +516,14 @@ class ClusterView:
         return new if nominated else self._known_to(new, ("nominated",))
 
     def with_reservation(self, name: str, pod: PodView) -> ClusterView:
-        """One more waiting pod under a name of its own: another of its key may wait beside it."""
+        """Return a cluster view with a pending pod added under `name` instead of its key.
+
+        This allows two pending pods with the same key.
+        """
         return self._replaced({}, {**self.waiting, name: pod})
 
     def without_pods(self, keys: Iterable[str]) -> ClusterView:
-        """These pods gone, wherever they are, and their devices free."""
+        """Return a cluster view without these pods, releasing their devices."""
         gone = set(keys)
         ended = [self.snapshot.all(Pod)[key] for key in gone & self.snapshot.all(Pod).keys()]
         return self._without(gone).with_snapshot(given_back(ended, self.snapshot))
@@ -532,7 +538,7 @@ class ClusterView:
         return self._replaced(nodes, waiting)
 
     def with_objects(self, items: Iterable[Object]) -> ClusterView:
-        """These objects written to the cluster: added, or replacing those of their kind and key."""
+        """Return a cluster view with these objects added, replacing any of equal kind and key."""
         items = list(items)
         pods = [self.view(item) for item in items if isinstance(item, Pod)]
         changed = self._without({pod.key for pod in pods}) if pods else self
@@ -551,7 +557,7 @@ class ClusterView:
         return changed
 
     def without_objects(self, kind: type[Object], keys: Iterable[str]) -> ClusterView:
-        """These objects of one kind deleted."""
+        """Return a cluster view without these objects of one kind."""
         keys = set(keys)
         changed = self.without_pods(keys) if kind is Pod else self
         snapshot = changed.snapshot
@@ -565,7 +571,7 @@ class ClusterView:
         return changed.with_nodes(NodeView(view.node, view.pods) for view in touched)
 
     def with_snapshot(self, snapshot: Snapshot) -> ClusterView:
-        """The same pods on the same nodes, with other objects to look up (claims, classes)."""
+        """Return a view with the same pods and nodes that takes other objects from `snapshot`."""
         if snapshot is self.snapshot:
             return self
         new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
@@ -577,7 +583,7 @@ _OF_NODES: Final = (
     "required_anti_affinity_nodes",
     "required_anti_affinities",
 )
-"""Cached properties of a cluster that depend only on nodes that hold pods with inter-pod terms."""
+"""Cached properties of ClusterView that depend only on nodes with inter-pod affinity pods."""
 
 
 def _repelling(node: NodeView | None) -> frozenset[AffinityTerms]:

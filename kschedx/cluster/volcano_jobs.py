@@ -1,4 +1,4 @@
-"""Which PodGroup belongs to which Volcano Job, and the pods that the job creates.
+"""The PodGroup and the pods that belong to a Volcano Job.
 
 Upstream: pkg/controllers/job/job_controller_util.go createJobPod (v1.15).
 Differences: only what affects scheduling. Pods are numbered through each task.
@@ -25,14 +25,14 @@ from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
 
 MOST_PODS: Final = 1000
-"""Of one task: a manifest may ask for two billion."""
+"""Maximum number of pods generated for one task. A manifest may ask for two billion."""
 _API: Final = "batch.volcano.sh/v1alpha1"
 JOB: Final = "Job.batch.volcano.sh"
-"""The kind of these owners."""
+"""The kind that `ObjectMeta.controller` reports for a Volcano Job."""
 
 
 def job_of(group: PodGroup, snapshot: Snapshot) -> VolcanoJob | None:
-    """The job that made the group, and that changes it back if it differs."""
+    """Return the Volcano Job that owns the PodGroup, and so reverts edits to it, or None."""
     owner = group.metadata.controller
     if owner is None or owner.kind != JOB:
         return None
@@ -40,7 +40,7 @@ def job_of(group: PodGroup, snapshot: Snapshot) -> VolcanoJob | None:
 
 
 def group_of_job(job: VolcanoJob, snapshot: Snapshot) -> PodGroup | None:
-    """The PodGroup that the job's controller has made."""
+    """Return the PodGroup that the Volcano Job owns, or None."""
     groups = snapshot.all(PodGroup).values()
     return next((group for group in groups if job_of(group, snapshot) is job), None)
 
@@ -48,7 +48,7 @@ def group_of_job(job: VolcanoJob, snapshot: Snapshot) -> PodGroup | None:
 def pods_of_job(
     job: VolcanoJob, group: PodGroup, snapshot: Snapshot, server: Release
 ) -> Iterator[Pod]:
-    """The pods that the job creates once its group is admitted, as the API server stores them."""
+    """Yield the pods that the job creates once its group is admitted, with server defaults."""
     admission = Admission(snapshot, server)
     owner = OwnerReference("Job", job.name, job.metadata.uid, _API, controller=True)
     for task in job.spec.tasks:

@@ -1,4 +1,4 @@
-"""A workload's pods: those that exist, those that wait, and those that were never created and why."""
+"""Counts of a workload's desired, existing and pending pods, and why some are not created."""
 
 from __future__ import annotations
 
@@ -29,40 +29,40 @@ from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
 _RECORDED: Final = "creation-refused"
-"""What a controller has recorded."""
+"""The code for a creation failure that the controller has recorded in a status condition."""
 _EXPECTED: Final = ("ordered-ready", "paused", "suspended")
-"""Nothing is wrong: the workload itself creates no more pods for now."""
+"""The codes that mean that the workload creates no more pods on purpose."""
 
 
 class NotCreated(Record):
-    """Why a pod that the workload wants does not exist."""
+    """A reason why a desired pod of a workload has not been created."""
 
     code: str
     message: str
 
 
 class WorkloadState(Record):
-    """How many pods the workload wants and has."""
+    """The numbers of desired, existing and pending pods of a workload."""
 
     kind: str
     namespace: str
     name: str
     wanted: int
     existing: int
-    """Living pods that are not being deleted."""
+    """Number of the workload's pods that have not ended and are not being deleted."""
     pending: int
-    """Of these, those without a node."""
+    """Number of the workload's existing pods that have no node."""
     not_created: tuple[NotCreated, ...] = ()
-    """The causes that the snapshot shows, where pods are missing."""
+    """The reasons why pods are not created, as far as the snapshot shows them."""
 
     @published
     def missing(self) -> int:
-        """Pods that are wanted and do not exist."""
+        """Number of desired pods that do not exist."""
         return max(0, self.wanted - self.existing)
 
     @published
     def message(self) -> str:
-        """Why pods are missing, in one sentence; empty if none are, or if it is not known."""
+        """A sentence that says why pods are missing; empty if none are or the cause is unknown."""
         if not self.missing or not self.not_created:
             return ""
         causes = [cause for cause in self.not_created if cause.code != _RECORDED]
@@ -72,7 +72,7 @@ class WorkloadState(Record):
 
 
 def state_of(snapshot: Snapshot, workload: Workload, server: Release) -> WorkloadState:
-    """Count the workload's pods, and look for what keeps the missing ones from being created."""
+    """Count the workload's pods, and find out why any missing ones are not created."""
     return _state(snapshot, workload, pods_of(snapshot, workload), server)
 
 
@@ -103,7 +103,10 @@ def _state(
 def lacking_pods(
     snapshot: Snapshot, namespace: str | None, server: Release
 ) -> Iterator[WorkloadState]:
-    """Workloads whose pods are not created, if the snapshot shows why. O(pods + workloads)."""
+    """Yield the workloads that lack pods for a reason that the snapshot shows.
+
+    This takes O(pods + workloads).
+    """
     if not snapshot.read(Pod):
         return
     pods = pods_by_owner(snapshot)
@@ -163,14 +166,14 @@ def _obstacles(
 
 
 def _without_replica_set(workload: Workload) -> Iterator[NotCreated]:
-    """A rollout that has not begun: the API server refuses the new ReplicaSet."""
+    """Yield the recorded error if the API server has rejected the workload's new ReplicaSet."""
     for condition in workload.conditions:
         if (condition.type, condition.reason) == ("Progressing", "ReplicaSetCreateError"):
             yield NotCreated("replica-set-refused", condition.message)
 
 
 def _recorded_failures(snapshot: Snapshot, workload: Workload) -> Iterator[NotCreated]:
-    """What the controller itself has recorded, such as a refusal of the API server."""
+    """Yield the ReplicaFailure conditions of the workload and its ReplicaSets."""
     for holder in (workload, *replica_sets_of(snapshot, workload)):
         for condition in holder.conditions:
             if condition.type == "ReplicaFailure" and condition.status == "True":

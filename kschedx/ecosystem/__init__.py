@@ -1,1 +1,1 @@
-"""What is known about clouds and add-ons: tables, and no logic."""
+"""Tables of facts about cloud providers and add-ons."""

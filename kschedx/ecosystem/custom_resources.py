@@ -1,4 +1,4 @@
-"""Which custom resources make pods, and which of them stand for manifests that a tool renders."""
+"""Tables of the custom resources that create pods, or that a tool renders into manifests."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _MAKE_PODS: Final = {
     "tekton.dev": "PipelineRun TaskRun",
     "trainer.kubeflow.org": "TrainJob",
 }
-"""Group -> its kinds that make pods, even if the manifest states nothing about them."""
+"""Kinds that are known to create pods whatever their spec contains, by API group."""
 _MAKE_NONE: Final = frozenset(
     {
         "argoproj.io/AnalysisTemplate",
@@ -45,19 +45,22 @@ _MAKE_NONE: Final = frozenset(
         "tekton.dev",
     }
 )
-"""Groups and kinds that speak of pods or replicas without making any, apart from those above."""
+"""API groups and kinds that mention pods or replicas but create no pods.
+
+`_MAKE_PODS` takes precedence over this set.
+"""
 _ABOUT_PODS: Final = frozenset(
     {"containers", "image", "instances", "podSpec", "podTemplate", "replicas", "tolerations"}
     | {"affinity", "requests"}
 )
-"""Any other kind makes pods if its spec has one of these fields, at any depth."""
+"""Fields that show that an unlisted kind creates pods, at any depth of its spec."""
 _ABOUT_SERVERS: Final = frozenset({"members", "resources", "size", "storage"})
-"""Or one of these, at its top."""
+"""Fields that show that an unlisted kind creates pods, at the top level of its spec only."""
 _MAX_DEPTH: Final = 8
 
 
 def makes_pods(group: str, kind: str, spec: Any) -> bool:
-    """Whether an operator creates pods for a custom resource."""
+    """Return whether an operator creates pods for a custom resource."""
     if kind in _MAKE_PODS.get(group, "").split():
         return True
     if not isinstance(spec, dict) or not _MAKE_NONE.isdisjoint((group, f"{group}/{kind}")):
@@ -76,7 +79,7 @@ def _is_about_pods(value: Any, depth: int) -> bool:
 
 
 def text_at(value: Any, path: str) -> str:
-    """The text at a path such as "chart.spec.version"; empty if there is none."""
+    """Return the scalar at a path such as "chart.spec.version" as a string, or "" if absent."""
     for name in path.split("."):
         value = value.get(name) if isinstance(value, dict) else None
     return str(value) if isinstance(value, str | int | float) else ""
@@ -91,7 +94,10 @@ def _helm_template(release: str, chart: str, options: Mapping[str, str]) -> Comm
 
 
 def _helm_release(name: str, namespace: str, spec: Any) -> Command:
-    """Capitals stand for what is in other objects or files."""
+    """Return the `helm template` command for a Flux HelmRelease.
+
+    Words in capitals are placeholders for values that are in other objects or files.
+    """
     options = {
         "repo": "URL",
         "version": text_at(spec, "chart.spec.version"),
@@ -127,4 +133,7 @@ RENDERERS: Final[Mapping[tuple[str, str], Callable[[str, str, Any], Command]]] =
     ("helm.toolkit.fluxcd.io", "HelmRelease"): _helm_release,
     ("kustomize.toolkit.fluxcd.io", "Kustomization"): _kustomization,
 }
-"""(group, kind) -> the command that prints its manifests, from its name, namespace and spec."""
+"""Functions that build the command that renders a custom resource, by (group, kind).
+
+Each takes the resource's name, namespace and spec.
+"""

@@ -1,4 +1,4 @@
-"""Deliverers: the tools that write manifests to a cluster, their marks, and how they differ.
+"""Tools that apply manifests (Helm, Argo CD, Flux): how to detect them and how they behave.
 
 Upstream: Helm pkg/kube/client.go (v4.2.0); Argo CD's gitops-engine pkg/sync; the documentation of
 Flux's Kustomization and HelmRelease.
@@ -20,32 +20,37 @@ _SYNC_OPTIONS: Final = "argocd.argoproj.io/sync-options"
 _TRACKING_ID: Final = "argocd.argoproj.io/tracking-id"
 
 Option = tuple[str, str]
-"""The key of an annotation or label, and one of the words in its value."""
+"""An option of a deploy tool: an annotation or label key, and one word in its value."""
 
 
 class Deliverer(Record):
-    """A tool that applies manifests."""
+    """A tool that applies manifests, such as Helm, Argo CD or Flux."""
 
     code: str
-    """Snapshots store it."""
+    """Identifier of the tool that saved snapshots store."""
     name: str
     mark: str = ""
-    """The annotation or label on its objects. Charts write managed-by: Helm whoever renders them."""
+    """Key of the annotation or label that the tool puts on its objects.
+
+    The label managed-by: Helm is not used, because charts set it whichever tool renders them.
+    """
     manager: str = ""
-    """Its name in managedFields."""
+    """The tool's manager name in managedFields."""
     keeps_releases: bool = False
-    """It compares with its last release: it removes the fields and objects that only that one had.
-    Other deliverers delete objects only if a setting elsewhere tells them to."""
+    """Whether the tool removes the fields and objects that only its previous release had.
+
+    Other tools delete objects only if they are configured to prune.
+    """
     stops_at_conflicts: bool = False
-    """Its server-side apply does not take a field from another manager, unless it is told to."""
+    """Whether the tool's server-side apply fails, unless forced, on another manager's field."""
     hooks: tuple[str, ...] = ()
-    """The annotations that make an object a hook. The first one that an object has counts."""
+    """Annotations that mark an object as a hook, in order of precedence."""
     keep: tuple[Option, ...] = ()
-    """Options that keep an object which is no longer in the manifests until the rest is healthy."""
+    """Options that prevent pruning an object, at least until the other objects are healthy."""
     replace: Option | None = None
-    """The manifest replaces the object instead of being merged into it."""
+    """Option that makes the manifest replace the object instead of being merged into it."""
     force: Option | None = None
-    """The object is recreated if the change is refused; together with `replace`, every time."""
+    """Option that recreates the object if an update is rejected, or always with `replace`."""
 
 
 HELM: Final = Deliverer(
@@ -85,7 +90,7 @@ ARGO_CD: Final = Deliverer(
     force=(_SYNC_OPTIONS, "Force=true"),
 )
 DELIVERERS: Final = (_FLUX_RELEASE, _FLUX, ARGO_CD, HELM)
-"""The first that matches counts: the releases of Flux have Helm's marks too."""
+"""Known deploy tools in order of detection. Flux is before Helm, whose annotations it also sets."""
 UNKNOWN: Final = Deliverer(
     "",
     "your tool",
@@ -94,11 +99,11 @@ UNKNOWN: Final = Deliverer(
     replace=ARGO_CD.replace,
     force=ARGO_CD.force,
 )
-"""Without marks, an annotation is taken to be meant for the tool that reads it."""
+"""Fallback for an undetected deploy tool. It honours the annotations of all known tools."""
 
 
 def deliverer_of(item: Object, managers: Collection[str]) -> Deliverer:
-    """Who delivers a stored object. `managers`: the names in its managedFields."""
+    """Detect the tool that deployed an object. `managers` are the names in its managedFields."""
     marks = {**item.metadata.labels, **item.metadata.annotations}
     # Controllers copy a tracking id to other objects: it counts only on the one that it names.
     own_id = f"/{type(item).__name__}:{item.namespace}/{item.name}"
@@ -109,20 +114,23 @@ def deliverer_of(item: Object, managers: Collection[str]) -> Deliverer:
 
 
 def release_of(manifest: Object, stored: Object | None) -> str:
-    """The name of the Helm release that a manifest may be part of. Most charts put it in a label."""
+    """Return the name of the Helm release that a manifest probably belongs to.
+
+    It comes from the stored object if there is one, or else from a label that most charts set.
+    """
     if stored is not None:
         return stored.metadata.annotations.get(RELEASE_NAME, "")
     return manifest.metadata.labels.get(_INSTANCE, "")
 
 
 def words_of(item: Object, key: str) -> tuple[str, ...]:
-    """The words between the commas of an annotation or label."""
+    """Split the value of an annotation or label at its commas."""
     text = item.metadata.annotations.get(key) or item.metadata.labels.get(key, "")
     return tuple(word for part in text.split(",") if (word := part.strip()))
 
 
 def has_option(item: Object, *options: Option | None) -> bool:
-    """Whether the object has any of these options."""
+    """Return whether the object's annotations or labels set any of these options."""
     return any(
         word.lower() in map(str.lower, words_of(item, key)) for key, word in filter(None, options)
     )

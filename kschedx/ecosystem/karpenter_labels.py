@@ -1,4 +1,4 @@
-"""Labels that Karpenter knows.
+"""Karpenter's well-known and restricted labels.
 
 Upstream: sigs.k8s.io/karpenter pkg/apis/v1/labels.go (v1.15.0).
 """
@@ -22,7 +22,7 @@ RESERVED: Final = "reserved"
 CAPACITY_TYPES: Final = ("on-demand", "spot", RESERVED)
 
 RESTRICTED_DOMAINS: Final = ("karpenter.k8s.aws", "karpenter.sh")
-"""Users cannot invent labels in them."""
+"""Label domains that Karpenter reserves. Users cannot define their own labels in them."""
 
 CORE: Final = frozenset(
     {
@@ -36,14 +36,17 @@ CORE: Final = frozenset(
         "node.kubernetes.io/windows-build",
     }
 )
-"""The well-known labels of every provider."""
+"""Well-known labels that all Karpenter providers share."""
 OF_TYPES: Final = CORE.union(*(own.type_labels for own in PROVIDERS.values())) - {NODE_POOL}
 """Labels that a node has only if its instance type has them."""
 
 
 @cache
 def well_known(group: str) -> frozenset[str]:
-    """A NodePool of this provider that says nothing about them may get nodes with any value."""
+    """Return the well-known labels of the Karpenter provider with this API group.
+
+    A NodePool that does not constrain such a label can create nodes with any value for it.
+    """
     provider = PROVIDERS.get(group, Provider())
     return CORE | provider.type_labels | provider.other_labels
 
@@ -56,11 +59,11 @@ ALIASES: Final = {
     "beta.kubernetes.io/instance-type": INSTANCE_TYPE,
     **{label: ZONE for provider in PROVIDERS.values() for label in provider.zone_labels},
 }
-"""Other names of well-known labels."""
+"""Map from alternative label names to the well-known label that each one stands for."""
 
 
 def restricted(label: str) -> bool:
-    """Whether pods and NodePools must not use this label."""
+    """Return whether pods and NodePools must not use this label."""
     domain = label.rpartition("/")[0]
     return label not in well_known(AWS) and (
         label == HOSTNAME

@@ -18,28 +18,31 @@ _AKS: Final = "kubernetes.azure.com"
 
 
 class Ec2Types(Record):
-    """How a provider sells the instance types of EC2."""
+    """The EC2 instance types that a Karpenter provider offers, and how it labels them."""
 
     domain: str
-    """Of the labels that describe them."""
+    """Domain of the labels that describe the instance types."""
     min_cpu: int = 0
     left_out_sizes: tuple[str, ...] = ()
     max_pods: int | None = None
 
 
 class Provider(Record):
-    """What one provider adds to Karpenter. A NodePool need not define its labels."""
+    """The labels and instance types of a Karpenter provider.
+
+    NodePools need not define the labels.
+    """
 
     type_labels: frozenset[str] = frozenset()
-    """They describe an instance type."""
+    """Well-known labels that describe an instance type."""
     other_labels: frozenset[str] = frozenset()
-    """Any instance type can have them."""
+    """Well-known labels that nodes of any instance type can have."""
     fixed_labels: Mapping[str, str] = field(default_factory=dict)
-    """Every node has them."""
+    """Labels, with their values, that every node of this provider has."""
     zone_labels: tuple[str, ...] = ()
-    """What its disk driver calls the zone of a node."""
+    """Labels that the provider's disk driver uses for the zone of a node."""
     unknown_labels: tuple[str, ...] = ("",)
-    """Beginnings of the labels of which it may know more than this table."""
+    """Prefixes of labels that the provider may support although this table does not list them."""
     ec2: Ec2Types | None = None
 
 
@@ -67,7 +70,7 @@ _OF_AZURE: Final = """
 _ZONE_ID: Final = "topology.k8s.aws/zone-id"
 AZURE_DISK_ZONE: Final = "topology.disk.csi.azure.com/zone"
 AZURE_NO_ZONE: Final = "0"
-"""The zone of a node that is in none. For the disk driver it is empty."""
+"""Zone label of an Azure node that is in no zone. The disk driver uses "" instead."""
 
 PROVIDERS: Final = {
     AWS: Provider(

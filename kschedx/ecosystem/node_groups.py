@@ -1,4 +1,4 @@
-"""How providers name node groups: on nodes, and in the status of Cluster Autoscaler."""
+"""Naming conventions for node groups, in node labels and in Cluster Autoscaler's status."""
 
 from __future__ import annotations
 
@@ -8,7 +8,10 @@ from typing import Final
 from kschedx.api.record import Record
 
 OWN_LABEL: Final = "kschedx.io/node-group"
-"""Holds a name of the status. Redacted and simulated nodes have it, since their names tell nothing."""
+"""Label that holds a node's group name, as in Cluster Autoscaler's status.
+
+Redacted and simulated nodes get it, because their names do not reveal their group.
+"""
 GKE_POOL: Final = "cloud.google.com/gke-nodepool"
 GROUP_LABELS: Final = (
     "eks.amazonaws.com/nodegroup",
@@ -20,9 +23,12 @@ GROUP_LABELS: Final = (
     "doks.digitalocean.com/node-pool-id",
     "worker.gardener.cloud/pool",
 )
-"""The labels that name the group of a node. The first one that it has counts."""
+"""Labels that name the group of a node, in order of precedence."""
 MACHINE_ANNOTATIONS: Final = ("cluster.x-k8s.io/machine", "machine.openshift.io/machine")
-"""They name the Machine of a node, perhaps after its namespace. Without them the node's name counts."""
+"""Annotations that name a node's Machine, as "name" or "namespace/name".
+
+Without them, the node's name is used as the machine's name.
+"""
 IN_NO_GROUP: Final = (
     "node-role.kubernetes.io/control-plane",
     "node-role.kubernetes.io/master",
@@ -34,15 +40,16 @@ IN_NO_GROUP: Final = (
 
 
 class NameForm(Record):
-    """One form of a group's name in the status. A pattern's parts tell which nodes it has.
+    """A provider's format for node group names in Cluster Autoscaler's status.
 
-    `label`: the value of their group label. `prefix`: how the names of their machines begin.
-    `zone`: where they are. `shortened`: text that ends with that value, perhaps cut off.
+    The named groups of `pattern` identify the nodes. `label` is the value of their group label,
+    `prefix` is the start of their machine names, and `zone` is their zone. `shortened` ends with
+    the value of the group label, which may be truncated.
     """
 
     pattern: re.Pattern[str]
     suffix: str = ""
-    """The pattern of what follows the prefix in a machine's name."""
+    """Regular expression for the rest of a machine's name, after the prefix."""
 
 
 _RANDOM: Final = "-[a-z0-9]{5,}"
@@ -63,9 +70,12 @@ NAME_FORMS: Final = (
     NameForm(re.compile(r"eksctl-.+?-nodegroup-(?P<label>.+)-NodeGroup-\w+")),
     NameForm(re.compile(r"aks-(?P<label>[a-z0-9]+)-\d+-vmss")),
 )
-"""In any other name, the label's value is looked for between dashes."""
+"""Known formats of node group names.
+
+A name in any other format matches a group label whose value appears in it between dashes.
+"""
 SHORTENED_TO: Final = 16
-"""GKE cuts a pool's name to this length in the names of its machines."""
+"""Length to which GKE truncates a pool's name in the names of its machines."""
 
 
 class GroupCreator(Record):
@@ -73,9 +83,9 @@ class GroupCreator(Record):
 
     name: str
     node_prefixes: tuple[str, ...] = ()
-    """How the names of its nodes begin."""
+    """Prefixes of the names of the nodes that the service creates."""
     pool_prefixes: tuple[str, ...] = ()
-    """How the names of its pools begin."""
+    """Prefixes of the names of the node pools that the service creates."""
 
 
 GROUP_CREATORS: Final = (
@@ -83,11 +93,14 @@ GROUP_CREATORS: Final = (
     GroupCreator("GKE's node auto-provisioning", pool_prefixes=("nap-",)),
 )
 CREATOR_LABEL: Final = "kschedx.io/creates-node-groups"
-"""Stands for these prefixes in a redacted snapshot."""
+"""Node label that shows that a service, such as GKE Autopilot, creates node groups.
+
+Redacted snapshots need it, because they lose the name prefixes that show this.
+"""
 
 AUTOSCALER_TAINTS: Final = (
     "ToBeDeletedByClusterAutoscaler",
     "DeletionCandidateOfClusterAutoscaler",
 )
 AUTOSCALER_IMAGE: Final = re.compile(r"(?:.*/)?cluster-autoscaler(?:-[a-z0-9]+)?(?:[:@].*)?")
-"""These two show that Cluster Autoscaler runs, even without its status."""
+"""Pattern for Cluster Autoscaler's image, which detects the autoscaler without its status."""

@@ -1,4 +1,4 @@
-"""How managed services upgrade the nodes of a pool, by their documented defaults."""
+"""Documented defaults with which managed Kubernetes services upgrade a node pool."""
 
 from __future__ import annotations
 
@@ -8,17 +8,17 @@ from kschedx.api.record import Record
 
 
 class Service(Record):
-    """The defaults of one service."""
+    """The default node upgrade settings of one managed Kubernetes service."""
 
     surge: int | str | None
-    """New nodes that come first: a number, a percentage of the pool, or None for one in each zone."""
+    """Extra nodes added first: a number, a percentage of the pool, or None for one per zone."""
     max_unavailable: int
     timeout_seconds: int
-    """How long budgets hold."""
+    """Seconds that a drain waits for PodDisruptionBudgets to allow an eviction."""
     by_force: bool = False
     cordon_first: bool = False
     keeps_names: bool = False
-    """An upgraded node comes back under its name."""
+    """Whether an upgraded node keeps its name."""
 
 
 SERVICES: Final = {

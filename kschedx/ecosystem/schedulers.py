@@ -1,4 +1,4 @@
-"""Values of schedulerName that clouds and add-ons use, and what runs behind them."""
+"""The schedulerName values that clouds and add-ons use, and the scheduler behind each."""
 
 from __future__ import annotations
 
@@ -8,21 +8,21 @@ from kschedx.api.record import Record
 
 
 class KubeBased(Record):
-    """kube-scheduler under another name. Its scores are never known."""
+    """A scheduler that is based on kube-scheduler. Its node scores are unknown."""
 
     may_reject: bool = True
-    """It has plugins or an extender that can reject a node: "fits" is not certain."""
+    """Whether extra plugins or an extender may reject a node on which the pod seems to fit."""
     ignored_resources: tuple[str, ...] = ()
-    """Its extender counts them, and nodes need not offer them."""
+    """Resources that the scheduler's extender handles, so nodes need not list them."""
     node_label: str = ""
-    """It is part of the cluster if nodes have this label."""
+    """Node label whose presence shows that this scheduler runs in the cluster."""
 
 
 class Independent(Record):
-    """A scheduler with rules of its own, which is not replayed."""
+    """A scheduler that is not based on kube-scheduler, and that kschedx does not model."""
 
     queue_label: str = ""
-    """The label of a pod that names its queue."""
+    """Pod label that names the pod's queue."""
 
 
 _TOPOLVM: Final = ("topolvm.io/capacity",)
@@ -45,6 +45,6 @@ SCHEDULERS: Final[dict[str, KubeBased | Independent]] = {
     "fargate-scheduler": Independent(),
 }
 BY_DOMAIN: Final = {"gke.io": _GKE}
-"""For other names of the form DOMAIN/NAME."""
+"""Schedulers for unlisted names of the form DOMAIN/NAME, by domain."""
 UNLISTED: Final = KubeBased(ignored_resources=(*_TOPOLVM, *_HAMI))
-"""Any other name whose messages have the form of kube-scheduler's."""
+"""Fallback for an unlisted scheduler whose messages look like those of kube-scheduler."""

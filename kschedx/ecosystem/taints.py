@@ -1,4 +1,4 @@
-"""Taints that say in what state a node is, not what it is for."""
+"""Taints that describe a node's temporary state rather than its purpose."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ UNHEALTHY: Final = (
 )
 """Prefixes of the taint keys that mark a node as cordoned or unhealthy."""
 STARTING: Final = ("not-ready", "uninitialized")
-"""Ends of taint keys that an agent removes once it works on the node."""
+"""Suffixes of the keys of startup taints, which an agent removes once it runs on the node."""
 LEAVING: Final = {
     "ToBeDeletedByClusterAutoscaler": "the cluster autoscaler is about to remove the node",
     "DeletionCandidateOfClusterAutoscaler": "the cluster autoscaler may soon remove the node",
@@ -20,7 +20,7 @@ LEAVING: Final = {
     "karpenter.sh/disruption": "Karpenter is about to remove the node",
     "cloud.google.com/impending-node-termination": "the cloud is about to stop the node",
 }
-"""Taint keys of nodes that will soon be gone, and what each says."""
+"""Taint keys of nodes that are about to be removed, each with an explanation."""
 PASSING: Final = (
     *UNHEALTHY,
     *LEAVING,
@@ -28,4 +28,4 @@ PASSING: Final = (
     "ignore-taint.cluster-autoscaler.kubernetes.io/",
     "status-taint.cluster-autoscaler.kubernetes.io/",
 )
-"""Prefixes of the taint keys that a new node does not have, or loses by itself."""
+"""Prefixes of the keys of temporary taints, which a new node lacks or loses by itself."""

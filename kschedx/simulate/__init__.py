@@ -1,1 +1,1 @@
-"""What happens over time: controllers, the scheduler's queue, kubelets, evictions."""
+"""Simulation of a cluster over time: controllers, scheduling queue, kubelets and evictions."""

@@ -21,7 +21,7 @@ class Attachments:
         self._attached = dict(first)
 
     def _own(self, volume: str) -> Attached | None:
-        """Where a volume is attached, to be changed: other simulations begin with the same."""
+        """Return a volume's attachment for modification, copying it first if it is shared."""
         found = self._attached.get(volume)
         if found is not None and found is self._first.get(volume):
             users = {node: dict(pods) for node, pods in found.users.items()}
@@ -29,7 +29,7 @@ class Attachments:
         return found
 
     def attach(self, pod: Pod, snapshot: Snapshot) -> tuple[AttachedElsewhere, ...]:
-        """Attach a pod's volumes to its node; returns those that another node has."""
+        """Attach a pod's volumes to its node, and return those that another node still holds."""
         node = pod.spec.node_name
         for disk in disks_of(pod, snapshot):
             found = self._own(disk.volume)
@@ -39,11 +39,11 @@ class Attachments:
         return self.elsewhere(pod, snapshot)
 
     def elsewhere(self, pod: Pod, snapshot: Snapshot) -> tuple[AttachedElsewhere, ...]:
-        """The volumes that keep a pod from starting on its node."""
+        """Return the pod's volumes that are attached to another node and so block its start."""
         return tuple(attached_elsewhere(pod, snapshot, self._attached))
 
     def detach(self, pod: Pod, snapshot: Snapshot, choose: Callable[[int], int]) -> tuple[str, ...]:
-        """A pod no longer uses its volumes; returns the pods that get one of them now.
+        """Release a pod's volumes, and return the keys of the pods that get one of them now.
 
         `choose` picks one of several nodes that wait for a volume.
         """

@@ -1,4 +1,4 @@
-"""The autoscaler in a run: it adds nodes for pods that fit none.
+"""The simulated autoscaler loop, which adds nodes for pods that fit no existing node.
 
 Upstream: both Karpenter and Cluster Autoscaler look at unschedulable pods every 10 seconds.
 Differences: every machine starts, unless those before it did not, and none is ever removed.
@@ -25,25 +25,31 @@ from kschedx.simulate.world import World
 
 SCAN_SECONDS: Final = 10
 MAX_NODES_FOR_ONE_POD: Final = 3
-"""If a pod still waits after so many nodes came for it, the scheduler disagrees with the autoscaler."""
+"""Maximum number of nodes that are added for one pod.
+
+If the pod is still pending then, the scheduler disagrees with the autoscaler.
+"""
 
 
 def _cluster_now(world: World) -> ClusterView:
-    """With all pods as they are now, not only those that rules look up."""
+    """Return the cluster view with the current state of all pods in its snapshot."""
     pods = {key: live.pod for key, live in world.store.pods.items()}
     snapshot = replace(world.snapshot, objects={**world.snapshot.objects, Pod: pods})
     return world.cluster.with_snapshot(snapshot)
 
 
 def why_no_node(world: World, pods: Iterable[LivePod]) -> str:
-    """Why the autoscaler has added none for the first of these pods that waits; mostly empty."""
+    """Return why the autoscaler adds no node for the first pending one of these pods.
+
+    The result is empty if no pod is pending, if there is no autoscaler, or if it would add a node.
+    """
     live = next((own for own in pods if not own.node), None)
     answer = scale_up(world, live.pod) if live is not None else None
     return "" if answer is None or answer.adds else answer.headline
 
 
 def doubt_missing_nodes(world: World, pods: Iterable[LivePod]) -> None:
-    """Mark the pods that wait for a node which the autoscaler may or may not add as not checked."""
+    """Mark pending pods as not checked if it is unknown whether the autoscaler adds a node."""
     if world.autoscaling is None:
         return
     by_owner: dict[object, str] = {}
@@ -57,7 +63,10 @@ def doubt_missing_nodes(world: World, pods: Iterable[LivePod]) -> None:
 
 
 def node_doubt(world: World, pod: PodView) -> str:
-    """Why it is not known whether a node comes for a pod; empty if it is, or if none is lacking."""
+    """Return why it is unknown whether the autoscaler adds a node for the pod.
+
+    The result is empty if that is known, or if the pod needs no new node.
+    """
     scheduler = world.scheduler
     if world.autoscaling is None or scheduler.held(pod, world.cluster) is not None:
         return ""
@@ -71,28 +80,28 @@ def node_doubt(world: World, pod: PodView) -> str:
 
 
 def scale_up(world: World, pod: Pod) -> ScaleUp | None:
-    """What the autoscaler would do now for a pod that fits no node; None without an autoscaler."""
+    """Return the autoscaler's decision for a pod that fits no node; None without an autoscaler."""
     if world.autoscaling is None:
         return None
     return world.autoscaling.of(_cluster_now(world)).answer(pod, with_fixes=False)
 
 
 class AutoscalerLoop:
-    """Watches one run."""
+    """Scans the pending pods of one simulation, and adds the nodes that the autoscaler orders."""
 
     def __init__(self, world: World, autoscaling: Autoscaling) -> None:
         self._world = world
         self._autoscaling = autoscaling
         self._coming: dict[str, OrderedNode] = {}
-        """By name, until they have joined."""
+        """The nodes that were ordered and have not yet joined the cluster, by name."""
         self._ordered: Counter[str] = Counter()
-        """How many nodes were ordered for each pod, by uid."""
+        """The number of nodes that were ordered for each pod, by the pod's uid."""
         self._scans = False
         self._seen: tuple[object, Seconds] = ((), -1)
-        """The pods that waited at the last scan, and when anything had changed before it."""
+        """The pending pods at the last scan, and the time of the last change before that scan."""
 
     def sync(self) -> None:
-        """Look at the pods that wait, unless that was done and nothing has changed since."""
+        """Plan a scan of the pending pods, unless nothing has changed since the last scan."""
         waiting = self._waiting()
         if waiting and not self._scans and self._state(waiting) != self._seen:
             self._scans = True
@@ -102,7 +111,7 @@ class AutoscalerLoop:
         return tuple(live.uid for live in waiting.values()), self._world.pods_changed
 
     def _waiting(self) -> dict[str, LivePod]:
-        """The pods that the scheduler has tried in vain, and for which no node is on its way."""
+        """Return the unschedulable pods that have neither a nominated nor an ordered node."""
         world = self._world
         expected = {key for own in self._coming.values() for key in own.pods}
         return {
@@ -131,7 +140,7 @@ class AutoscalerLoop:
             world.event_queue.add(due, AUTOSCALER, partial(self._join, ordered))
 
     def _cluster(self) -> ClusterView:
-        """The cluster with the nodes that are on their way, and their pods on them."""
+        """Return the cluster as if the ordered nodes had joined and were running their pods."""
         world = self._world
         coming = [own.node for own in self._coming.values()]
         placed = [
@@ -143,7 +152,7 @@ class AutoscalerLoop:
         return _cluster_now(world).with_objects([*coming, *placed])
 
     def _join(self, ordered: OrderedNode) -> None:
-        """The machine has started."""
+        """Add an ordered node to the cluster once it has started."""
         world = self._world
         del self._coming[ordered.node.name]
         live = next(

@@ -1,4 +1,4 @@
-"""Controllers that a quota stops, and when they try again.
+"""The exponential backoff of controllers that are blocked by a resource quota.
 
 Upstream: client-go util/workqueue/default_rate_limiters.go ItemExponentialFailureRateLimiter,
 delaying_queue.go insert (v0.35.4); pkg/controller/replicaset/replica_set.go processNextWorkItem.
@@ -22,25 +22,25 @@ _LONGEST_SECONDS: Final = 1000
 _SYNCS_PER_CHANGE: Final = 3
 _NOTABLE_SECONDS: Final = 1
 _MORE: Final = 8
-"""How much longer the pause is after three more failures."""
+"""The factor by which the backoff grows after three more failures."""
 
 
 class _Backoff(Record):
-    """The failed attempts of a controller."""
+    """The backoff state of one controller: its failure count and the time of its next retry."""
 
     failures: int = 0
-    """Since the last attempt without a failure."""
+    """Number of failed attempts since the last successful one."""
     retry_at: Seconds = 0
 
     def failed(self, now: Seconds) -> _Backoff:
-        """After one more failure: of all planned attempts only the earliest remains."""
+        """Return the backoff after one more failure. Only the earliest planned retry is kept."""
         retry_at = now + self._pause
         if self.retry_at > now:
             retry_at = min(retry_at, self.retry_at)
         return _Backoff(self.failures + 1, retry_at)
 
     def at(self, now: Seconds) -> _Backoff:
-        """After the attempts that are due before `now`, all of which fail."""
+        """Return the backoff at `now`, assuming that all earlier retries have failed."""
         backoff = self
         while backoff.retry_at < now:
             backoff = _Backoff(backoff.failures + 1, backoff.retry_at + backoff._pause)
@@ -48,35 +48,35 @@ class _Backoff(Record):
 
     @property
     def _pause(self) -> Seconds:
-        """How long the controller waits after the next failure."""
+        """The time that the controller waits after its next failure."""
         return min(_FIRST_SECONDS * (1 << min(self.failures, 20)), Fraction(_LONGEST_SECONDS))
 
 
 class BlockedControllers:
-    """The controllers whose last sync a quota has stopped."""
+    """The controllers whose last sync was blocked by a quota, and their backoff."""
 
     def __init__(self) -> None:
         self._reasons: dict[Owner, QuotaRefusal] = {}
         self._refused: set[Owner] = set()
-        """Those that are refused something in their current sync."""
+        """The controllers that have hit a quota in their current sync."""
         self._backoffs: dict[Owner, _Backoff] = {}
         self._planned: set[Owner] = set()
-        """Those of which `retries` has said when they try again."""
+        """The controllers whose next retry has already been planned."""
 
     @property
     def reasons(self) -> Mapping[Owner, QuotaRefusal]:
-        """Controller -> what the API server refused last."""
+        """The latest quota error of each blocked controller."""
         return self._reasons
 
     def refuse(self, owner: Owner, refusal: QuotaRefusal) -> bool:
-        """The API server refuses an object; returns whether that is news."""
+        """Record a quota error for a controller, and return whether it differs from the last."""
         known = self._reasons.get(owner)
         self._reasons[owner] = refusal
         self._refused.add(owner)
         return known is None or known.message != refusal.message
 
     def synced(self, owner: Owner, now: Seconds) -> None:
-        """A sync has ended: with a refusal the controller tries again, later each time."""
+        """Raise a controller's backoff after a sync with a quota error, or else reset it."""
         self._planned.discard(owner)
         if owner in self._refused:
             self._refused.remove(owner)
@@ -91,10 +91,11 @@ class BlockedControllers:
     def retries(
         self, namespace: str, now: Seconds, choose: Callable[[int], int]
     ) -> Iterator[tuple[Owner, Seconds]]:
-        """When the controllers of a namespace try again, each once.
+        """Yield each blocked controller of a namespace with the time of its next retry, once.
 
-        The number of failures is an estimate, and each doubles the pause. `choose` picks the
-        estimated pause, a longer one, or a disturbance of the controller that ends it soon.
+        The number of failures is an estimate, and each failure doubles the delay. So `choose` picks
+        the estimated delay, a longer one, or a short one as after an unrelated event that triggers
+        a sync.
         """
         for owner, backoff in self._backoffs.items():
             if owner.namespace == namespace and owner not in self._planned:

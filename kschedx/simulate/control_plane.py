@@ -1,4 +1,4 @@
-"""ControlPlane: a scheduler and perhaps an autoscaler beside an API server, for any number of runs."""
+"""ControlPlane: the schedulers, autoscaler and API server release that simulations share."""
 
 from __future__ import annotations
 
@@ -30,20 +30,20 @@ from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
 SIMULATED: Final = "simulated-"
-"""How the uid of an object begins that a run has created."""
+"""The prefix of the uid of every object that a simulation creates."""
 _LONG_AGO: Final = -(10**9)
 
 
 class Autoscaling(Record):
-    """Which autoscaler a cluster has."""
+    """A factory for the cluster's autoscaler, and the time that its new nodes need to start."""
 
     of: Callable[[ClusterView], Autoscaler]
     node_start_seconds: Seconds
-    """From the decision until the new node is ready."""
+    """Time from the autoscaler's decision until the new node is ready."""
 
 
 class ControlPlane:
-    """A scheduler and an API server. What one run finds out makes the next one faster."""
+    """The schedulers, autoscaler and API server release, with caches that simulations share."""
 
     def __init__(
         self,
@@ -52,11 +52,10 @@ class ControlPlane:
         others: Mapping[str, Scheduler] = MappingProxyType({}),
         autoscaling: Autoscaling | None = None,
     ) -> None:
-        """`server`: the release of the API server and its controllers.
+        """Set up the control plane for the release `server` of API server and controllers.
 
-        `others`: schedulerName -> the scheduler that pods with this name call for.
-
-        Raises KschedxError for a scheduler that cannot simulate what happens over time.
+        `others` holds further schedulers by schedulerName. Raises KschedxError if the scheduler
+        does not support simulations.
         """
         scheduler.require(Ability.PLAY)
         self.scheduler = scheduler
@@ -68,18 +67,18 @@ class ControlPlane:
         self._initial_states: dict[int, InitialState] = {}
 
     def with_own_decisions(self) -> ControlPlane:
-        """The same, but what runs find out of the scheduler stays apart."""
+        """Return a copy with separate, empty caches of scheduling decisions and views."""
         other = copy.copy(self)
         other.decisions = self.scheduler.decisions()
         other.views = SharedViews(self.scheduler.accounting)
         return other
 
     def scheduler_for(self, pod: Pod) -> Scheduler:
-        """The scheduler that decides about this pod."""
+        """Return the scheduler that is responsible for the pod."""
         return self.others.get(pod.spec.scheduler_name, self.scheduler)
 
     def initial_state(self, snapshot: Snapshot) -> InitialState:
-        """How runs on this snapshot begin."""
+        """Return the cached state in which all simulations of this snapshot begin."""
         state = self._initial_states.get(id(snapshot))
         if state is None:
             first = next(iter(self._initial_states.values()), None)
@@ -97,13 +96,13 @@ class InitialState(Record, dict=True):
     store: ObjectStore
     """The pods and workloads at the start. Each simulation changes its own copy."""
     active: Mapping[Owner, int]
-    """How many active pods a controller has."""
+    """The number of active pods of each controller."""
     dead_nodes: frozenset[str]
-    """Nodes that are missing, unreachable or not Ready: their kubelets do nothing."""
+    """Names of the nodes that are missing, unreachable or not Ready, whose kubelets never act."""
 
     @cached_property
     def last_serial(self) -> int:
-        """The snapshot may come from another run: its generated names and uids are taken."""
+        """The highest serial number that an earlier simulation has used in this snapshot's uids."""
         uids = (live.uid for live in self.store.pods.values() if live.uid.startswith(SIMULATED))
         return max((parse_integer(uid.removeprefix(SIMULATED)) or 0 for uid in uids), default=0)
 
@@ -118,7 +117,7 @@ class InitialState(Record, dict=True):
 
     @cached_property
     def attached(self) -> Mapping[str, Attached]:
-        """Where volumes are attached that only one node can use."""
+        """The attachment of each volume that only one node can use at a time."""
         return attached(self.snapshot, self.snapshot.all(Pod).values())
 
     @cached_property
@@ -130,9 +129,10 @@ class InitialState(Record, dict=True):
     def of(
         cls, snapshot: Snapshot, accounting: Accounting, like: InitialState | None = None
     ) -> InitialState:
-        """O(pods + nodes). What is the same in `like` is taken from there.
+        """Build the initial state of a snapshot in O(pods + nodes).
 
-        That saves time, and decisions are remembered by view.
+        Unchanged parts are reused from `like`. That saves time and keeps the scheduling decisions
+        that are cached by view.
         """
         cluster = ClusterView.of(snapshot, accounting, like.cluster if like is not None else None)
         calendar = Calendar.of(snapshot)
@@ -163,7 +163,7 @@ def _is_dead(node: Node) -> bool:
 
 
 def _live_pod(view: PodView, calendar: Calendar, *, stuck: bool) -> LivePod:
-    """A pod of the snapshot."""
+    """Convert a pod of the snapshot into a LivePod, with times relative to the snapshot."""
     pod = view.pod
     condition = pod.condition("Ready")
     ready = condition is not None and condition.status == "True"

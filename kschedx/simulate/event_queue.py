@@ -15,7 +15,7 @@ class PlannedEvent(NamedTuple):
 
     at: Seconds
     name: str
-    """The pod's key if its object is removed, so that simultaneous removals are sorted by name."""
+    """Sort key for simultaneous events: the pod's key for a removal, otherwise empty."""
     number: int
     code: str
     subject: Any

@@ -1,4 +1,4 @@
-"""What happens in a run: the kinds of planned events, and the record of an event."""
+"""The codes of planned simulation events, and the record of an event that has happened."""
 
 from __future__ import annotations
 
@@ -11,33 +11,37 @@ from kschedx.cluster.ownership import Owner
 from kschedx.simulate.live_pod import LivePod
 
 STOPPED: Final = "stopped"
-"""A pod's containers stop."""
+"""Event code for a pod whose containers stop."""
 GONE: Final = "gone"
-"""A pod object is removed."""
+"""Event code for the removal of a pod object."""
 ATTACHED: Final = "attached"
-"""A volume is attached to a pod's node."""
+"""Event code for a volume that gets attached to a pod's node."""
 STARTED: Final = "started"
-"""A pod's containers run."""
+"""Event code for a pod whose containers have started."""
 RESYNC: Final = "resync"
-"""A controller looks at its workload again."""
+"""Event code for a delayed sync of a workload by its controller."""
 ARRIVES: Final = "arrives"
-"""Somebody creates a pod."""
+"""Event code for the creation of a pod without a controller."""
 CLIENT: Final = "client"
-"""A program outside the cluster, such as kubectl, does its next step."""
+"""Event code for the next step of a program outside the cluster, such as kubectl."""
 AUTOSCALER: Final = "autoscaler"
-"""The autoscaler looks at waiting pods, or a node that it has ordered is ready."""
+"""Event code for an autoscaler's scan of pending pods, or for its new node becoming ready."""
 
 
 class Event(Record):
-    """Something that happened to a pod."""
+    """A recorded event about one pod in a simulation."""
 
     at: Seconds
     code: str
-    """deleted, stopped, gone, created, arrived, bound, ready, not-ready, unschedulable, preempts,
-    refused, volume-in-use, quota, backoff, woken, reserved, not-woken, node-added."""
+    """The type of the event.
+
+    One of deleted, stopped, gone, created, arrived, bound, ready, not-ready, unschedulable,
+    preempts, refused, volume-in-use, quota, backoff, woken, reserved, not-woken, node-added,
+    eviction-refused.
+    """
     pod: LivePod
-    """The pod at that moment."""
+    """The state of the pod at the time of the event."""
     node: str
     workload: Owner | None
-    """The pod's workload: a Deployment rather than its ReplicaSet."""
+    """The pod's topmost workload, such as a Deployment rather than its ReplicaSet."""
     facts: Mapping[str, Any] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""The eviction API: it deletes a pod unless that would break the pod's disruption budget.
+"""The simulated eviction API, which deletes a pod unless its disruption budget forbids that.
 
 Upstream: pkg/registry/core/pod/storage/eviction.go Create, checkAndDecrement (v1.35.4).
 Differences: of several evictions under one budget at the same moment always one succeeds, and the
@@ -20,16 +20,19 @@ from kschedx.simulate.world import World
 
 ALWAYS_ALLOW: Final = "AlwaysAllow"
 CONFLICT_SECONDS: Final = Fraction(1, 2)
-"""The API server itself tries again after a conflict."""
+"""Delay after which the API server itself retries an eviction that had a conflict."""
 NOT_COUNTED_SECONDS: Final = 100
-"""A client follows "retry after 10 s" ten times before it reports the answer."""
+"""Time until a client reports that a budget has no current status yet.
+
+The client first follows the response "retry after 10 s" ten times.
+"""
 
 
 class Answer(enum.Enum):
-    """What the API server says."""
+    """The API server's response to an eviction request."""
 
     EVICTED = "evicted"
-    """The pod is being deleted."""
+    """The eviction succeeded, and the pod is being deleted."""
     CONFLICT = "conflict"
     """Another eviction has just changed the budget."""
     REFUSED = "refused"
@@ -37,11 +40,11 @@ class Answer(enum.Enum):
     NOT_COUNTED = "not-counted"
     """The disruption controller has not yet counted the budget's pods."""
     SEVERAL_BUDGETS = "several-budgets"
-    """More than one budget covers the pod: an error, whatever they allow."""
+    """More than one budget covers the pod, which is an error even if all allow the eviction."""
 
 
 class Eviction(Record):
-    """A request and its answer."""
+    """The result of one eviction request."""
 
     answer: Answer
     budgets: tuple[str, ...] = ()
@@ -49,15 +52,15 @@ class Eviction(Record):
 
 
 class EvictionApi:
-    """The evictions of one run."""
+    """The eviction API of one simulation, which enforces disruption budgets."""
 
     def __init__(self, world: World) -> None:
         self._world = world
         self._changed: dict[str, Seconds] = {}
-        """When an eviction last changed a budget."""
+        """The time at which an eviction last changed each budget."""
 
     def evict(self, live: LivePod, grace_seconds: int | None = None) -> Eviction:
-        """Ask for the eviction of a pod."""
+        """Delete the pod if its disruption budget allows it, and return the response."""
         world = self._world
         budgets = tuple(sorted(world.initial.budgets.of(live.pod)))
         if live.terminal or live.terminating or live.pod.status.phase == "Pending":
@@ -72,7 +75,11 @@ class EvictionApi:
         return Eviction(Answer.EVICTED, budgets)
 
     def _refusal(self, live: LivePod, key: str) -> Answer | None:
-        """Why the budget does not let the pod go; None: it does."""
+        """Return why the budget forbids the eviction.
+
+        If it allows it, count the disruption against the budget where that applies, and return
+        None.
+        """
         world = self._world
         budget = world.snapshot.all(PodDisruptionBudget)[key]
         status = budget.status

@@ -1,4 +1,4 @@
-"""The kubelet: it admits the pods that are bound to its node, starts them and stops them.
+"""The simulated kubelet, which admits, starts and stops the pods that are bound to its node.
 
 Upstream: pkg/kubelet/lifecycle/predicate.go (v1.35.4), generalFilter.
 Differences: no node pressure, no device and topology managers, no preemption for critical pods.
@@ -16,7 +16,10 @@ from kschedx.simulate.world import World
 
 
 def refusal(live: LivePod, node: NodeView) -> tuple[str, str] | None:
-    """(reason, sentence): why the kubelet does not admit the pod; `node` holds the pod."""
+    """Return the reason and message with which the kubelet rejects the pod; None if it is admitted.
+
+    `node` must already contain the pod.
+    """
     others = node.without((live.view,))
     for name, wanted in sorted(live.view.requests.items()):
         capacity = others.allocatable.get(name, 0)
@@ -40,7 +43,7 @@ def refusal(live: LivePod, node: NodeView) -> tuple[str, str] | None:
 
 
 def admit(world: World, live: LivePod) -> None:
-    """A pod has reached its node."""
+    """Run kubelet admission for a pod that was just bound, and start or reject the pod."""
     refused = refusal(live, world.cluster.nodes[live.node])
     if refused is not None:
         world.refuse(live, *refused)
@@ -61,7 +64,7 @@ def start(world: World, live: LivePod) -> None:
 
 
 def act(world: World, what: str, key: str, uid: str) -> None:
-    """A kubelet has started, stopped or removed a pod."""
+    """Handle a due kubelet event by starting, stopping or removing the pod."""
     live = world.store.pods.get(key)
     if live is None or live.uid != uid:
         return

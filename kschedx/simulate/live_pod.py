@@ -13,15 +13,18 @@ from kschedx.cluster.views import PodView
 
 
 class LivePod(Record, dict=True):
-    """A pod object as the API server holds it now. Controllers ask again and again: answers are kept."""
+    """The current state of a pod in a simulation.
+
+    Derived values are cached, because controllers read them often.
+    """
 
     view: PodView
     owner: Owner | None
     created: Seconds
-    """0 or negative for pods of the snapshot."""
+    """The pod's creation time in the simulation; 0 or negative for pods of the snapshot."""
     ready_since: Seconds | None = None
     stuck: bool = False
-    """Its kubelet does nothing more: its node is down, or it has failed to stop the pod in time."""
+    """Whether the pod is stuck because its node is down or it has failed to stop in time."""
 
     @property
     def pod(self) -> Pod:
@@ -33,7 +36,7 @@ class LivePod(Record, dict=True):
 
     @property
     def uid(self) -> str:
-        """Tells apart pods of the same name."""
+        """The pod's uid, which distinguishes it from earlier pods of the same name."""
         return self.pod.metadata.uid
 
     @cached_property
@@ -42,7 +45,7 @@ class LivePod(Record, dict=True):
 
     @cached_property
     def ready(self) -> bool:
-        """Condition Ready; a terminating pod keeps it until its containers have stopped."""
+        """Whether the pod is Ready. A terminating pod stays Ready until its containers stop."""
         return self.ready_since is not None
 
     @cached_property
@@ -55,19 +58,19 @@ class LivePod(Record, dict=True):
 
     @cached_property
     def active(self) -> bool:
-        """Neither finished nor being deleted. Upstream: IsPodActive."""
+        """Whether the pod is neither finished nor being deleted. Upstream: IsPodActive."""
         return not self.terminal and not self.terminating
 
     def available(self, min_ready_seconds: int, now: Seconds) -> bool:
-        """Ready for long enough. Upstream: IsPodAvailable."""
+        """Whether the pod has been Ready for `min_ready_seconds`. Upstream: IsPodAvailable."""
         return self.ready_since is not None and self.ready_since + min_ready_seconds <= now
 
     @cached_property
     def ordinal(self) -> int | None:
-        """Of a StatefulSet's pod."""
+        """The ordinal of a StatefulSet's pod; None for other pods."""
         return ordinal(self.pod)
 
     @cached_property
     def revision(self) -> str:
-        """Of a StatefulSet's or DaemonSet's pod."""
+        """The revision label of a StatefulSet's or DaemonSet's pod; empty for other pods."""
         return self.pod.labels.get(REVISION_LABEL, "")

@@ -1,4 +1,4 @@
-"""Nodes in a simulation: cordoned, uncordoned, added and removed.
+"""Functions that cordon, uncordon, add and remove nodes in a simulation.
 
 Upstream: kubectl pkg/drain/cordon.go (v0.35.4); pkg/controller/nodelifecycle/node_lifecycle_controller.go
 doNoScheduleTaintingPass, pkg/controller/podgc/gc_controller.go (v1.35.4).
@@ -21,11 +21,11 @@ from kschedx.simulate.events import CLIENT
 from kschedx.simulate.world import World
 
 _STARTING: Final = Taint("node.kubernetes.io/not-ready", effect=NO_SCHEDULE)
-"""A new node has this taint until its kubelet has reported."""
+"""The taint that a new node has until its kubelet reports Ready."""
 
 
 def _write(world: World, node: Node) -> None:
-    """Create or update a node object; scheduler and DaemonSets react."""
+    """Create or update a node object, and notify the scheduler and the DaemonSets."""
     old = world.cluster.nodes.get(node.name)
     world.cluster = world.cluster.with_objects([node])
     _changed(world, NodeEvent(old.node if old is not None else None, node))
@@ -40,27 +40,30 @@ def _changed(world: World, event: NodeEvent) -> None:
 
 
 def cordon(world: World, name: str) -> None:
-    """No new pods; those that are there stay."""
+    """Mark a node as unschedulable. Its pods keep running."""
     node = world.cluster.nodes[name].node
     if not node.spec.unschedulable:
         _write(world, node.cordoned(unschedulable=True))
 
 
 def uncordon(world: World, node: Node) -> None:
-    """Two changes, and waiting pods are tried after each: the field goes before the taint."""
+    """Make a node schedulable by clearing spec.unschedulable and then removing its taint.
+
+    Pending pods are retried after each of the two changes.
+    """
     opened = node.cordoned(unschedulable=False)
     _open(world, opened, UNSCHEDULABLE)
 
 
 def _open(world: World, node: Node, taint: Taint) -> None:
-    """Write the node with a last taint, which goes a moment later."""
+    """Store the node with this extra taint, and remove the taint a moment later."""
     taints = (*node.spec.taints, taint)
     _write(world, replaced(node, spec=replaced(node.spec, taints=taints)))
     world.event_queue.add(world.now, CLIENT, partial(_write, world, node))
 
 
 def add(world: World, node: Node, like: Node) -> None:
-    """A new node with the static pods, volume drivers and devices of an existing or removed one."""
+    """Add a node with the static pods, volume drivers and devices of the node `like`."""
     world.set_objects(drivers_objects(node.name, like.name, world.snapshot))
     _open(world, node, _STARTING)
     before = world.initial.cluster.nodes.get(like.name)
@@ -70,7 +73,7 @@ def add(world: World, node: Node, like: Node) -> None:
 
 
 def remove(world: World, name: str) -> None:
-    """The machine is gone, and with it every pod that is still there."""
+    """Remove a node together with all pods that are still on it."""
     old = world.cluster.nodes[name].node
     world.cluster = world.cluster.without_node(name).with_snapshot(
         world.snapshot.without_object(Node, name)

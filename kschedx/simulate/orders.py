@@ -1,11 +1,17 @@
-"""Orders of events: what Kubernetes leaves open in a run, and a search through the possible runs.
+"""The choices that Kubernetes leaves open in a simulation, and the search through them.
 
-Kubernetes does not define whether the scheduler is busy between the moment in which a pod's room is
-free and the moment in which its replacement exists, which of several equally good nodes it picks,
-which of several equal waiting pods failed last, which of several equal pods a controller deletes
-first, which of several deleted pods stops first, which of several nodes gets a free volume, how often
-a quota has refused a controller, and whether a new pod is tried together with the waiting pods or
-after them. Everything else follows from the rules, so a run is fully described by these choices.
+Kubernetes does not define:
+
+* whether the scheduler runs between a pod's stop and the creation of its replacement,
+* which of several equally good nodes the scheduler picks,
+* which of several equal pending pods failed last,
+* which of several equal pods a controller deletes first,
+* which of several deleted pods stops first,
+* which of several nodes gets a free volume,
+* how often a quota has rejected a controller's request,
+* whether a new pod is tried together with the pending pods or after them.
+
+Everything else follows from the rules, so these choices fully describe an order of events.
 """
 
 from __future__ import annotations
@@ -20,28 +26,33 @@ from kschedx.api.record import Record
 from kschedx.engine.scheduler import Decisions
 
 MOST_RUNS: Final = 8
-"""Orders that are simulated before the search ends. In 167 recorded rollouts 60 orders find no other
-end than these 8 do."""
+"""Maximum number of orders of events that one search simulates.
+
+In 167 recorded rollouts, 60 orders found no outcome that these 8 missed.
+"""
 MOST_ALTERNATIVES: Final = 100
-"""More than are ever simulated: a large rollout has thousands."""
+"""Maximum number of alternative orders derived from one run.
+
+A large rollout has thousands, far more than are ever simulated.
+"""
 MOST_LOOKS: Final = 50_000
-"""No other order is tried once the scheduler has looked at so many nodes."""
+"""Maximum number of node evaluations, after which no further order of events is simulated."""
 
 
 @dataclass
 class Choices:
-    """The choices of one run. The first option is always the least favourable one."""
+    """The choices that define one order of events. Option 0 is always the least favourable."""
 
     fixed: tuple[int, ...] = ()
-    """The first choices, by index."""
+    """The option indexes that are prescribed for the first choices."""
     last: bool = False
-    """After those, pick the last option instead of the first."""
+    """Whether the choices after `fixed` take the last option instead of the first."""
     made: list[int] = field(default_factory=list)
     options: list[int] = field(default_factory=list)
-    """How many options there were each time."""
+    """The number of options that each choice had."""
 
     def choose(self, options: int) -> int:
-        """The index of one of so many options."""
+        """Make and record the next choice, and return an index below `options`."""
         number = len(self.made)
         if number < len(self.fixed) and self.fixed[number] < options:
             choice = self.fixed[number]
@@ -52,16 +63,16 @@ class Choices:
         return choice
 
     def repeated(self) -> Choices:
-        """The same choices for another run."""
+        """Return new Choices that repeat this order of events in another simulation."""
         return Choices(tuple(self.made), last=self.last)
 
     @property
     def least_favourable(self) -> bool:
-        """Always the first option."""
+        """Whether every choice took the first, least favourable option."""
         return not self.last and not any(self.made)
 
     def alternatives(self) -> list[Choices]:
-        """This run with one choice changed, the latest first."""
+        """Return the orders of events that differ from this one in one choice, the latest first."""
         changed = (
             Choices((*self.made[:number], option), last=self.last)
             for number in range(len(self.made) - 1, len(self.fixed) - 1, -1)
@@ -72,7 +83,7 @@ class Choices:
 
 
 class Run(Protocol):
-    """The end of a simulated run."""
+    """The result of one simulation, as far as the search needs it."""
 
     @property
     def succeeds(self) -> bool: ...
@@ -82,15 +93,15 @@ R = TypeVar("R", bound=Run)
 
 
 class Exploration(Record, Generic[R]):
-    """The runs that were simulated."""
+    """The result of a search through orders of events, with its worst and best simulation."""
 
     worst: R
-    """The first that fails; the least favourable one if all succeed."""
+    """The first simulation that fails, or the least favourable one if all succeed."""
     best: R
-    """The first that succeeds; the most favourable one if all fail."""
+    """The first simulation that succeeds, or `worst` if all fail."""
     runs: int
     complete: bool
-    """Whether these are all possible runs."""
+    """Whether all possible orders of events were simulated."""
 
 
 def explore(
@@ -99,7 +110,10 @@ def explore(
     order: str = "both",
     most_runs: int = MOST_RUNS,
 ) -> Exploration[R]:
-    """Simulate runs until one fails and another succeeds. `order`: worst, best or both."""
+    """Simulate orders of events until one fails and another succeeds, or a limit is reached.
+
+    If `order` is "worst" or "best" instead of "both", only that order is simulated.
+    """
     looked_at = decisions.looked_at
     first = Choices(last=order == "best")
     worst = best = simulate(first)

@@ -1,4 +1,4 @@
-"""Why a pod has no node in a simulation, in words."""
+"""Messages that explain why a pod is pending in a simulation."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from kschedx.simulate.world import World
 
 
 def rejection(causes: Mapping[str, int], nodes: int) -> str:
-    """Such as "0 of 3 nodes: 3 insufficient cpu"."""
+    """Format the causes of a failed attempt, such as "0 of 3 nodes: 3 insufficient cpu"."""
     counts = ", ".join(f"{count} {subject}" for subject, count in causes.items())
     return f"0 of {counted(nodes, 'node')}" + (f": {counts}" if counts else "")
 
 
 def why_pending(world: World, live: LivePod) -> str:
-    """The scheduler's latest answer."""
+    """Return why the pod is pending, from its latest scheduling attempt if it had one."""
     for event in reversed(world.events):
         if event.pod.key == live.key and event.code == "unschedulable":
             return rejection(event.facts["causes"], event.facts["nodes"])

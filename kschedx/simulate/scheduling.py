@@ -1,4 +1,4 @@
-"""The scheduler in a run: it takes pods from its queue until none is left to try.
+"""The simulated scheduling loop, which takes pods from the queue until none is left to try.
 
 Upstream: pkg/scheduler/schedule_one.go (v1.35.4), ScheduleOne, handleSchedulingFailure;
 framework/preemption/preemption.go prepareCandidate.
@@ -23,7 +23,7 @@ _ERROR = frozenset({"error"})
 
 
 def run(world: World) -> bool:
-    """Try all pods that are due; whether there were any."""
+    """Try to schedule all pods that are due, and return whether there were any."""
     tried = False
     only_fails = partial(_only_fails, world)
     while world.busy_for is None:
@@ -44,7 +44,10 @@ def run(world: World) -> bool:
 
 
 def _only_fails(world: World, pod: PodView) -> frozenset[str] | None:
-    """The plugins that reject a pod whose failure changes nothing and is not recorded."""
+    """Return the plugins that reject the pod if its attempt can be skipped, otherwise None.
+
+    An attempt can be skipped if it fails without preemption and the pod's workload is not watched.
+    """
     live = world.store.pods.get(pod.key)
     if live is None or live.node or live.view is not pod:
         return None
@@ -55,7 +58,10 @@ def _only_fails(world: World, pod: PodView) -> frozenset[str] | None:
 
 
 def _one_of_equals(world: World, entry: QueuedPod) -> QueuedPod:
-    """Of equal pods that failed at the same moment, any may be tried first."""
+    """Choose whether this pod or the next in the queue is tried first.
+
+    Either order is possible if both have the same priority and failed at the same moment.
+    """
     other = world.queue.peek()
     if (
         other is None
@@ -82,12 +88,12 @@ def _one_of_equals(world: World, entry: QueuedPod) -> QueuedPod:
 
 
 def _changes_something(decision: Decision) -> bool:
-    """Whether another pod may be treated differently after this decision."""
+    """Whether the decision binds a pod or involves preemption, and so can affect other pods."""
     return bool(decision.winners) or decision.preemption is not None
 
 
 def _waiting(world: World, entry: QueuedPod) -> LivePod | None:
-    """The pod, if it still exists and has no node."""
+    """Return the pod of a queue entry if it still exists and has no node."""
     live = world.store.pods.get(entry.key)
     return None if live is None or live.node else live
 
@@ -107,7 +113,7 @@ def _carry_out(world: World, decision: Decision, entry: QueuedPod, live: LivePod
 
 
 def _pick(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
-    """One of the top scorers: the real scheduler picks at random."""
+    """Choose one of the top-scoring nodes, which the real scheduler does at random."""
     if len(winners) == 1:
         return winners[0]
     order = sorted(winners)

@@ -1,7 +1,8 @@
-"""Schedulers that decide about many pods together, such as Volcano, in a run.
+"""Simulation of batch schedulers such as Volcano, which decide about many pods together.
 
-kube-scheduler tries a pod within milliseconds, these decide once a second: controllers and
-kube-scheduler act first. Runs that have nothing to do with their pods leave them out.
+kube-scheduler tries a pod within milliseconds, while a batch scheduler decides once a second, so
+controllers and kube-scheduler act first. A simulation that involves none of a batch scheduler's
+pods skips that scheduler.
 """
 
 from __future__ import annotations
@@ -25,17 +26,17 @@ _STARTED: Final = (_BINDING, "Bound", "Running", "Succeeded")
 
 
 class Sessions:
-    """Of one such scheduler."""
+    """Plans and runs the scheduling sessions of one batch scheduler in a simulation."""
 
     def __init__(self, world: World, scheduler: Scheduler) -> None:
         self._world = world
         self._scheduler = scheduler
         self._seen: Seconds | None = None
-        """The latest change that a session has taken into account."""
+        """Time of the latest pod change that a session has taken into account."""
         self._due: Seconds | None = None
 
     def next_at(self) -> Seconds | None:
-        """When the next session begins; None if it would decide as the last one."""
+        """Return when the next session begins; None if it would change nothing of interest."""
         world = self._world
         if self._due is None and world.pods_changed != self._seen:
             self._seen = world.pods_changed
@@ -56,7 +57,7 @@ class Sessions:
         ]
 
     def _concerned(self, waiting: list[LivePod]) -> bool:
-        """Whether the run is about pods of this scheduler."""
+        """Whether any pod under test belongs to this scheduler."""
         world = self._world
         return any(map(self._is_asked, waiting)) or any(
             self._scheduler.serves(live.view)
@@ -65,7 +66,7 @@ class Sessions:
         )
 
     def _is_asked(self, live: LivePod) -> bool:
-        """The run is about this pod: it is new, or of a watched workload."""
+        """Whether the pod is new in the simulation or belongs to a watched workload."""
         world = self._world
         return (
             live.key not in world.initial.store.pods
@@ -73,7 +74,7 @@ class Sessions:
         )
 
     def run(self) -> None:
-        """Decide about all pods that wait."""
+        """Run one session over this scheduler's pending pods, and apply its decisions."""
         world = self._world
         self._due, self._seen = None, world.pods_changed
         unread = unread_kinds(world.snapshot)
@@ -101,7 +102,7 @@ class Sessions:
 
 
 def _grouped(world: World, live: LivePod) -> LivePod:
-    """The pod in a PodGroup: Volcano's controller makes one for the pods of other controllers."""
+    """Add a pod that has no PodGroup to one, as Volcano's controller does, and return the pod."""
     if group_name(live.pod):
         return live
     group = new_group(live.view)
@@ -111,7 +112,10 @@ def _grouped(world: World, live: LivePod) -> LivePod:
 
 
 def _next_phase(group: Group) -> str:
-    """The phase once the pods that have just got a node run. The next session writes it."""
+    """Return the phase that the PodGroup will have once its newly bound pods run.
+
+    The real scheduler writes this phase in its next session.
+    """
     started = sum(member.status in _STARTED for member in group.members)
     starts = any(member.status == _BINDING for member in group.members)
     return "Running" if starts and started >= group.min_member else group.phase

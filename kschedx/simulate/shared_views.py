@@ -1,6 +1,7 @@
-"""SharedViews: the runs of one rollout make the same pods, and change nodes in the same ways.
+"""SharedViews: a cache of pod and node views that all simulations of one rollout share.
 
-Decisions are remembered by view. With the same views, what one run has found out serves the others.
+These simulations create the same pods and change nodes in the same ways. Scheduling decisions are
+cached by view, so shared views let one simulation reuse the decisions of another.
 """
 
 from __future__ import annotations
@@ -13,11 +14,11 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import NodeView, PodView
 
 _MOST: Final = 2048
-"""Views of each kind that are kept."""
+"""Maximum number of cached views of each kind."""
 
 
 class SharedViews:
-    """Makes views, or returns equal ones that it made a short time ago."""
+    """Creates pod and node views, and reuses recently created ones that are equal."""
 
     def __init__(self, accounting: Accounting) -> None:
         self._accounting = accounting

@@ -1,7 +1,7 @@
-"""Simulation: controllers, scheduler and kubelets act event by event until nothing is left to do.
+"""Simulation: the event loop that runs controllers, scheduler and kubelets until all are idle.
 
-After each event first the scheduler tries the pods that it was woken for, then the controllers act:
-the scheduler sees a pod's room free before the replacement exists.
+After each event the scheduler first retries the pods that the event woke, and then the controllers
+act. So the scheduler sees a pod's resources as free before the replacement pod exists.
 """
 
 from __future__ import annotations
@@ -25,17 +25,22 @@ from kschedx.simulate.sessions import Sessions
 from kschedx.simulate.world import World
 
 MOST_EVENTS: Final = 20_000
-"""A run with more events never settles."""
+"""Maximum number of events before a simulation is considered endless."""
 MOST_EVICTIONS: Final = 10
-"""Nor does a run in which one pod evicts others from the same node more often than this: its
-victims keep coming back."""
+"""Maximum number of preemptions by one pod on one node before a simulation is considered endless.
+
+More preemptions mean that the victims keep coming back.
+"""
 MOST_REFUSALS: Final = 100
-"""Nor does a run in which a kubelet refuses more pods of one controller at the same moment: they are
-recreated and refused again, as in a real cluster."""
+"""Maximum number of one controller's pods that a kubelet may reject at one moment.
+
+Beyond it the simulation is considered endless: the pods are recreated and rejected again, as in a
+real cluster.
+"""
 _EVENTS_PER_POD: Final = 10
-"""Allowed besides MOST_EVENTS for each pod of a watched workload."""
+"""Additional events that a simulation may have for each pod of a watched workload."""
 _OVERDUE_SECONDS: Final = 60
-"""The kubelet of a pod that should have been gone this long ago does nothing more."""
+"""Time past its deletion timestamp after which a terminating pod is considered stuck."""
 _START_FAILURES: Final = frozenset(
     {
         "CrashLoopBackOff",
@@ -50,7 +55,7 @@ _START_FAILURES: Final = frozenset(
 
 
 class Simulation:
-    """One run of a world."""
+    """The event loop that advances one World through time."""
 
     def __init__(self, world: World) -> None:
         self.world = world
@@ -60,10 +65,10 @@ class Simulation:
             self.autoscaler = AutoscalerLoop(world, world.autoscaling)
         self.sessions = [Sessions(world, scheduler) for scheduler in world.batch_schedulers]
         self.settled = True
-        """False if events would repeat without end."""
+        """Whether the simulation comes to an end; False if events would repeat forever."""
 
     def start(self) -> None:
-        """Bring scheduler and kubelets to where they are in the snapshot."""
+        """Initialize the scheduling queue and the kubelets with their state in the snapshot."""
         world = self.world
         waiting = sorted(
             world.cluster.waiting.values(),
@@ -77,7 +82,10 @@ class Simulation:
         world.queue.age()
 
     def _in_order_of_failure(self, waiting: list[PodView]) -> list[PodView]:
-        """The queue orders equal pods by when they last failed, which no object shows."""
+        """Choose a queue order for pending pods of equal priority.
+
+        The real queue sorts them by their last failure, which the snapshot does not show.
+        """
         if not any(self._order_matters(one, other) for one, other in pairwise(waiting)):
             return waiting
         # In the order in which they were created, or in reverse.
@@ -97,7 +105,7 @@ class Simulation:
         return one.asked != other.asked or numbered
 
     def _resume(self, live: LivePod) -> None:
-        """What the pod's kubelet is doing at second 0."""
+        """Plan the next step of a pod that is starting or terminating in the snapshot."""
         world, timing = self.world, self.world.timing
         if live.terminating:
             due = world.initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
@@ -130,7 +138,7 @@ class Simulation:
         world.last_change = world.now
 
     def wait(self) -> None:
-        """Let the time pass after which whoever makes the next change sees that nothing happens."""
+        """Advance the clock to `Timing.still_seconds` after the last change, if that is set."""
         world = self.world
         if world.timing.still_seconds is not None:
             world.now = max(world.now, world.last_change + world.timing.still_seconds)
@@ -138,7 +146,7 @@ class Simulation:
     def run(self, until: Callable[[], bool] | None = None) -> None:
         """Run until nothing is left to do, or nothing has changed for `Timing.still_seconds`.
 
-        `until`: run only until this is true, however long nothing changes.
+        With `until`, stop as soon as it returns True, and ignore `Timing.still_seconds`.
         """
         pods = sum(len(self.world.store.pods_of_workload(owner)) for owner in self.world.watched)
         for _ in range(MOST_EVENTS + _EVENTS_PER_POD * pods):
@@ -154,7 +162,7 @@ class Simulation:
         self.settled = False
 
     def _settle(self) -> None:
-        """Scheduler and controllers act until neither has anything to do at this moment."""
+        """Run scheduler and controllers until both are idle, without advancing the clock."""
         for _ in range(MOST_EVENTS):
             tried = scheduling.run(self.world)
             synced = controllers.run(self.world)

@@ -14,7 +14,7 @@ from kschedx.simulate.live_pod import LivePod
 
 
 class ObjectStore:
-    """The pods and workloads that the API server holds. Writing to it notifies nobody."""
+    """The pods and workloads that the API server holds. Writes do not notify controllers."""
 
     def __init__(self, pods: dict[str, LivePod], workloads: Iterable[Workload]) -> None:
         owned: dict[Owner, dict[str, None]] = {}
@@ -87,7 +87,7 @@ class ObjectStore:
         return [self.pods[key] for key in sorted(self.owned.get(owner, ()))]
 
     def pods_of_workload(self, owner: Owner) -> list[LivePod]:
-        """Return the pods of a workload. Those of a Deployment belong to its ReplicaSets."""
+        """Return the pods of a workload, for a Deployment the pods of all its ReplicaSets."""
         item = self.workloads.get(owner)
         if item is None or not item.uses_replica_sets:
             return self.pods_of(owner)

@@ -43,36 +43,41 @@ from kschedx.simulate.orders import Choices
 from kschedx.snapshot.snapshot import Snapshot
 
 NOTABLE_SECONDS: Final = 10
-"""A controller that tries again later than this after a quota has room gets an event."""
+"""Minimum delay of a controller's retry, after quota is freed, that is recorded as an event."""
 MOST_PODS: Final = 1000
-"""A controller creates no more than so many pods, unless it had more in the snapshot. The rest is
-only counted: a manifest may ask for two billion."""
+"""Maximum number of pods that a controller creates, unless it had more in the snapshot.
+
+Further pods are only counted, because a manifest may ask for two billion.
+"""
 MOST_FREED: Final = 32
-"""How many stopped pods of watched workloads are remembered with the cluster as it was then."""
+"""Maximum number of stopped pods that `World.freed` keeps, each with a view of the cluster."""
 
 
 class SchedulingPolicy(Record):
-    """How the scheduler reacts when pods leave and get nodes. This is what it does today."""
+    """Hooks for the scheduler's reaction when a pod leaves a node or is assigned to one.
+
+    This base class behaves like the real scheduler.
+    """
 
     name: ClassVar[str] = "today"
 
     def rank(self, world: World, pod: PodView) -> int:
-        """Pods of a lower rank are scheduled first, whatever their priority."""
+        """Return the pod's queue rank. Lower ranks are scheduled first, regardless of priority."""
         return 0
 
     def on_removed(self, world: World, live: LivePod) -> None:
-        """A pod has left its node."""
+        """Handle a pod that has left its node, by default by retrying pending pods."""
         world.wake(live)
 
     def on_assumed(self, world: World, live: LivePod) -> None:
-        """A pod has got a node."""
+        """Handle a pod that has been assigned to a node, by default by doing nothing."""
 
 
 TODAY: Final = SchedulingPolicy()
 
 
 class World:
-    """Everything that a run can change. Controllers, scheduler and kubelets act through it."""
+    """The mutable state of one simulation, which controllers, scheduler and kubelets change."""
 
     def __init__(  # noqa: PLR0915 - a line for each part of the state
         self,
@@ -87,69 +92,69 @@ class World:
         self.decisions = control_plane.decisions
         self.views = control_plane.views
         self.batch_schedulers = tuple(dict.fromkeys(control_plane.others.values()))
-        """They decide about groups of pods, when nothing else happens."""
+        """Schedulers for groups of pods, such as Volcano. They act after all other components."""
         self.server = control_plane.server
-        """The release of the API server and its controllers."""
+        """The Kubernetes release of the API server and its controllers."""
         self.autoscaling = control_plane.autoscaling
         self.timing = timing
         self.policy = policy
         self.choose = (choices or Choices()).choose
-        """Picks one of so many equally valid options, by index."""
+        """Function that takes a number of equally valid options and returns the chosen index."""
         self.initial = initial = control_plane.initial_state(snapshot)
         self.cluster = initial.cluster
         self.queue = self.scheduler.queue(partial(policy.rank, self))
         self.now: Seconds = 0
         self.last_change: Seconds = 0
         self.pods_changed: Seconds = -(10**9)
-        """When a pod last changed: what was unschedulable before may fit now."""
+        """Time of the last pod or node change, after which unschedulable pods may fit."""
         self.store = initial.store.copy()
         self.event_queue = EventQueue()
         self.controllers: dict[Owner, object] = {}
-        """The controller of each workload that has needed one; see `controller_of`."""
+        """The controller of each workload, which `controller_of` creates on first use."""
         self.new_workloads: set[Owner] = set()
-        """The workloads that the simulation creates. Their controllers have no history."""
+        """Workloads that the simulation creates, whose controllers start without history."""
         self.dirty: dict[Owner, None] = {}
-        """Controllers that have something to do."""
+        """Workloads whose controllers need to sync."""
         self.touched: dict[str, LivePod] = {}
-        """Pods that changed since the disruption controller last looked."""
+        """Pods that have changed since the last sync of the disruption controller."""
         self.blocked = BlockedControllers()
         self.only_counted: dict[Owner, int] = {}
-        """How many pods of a controller are not simulated."""
+        """Number of pods of each controller that are only counted, not simulated."""
         self.events: list[Event] = []
         self.changes: list[tuple[Seconds, int]] = []
-        """When watched workloads were changed, and how many events came before."""
+        """The time of each change of watched workloads, and the number of events before it."""
         self.not_checked: dict[str, str] = {}
-        """What could not be decided, by pod."""
+        """The reason why the result is unknown, by the key of the affected pod or workload."""
         self.busy_for: Owner | None = None
-        """The scheduler is busy until this controller has created its next pod."""
+        """The controller that must create its next pod before the scheduler continues, if any."""
         self.watched: set[Owner] = set()
-        """The workloads that the simulation is about: only for them all orders of events matter."""
+        """The workloads under test. Alternative orders of events are explored for these only."""
         self.never_ready: Callable[[LivePod], bool] = lambda live: False
         self.arrivals: dict[str, Pod] = {}
-        """New pods, by the key of the pod that stops at the same moment."""
+        """Pods to create, each by the key of the pod whose stop triggers its creation."""
         self.freed: list[tuple[LivePod, ClusterView]] = []
-        """Stopped pods of watched workloads, and the cluster as the scheduler saw it then."""
+        """Stopped pods of watched workloads, each with the cluster view just after it stopped."""
         self.evictions: Counter[tuple[str, str, str]] = Counter()
-        """How often a pod (key, uid) has evicted others from a node."""
+        """Number of preemptions, by the preempting pod's key, its uid and the node."""
         self.refusals: Counter[tuple[Owner, str, Seconds]] = Counter()
-        """How many pods of a controller a node's kubelet has refused at one moment."""
+        """Number of pods that kubelets have rejected, by controller, node and time."""
         self.admission = SimulatedAdmission(initial, self.server, self.store, self.not_checked)
 
     @property
     def snapshot(self) -> Snapshot:
-        """The objects that rules look up (claims, classes, budgets) as they are now."""
+        """The current objects that scheduling rules look up, such as claims and budgets."""
         return self.cluster.snapshot
 
     @cached_property
     def attachments(self) -> Attachments:
-        """Where volumes are attached now."""
+        """The current attachments of volumes to nodes."""
         return Attachments(self.initial.attached)
 
     def timestamp(self) -> str:
         return self.initial.calendar.timestamp(self.now)
 
     def record(self, code: str, live: LivePod, node: str = "", **facts: Any) -> None:
-        """Add an event; `node`: if it is not about the pod's own node."""
+        """Record an event about a pod. `node` defaults to the pod's own node."""
         workload = self.store.workload_of(live)
         self.events.append(Event(self.now, code, live, node or live.node, workload, facts))
 
@@ -202,11 +207,11 @@ class World:
             self.set_objects(changed)
 
     def _free_devices(self, pod: Pod) -> None:
-        """The pod has ended, and its devices are free unless other pods use them too."""
+        """Release the devices of a pod that has ended, unless other pods use them too."""
         self.cluster = self.cluster.with_snapshot(given_back([pod], self.snapshot))
 
     def _mark(self, owner: Owner | None) -> None:
-        """The controller, and the one above it, have something to do."""
+        """Queue a workload and its owners for a sync by their controllers."""
         self.last_change = self.now
         marked: set[Owner] = set()  # owners can form a circle
         while owner is not None and owner not in marked and owner in self.store.workloads:
@@ -215,21 +220,21 @@ class World:
             owner = owner_of(self.store.workloads[owner].metadata)
 
     def _touch(self, live: LivePod) -> None:
-        """The pod has changed."""
+        """Notify the pod's controllers and the disruption controller that the pod has changed."""
         self.pods_changed = self.now
         self.touched[live.key] = live
         self._mark(live.owner)
 
     @property
     def at_rest(self) -> bool:
-        """Whether nothing happens any more, except that clients may try again."""
+        """Whether the cluster is idle, apart from retries by clients such as kubectl."""
         waits = self.queue.next_event_at(self.pods_changed) is None
         return waits and self.event_queue.has_only_client_events
 
     def resync_when_available(
         self, owner: Owner, pods: Iterable[LivePod], min_ready_seconds: int
     ) -> None:
-        """Sync the workload again when its next pod has been ready for long enough."""
+        """Plan a sync of the workload for when the next of its pods reaches minReadySeconds."""
         if not min_ready_seconds:
             return
         times = [
@@ -242,7 +247,7 @@ class World:
     # Pods
 
     def enqueue(self, live: LivePod) -> None:
-        """A waiting pod reaches the scheduler, which may not serve it."""
+        """Add a pending pod to the scheduling queue, as held if the scheduler would not try it."""
         held = self.scheduler.held(live.view, self.cluster)
         served = any(other.serves(live.view) for other in self.batch_schedulers)
         if held is not None and not served and self.store.workload_of(live) in self.watched:
@@ -252,7 +257,7 @@ class World:
         self.queue.add(live.view, self.now, held=held is not None)
 
     def _unknown(self, live: LivePod, held: Verdict) -> str:
-        """Why nobody can tell whether the pod is tried; empty if it is certain that it is not."""
+        """Return why it is unknown whether a held pod is ever tried; empty if it never is."""
         cause, namespace = held.causes[0], live.pod.namespace
         read = self.snapshot.read(ResourceClaimTemplate, namespace)
         if isinstance(cause, DeviceClaimPending) and not read:
@@ -260,7 +265,7 @@ class World:
         return "" if held.plugin else cause.sentence()
 
     def create(self, pod: Pod, owner: Owner | None) -> bool:
-        """Create a pod; False if the name is taken or a quota forbids it."""
+        """Create a pod. Return False if its name is taken or a quota forbids it."""
         if pod.key in self.store.pods:
             return False
         pod, device_claims = with_claims(pod, self.snapshot)
@@ -286,7 +291,7 @@ class World:
         return True
 
     def arrive(self, arriving: Pod) -> None:
-        """Somebody creates a pod without a controller."""
+        """Admit and create a pod that has no controller."""
         pod = self.admission.admit_pod(arriving)
         if self.create(pod, None):
             self.record("arrived", self.store.pods[pod.key])
@@ -294,7 +299,7 @@ class World:
     def delete(
         self, key: str, *, why: str = "", preempted: bool = False, grace_seconds: int | None = None
     ) -> None:
-        """Delete a pod gracefully; without a node, or once it has ended, it is removed at once.
+        """Delete a pod gracefully, or remove it at once if it has no node or has ended.
 
         `grace_seconds` replaces the pod's own grace period; 0 removes it at once.
         """
@@ -340,7 +345,7 @@ class World:
             self.wake(live)
 
     def change(self, live: LivePod, pod: Pod, **fields: Any) -> LivePod:
-        """Update the pod object; the scheduler's view follows."""
+        """Update a pod in the object store and in the scheduler's view of the cluster."""
         view = self.views.of(pod)
         changed = replace(live, view=view, **fields)
         self.store.pods[live.key] = changed
@@ -354,7 +359,7 @@ class World:
         return changed
 
     def bind(self, live: LivePod, node: str) -> LivePod:
-        """Give a waiting pod its node."""
+        """Bind a pending pod to a node."""
         status = replaced(live.pod.status, nominated_node_name="")
         pod = live.pod.with_spec(node_name=node)
         view = self.views.of(replaced(pod, status=status))
@@ -369,7 +374,7 @@ class World:
         return bound
 
     def nominate(self, live: LivePod, node: str) -> LivePod:
-        """Set or clear status.nominatedNodeName of a waiting pod."""
+        """Set or clear status.nominatedNodeName of a pending pod."""
         if live.pod.status.nominated_node_name == node:
             return live
         status = replaced(live.pod.status, nominated_node_name=node)
@@ -378,7 +383,7 @@ class World:
     # What kubelets report
 
     def make_ready(self, live: LivePod) -> None:
-        """The containers run, and the pod is Ready unless `never_ready` says otherwise."""
+        """Mark the pod as Running, and as Ready unless `never_ready` applies to it."""
         ready_since = None if self.never_ready(live) else self.now
         status = replaced(live.pod.status, phase="Running", start_time=self.timestamp())
         live = self.change(live, replaced(live.pod, status=status), ready_since=ready_since)
@@ -386,14 +391,14 @@ class World:
         self.record("ready" if live.ready else "not-ready", live)
 
     def refuse(self, live: LivePod, reason: str, sentence: str) -> None:
-        """The kubelet does not admit the pod: it fails on its node."""
+        """Mark a pod as Failed because its kubelet does not admit it."""
         if live.owner is not None:
             self.refusals[live.owner, live.node, self.now] += 1
         self.record("refused", live, sentence=sentence)
         self._end(live, FAILED, reason)
 
     def stop(self, live: LivePod) -> None:
-        """The containers of a deleted pod have stopped; the object is removed a little later."""
+        """Mark a deleted pod as stopped, and plan the removal of its object."""
         self.record("stopped", live)
         self.event_queue.add(self.now + self.timing.gone_seconds, GONE, live.key, live.uid)
         self._end(live, SUCCEEDED)
@@ -409,7 +414,7 @@ class World:
             self.arrive(arriving)
 
     def _end(self, live: LivePod, phase: str, reason: str = "") -> None:
-        """The pod's phase becomes terminal: the scheduler sees its room free."""
+        """Move a pod to a terminal phase, which frees its resources for the scheduler."""
         status = replaced(live.pod.status, phase=phase, reason=reason)
         live = self.change(live, replaced(live.pod, status=status), ready_since=None)
         self._leave(live)
@@ -421,12 +426,12 @@ class World:
         self.policy.on_removed(self, live)
 
     def _detach(self, live: LivePod) -> None:
-        """The pod's volumes go to pods that wait for them on other nodes."""
+        """Detach the pod's volumes, and hand them to pods that wait for them on other nodes."""
         for key in self.attachments.detach(live.pod, self.snapshot, self.choose):
             self.event_queue.add(self.now, ATTACHED, key, self.store.pods[key].uid)
 
     def _leave(self, live: LivePod) -> None:
-        """The scheduler no longer sees the pod."""
+        """Remove the pod from the scheduler's view of the cluster."""
         node = self.cluster.nodes.get(live.node)
         if node is not None:
             self.cluster = self.cluster.with_node(self.views.without(node, (live.view,)))
@@ -434,7 +439,7 @@ class World:
             self.cluster = self.cluster.without_waiting(live.key)
 
     def _unblock(self, live: LivePod) -> None:
-        """The pod's quotas have room again, which controllers notice when they try again."""
+        """Plan the retries of quota-blocked controllers after this pod has released its quota."""
         for owner, at in self.blocked.retries(live.pod.namespace, self.now, self.choose):
             self.event_queue.add(at, RESYNC, owner)
             if at - self.now >= NOTABLE_SECONDS:

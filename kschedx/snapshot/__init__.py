@@ -1,1 +1,1 @@
-"""A cluster as a Snapshot: from files or live, with API defaults and admission, optionally redacted."""
+"""Reading a cluster into a Snapshot, from files or live, and saving or redacting it."""

@@ -1,8 +1,8 @@
-"""The allow-list: which texts of an object may be written to a snapshot file.
+"""The allow-list of string fields that may be written to a snapshot file.
 
-Reading an object keeps only the fields that the types in kschedx.api name, at every depth. Of
-these, TEXTS lists each field with text in it and says what the text is. A field that is missing
-here cannot be saved, so a new one cannot leak.
+Reading an object keeps only the fields that the types in kschedx.api declare, at every depth. TEXTS
+assigns a category to each of them that holds strings. A field that is not listed cannot be saved,
+so a new field cannot leak.
 """
 
 from __future__ import annotations
@@ -28,28 +28,28 @@ T = TypeVar("T", bound=Struct)
 
 
 class Text(Enum):
-    """What a text is. The value names it in a pseudonym."""
+    """The category of a string in an object. The enum value is the prefix of its pseudonyms."""
 
     ADDRESS = "address"
     ATTRIBUTE = "attribute"
-    """The name of an attribute or a capacity of a device, perhaps with a domain."""
+    """Name of a device attribute or capacity, optionally with a domain."""
     ANNOTATIONS = "annotations"
-    """Only those of the list ANNOTATIONS are saved."""
+    """An object's annotations. Only the keys in the module's ANNOTATIONS table are saved."""
     CONFIGURATION = "configuration"
-    """Of the Volcano scheduler: only its settings are saved."""
+    """The data of a ConfigMap. Only Volcano's settings and the autoscaler's status are saved."""
     CAPACITIES = "capacities"
-    """Capacities of a device and their quantities."""
+    """A map from device capacity names to quantities."""
     CONTAINER = "container"
     COUNTS = "counts"
-    """Numbers by the role of a pod."""
+    """A map from Volcano task names to numbers of pods."""
     DISK = "disk"
-    """The volume ID of a driver: a path that may contain names of other objects."""
+    """A storage driver's volume ID, which is a path that may contain names of other objects."""
     DURATION = "duration"
     DRIVER = "driver"
     DRIVERS = "drivers"
-    """Separated by commas."""
+    """A comma-separated list of driver names."""
     EXPRESSION = "expression"
-    """A selector in CEL."""
+    """A CEL expression, such as a device selector."""
     GENERATED_NAME = "generated name"
     GROUP = "group"
     """An API group with or without a version."""
@@ -59,32 +59,32 @@ class Text(Enum):
     KIND = "kind"
     LABELS = "labels"
     MACHINE = "machine"
-    """The cloud's name for a node."""
+    """The cloud provider's ID for a node."""
     MESSAGE = "message"
-    """Text for people, which may quote anything: never saved."""
+    """A human-readable message. It is never saved, because it may quote anything."""
     NAME = "name"
     NAMES_AND_TIMES = "names and times"
     NUMBER = "number"
     """A whole number or a percentage."""
     POD_CONDITION = "pod condition"
-    """Its message is saved if it is the scheduler's."""
+    """A pod condition. Its message is saved only if its type is PodScheduled."""
     PRESENCE = "presence"
-    """Only matters by being there."""
+    """An annotation whose presence matters, but not its value."""
     QUANTITIES = "quantities"
-    """Resource names and their quantities."""
+    """A map from resource names to quantities."""
     RESOURCE = "resource"
     REQUEST = "request"
-    """The name of a request for devices, perhaps with that of an alternative."""
+    """Name of a device request: "request" or "request/subrequest"."""
     REVISION = "revision"
     STRING = "string"
-    """The value of a device's attribute."""
+    """The string value of a device attribute."""
     TIME = "time"
     UID = "uid"
     VALUE = "value"
     """The value of a label or a taint."""
     VERSION = "version"
     WORD = "word"
-    """One of the words that Kubernetes defines for the field."""
+    """An enumerated value that Kubernetes defines for the field, such as a phase."""
 
 
 _FIELDS: Final[Mapping[Text, str]] = {
@@ -248,7 +248,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
     """,
 }
 TEXTS: Final = {field: text for text, fields in _FIELDS.items() for field in fields.split()}
-"""What each field holds, by type and attribute. In a map of objects, what its keys are."""
+"""The category of each string field, by "Type.field". For a map of objects, that of its keys."""
 
 ANNOTATIONS: Final[Mapping[str, Text]] = {
     "controller.kubernetes.io/pod-deletion-cost": Text.NUMBER,
@@ -272,21 +272,21 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     "volume.kubernetes.io/selected-node": Text.NAME,
     **dict.fromkeys(MACHINE_ANNOTATIONS, Text.NAME),
 }
-"""The annotations that a verdict, a rollout or the owner of an object depends on."""
+"""The annotations that are saved, because they affect scheduling, rollouts or ownership."""
 
 Change = Callable[[Any], Any]
 
 
 class Rewriter:
-    """Changes the texts of an object at every depth, by what they are."""
+    """Rewrites the strings in an object at every depth, according to their category."""
 
     def __init__(self, changes: Mapping[Text, Change]) -> None:
-        """`changes`: texts of other sorts stay as they are."""
+        """Take one rewrite function per category. Strings of other categories are not changed."""
         self._changes = changes
         self._fields: dict[Any, tuple[tuple[str, Change], ...]] = {}
 
     def __call__(self, item: T) -> T:
-        """The changed object. Raises KeyError for a field with text that TEXTS does not list."""
+        """Return the rewritten object. Raises KeyError for a string field that TEXTS lacks."""
         changes = {}
         for name, change in self._fields_to_change(type(item)):
             before = getattr(item, name)
@@ -306,7 +306,7 @@ class Rewriter:
         return known
 
     def _change(self, info: types.Type, field: str) -> Change | None:
-        """The change for values of this type; None if nothing in them can change."""
+        """Return the function that rewrites values of this type, or None if none can change."""
         if isinstance(info, types.DictType) and isinstance(info.value_type, types.StructType):
             change_key = self._changes.get(TEXTS[field]) or (lambda key: key)
             return lambda items: {change_key(key): self(item) for key, item in items.items()}
@@ -328,7 +328,7 @@ class Rewriter:
 
 @cache
 def fields_of_types() -> Mapping[Any, tuple[types.Field, ...]]:
-    """The types of all objects and of what they contain, with their fields."""
+    """Return the fields of every API type, including nested types, by type."""
     known: dict[Any, tuple[types.Field, ...]] = {}
     pending = list(types.multi_type_info(kind.type for kind in kinds.ALL))
     while pending:
@@ -363,4 +363,4 @@ allowed: Final = Rewriter(
         Text.POD_CONDITION: _allowed_condition,
     }
 )
-"""Cuts an object down to what a snapshot may contain, objects inside it included."""
+"""Rewriter that strips an object, at every depth, to what a snapshot file may contain."""

@@ -1,4 +1,4 @@
-"""What a snapshot keeps of ConfigMap cluster-autoscaler-status: sizes and health of the node groups."""
+"""Reading and trimming of the cluster-autoscaler-status ConfigMap."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ _TIME: Final = re.compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)")
 
 
 def read_status(data: StringMap) -> AutoscalerStatus | None:
-    """None if the ConfigMap holds something else, such as the text that releases before 1.30 wrote."""
+    """Parse Cluster Autoscaler's status from the data of its ConfigMap.
+
+    Returns None for any other content, such as the plain text that releases before 1.30 wrote.
+    """
     # Not at the top: few clusters have this text, and the parser takes time to load.
     from kschedx.snapshot.files.yaml_values import documents
 
@@ -37,13 +40,13 @@ def read_status(data: StringMap) -> AutoscalerStatus | None:
 
 
 def status_alone(data: StringMap) -> StringMap:
-    """The ConfigMap's data with nothing else in it: no messages of the cloud."""
+    """Reduce the ConfigMap's data to the parsed status, dropping the cloud's error messages."""
     status = read_status(data)
     return {} if status is None else {_KEY: msgspec.json.encode(status).decode()}
 
 
 def renamed(data: StringMap, name_of: Callable[[str], str]) -> StringMap:
-    """The data with other names for the node groups."""
+    """Return the ConfigMap's data with each node group renamed by `name_of`."""
     status = read_status(data)
     if status is None:
         return data

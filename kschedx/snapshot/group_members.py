@@ -1,6 +1,6 @@
-"""Which nodes belong to which node group in the status of Cluster Autoscaler.
+"""Assignment of nodes to the node groups in Cluster Autoscaler's status.
 
-The status has the provider's names and no nodes, so they are matched by name, by label or by size.
+The status names the groups but not their nodes, so nodes are matched by name, label or count.
 """
 
 from __future__ import annotations
@@ -16,19 +16,22 @@ from kschedx.ecosystem.karpenter_labels import ZONE
 
 
 class Members(Record):
-    """Nodes of one group."""
+    """A node group and its nodes."""
 
     name: str
-    """As its users call it."""
+    """Name of the group as users know it, usually the value of its node label."""
     nodes: tuple[Node, ...]
     statuses: tuple[NodeGroupStatus, ...] = ()
-    """Empty if the status does not name it; several if it has parts whose nodes look alike."""
+    """The group's entries in Cluster Autoscaler's status; empty if it is not listed.
+
+    There are several if their nodes cannot be told apart.
+    """
     zone: str = ""
-    """Set if the provider has a group for each zone of this pool."""
+    """Zone of the group if the provider splits the pool into one group per zone, else empty."""
 
 
 def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) -> list[Members]:
-    """Every group that the status or a label names. No node is in two."""
+    """Assign nodes to the groups that the status or a node label names, each to at most one."""
     left = {node.name: node for node in sorted(nodes, key=lambda node: node.name)}
     names = {own.name for own in statuses}
     marked = _take(left, [n for n in left.values() if n.labels.get(known.OWN_LABEL) in names])
@@ -42,17 +45,17 @@ def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) ->
 
 
 def in_group(node: Node, status: NodeGroupStatus) -> Node:
-    """The node with a label for its group: after this, its name does not matter."""
+    """Return the node with a label for its group, so that matching no longer needs its name."""
     return node.with_label(known.OWN_LABEL, status.name)
 
 
 def group_label(node: Node) -> str:
-    """The name of its group in its labels; empty if it has none."""
+    """Return the node's group name from its labels, or "" if it has none."""
     return next((node.labels[key] for key in known.GROUP_LABELS if key in node.labels), "")
 
 
 def group_creator(nodes: Collection[Node]) -> str:
-    """The service that creates new groups in this cluster; empty without a sign of one."""
+    """Return the name of the service that creates node groups, or "" if none is detected."""
     pools = {node.labels.get(known.GKE_POOL, "") for node in nodes}
     for creator in known.GROUP_CREATORS:
         if any(node.name.startswith(creator.node_prefixes) for node in nodes) or any(
@@ -63,7 +66,7 @@ def group_creator(nodes: Collection[Node]) -> str:
 
 
 def _form(name: str) -> tuple[dict[str, str], str]:
-    """The parts of a name in the status, and the suffix of its machines."""
+    """Parse a node group's name into its parts and the pattern for its machines' name suffix."""
     for form in known.NAME_FORMS:
         if match := form.pattern.fullmatch(name):
             return match.groupdict(), form.suffix
@@ -71,7 +74,7 @@ def _form(name: str) -> tuple[dict[str, str], str]:
 
 
 def _by_machine(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> Iterator[Members]:
-    """Groups whose machines begin with their name. Their nodes are taken out of `left`."""
+    """Yield the groups matched by machine name prefix, removing their nodes from `left`."""
     machines = {name: _machine(node) for name, node in left.items()}
     forms = [(own, *_form(own.name)) for own in statuses]
     for own, parts, suffix in sorted(forms, key=lambda each: -len(each[1].get("prefix", ""))):
@@ -92,7 +95,7 @@ def _machine(node: Node) -> str:
 
 
 def _by_label(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> Iterator[Members]:
-    """A group for each of these statuses, perhaps without nodes. They are taken out of `left`."""
+    """Yield a group for each status, matching nodes by label and removing them from `left`."""
     labels = {group_label(node) for node in left.values()} - {""}
     together: dict[tuple[str, str], list[NodeGroupStatus]] = {}
     # A label that a managed group names exactly is not looked for in the names of others.
@@ -111,7 +114,10 @@ def _labelled(left: dict[str, Node], label: str, zone: str) -> list[Node]:
 
 
 def _completed(group: Members, left: dict[str, Node], marked: Sequence[Node]) -> Members:
-    """With its nodes that have other names, such as simulated ones, and named as they call it."""
+    """Add the group's nodes that name matching missed, such as simulated nodes.
+
+    The group is then renamed after the group label of its nodes.
+    """
     names = {own.name for own in group.statuses}
     nodes = (*group.nodes, *(node for node in marked if node.labels[known.OWN_LABEL] in names))
     label = group_label(nodes[0]) if nodes else ""
@@ -121,7 +127,7 @@ def _completed(group: Members, left: dict[str, Node], marked: Sequence[Node]) ->
 
 
 def _label_in(name: str, parts: dict[str, str], labels: Collection[str]) -> str:
-    """The label of the nodes that a name in the status means; empty for none."""
+    """Return the group label value that matches a group name from the status, or ""."""
     if name in labels:
         return name
     if "label" in parts:
@@ -141,7 +147,10 @@ def _label_in(name: str, parts: dict[str, str], labels: Collection[str]) -> str:
 
 
 def _by_size(groups: list[Members], left: dict[str, Node], marked: Sequence[Node]) -> list[Members]:
-    """If only one group lacks its nodes, and just so many workers are in none, they are its nodes."""
+    """Assign the unlabelled worker nodes to the only group that has no nodes yet.
+
+    This happens only if their number equals the group's target size.
+    """
     redacted = any(node.metadata.uid for node in marked)  # then this was done before
     lacking = [group for group in groups if not group.nodes and target_of(group.statuses)]
     workers = [node for node in left.values() if node.labels.keys().isdisjoint(known.IN_NO_GROUP)]
@@ -155,7 +164,7 @@ def _by_size(groups: list[Members], left: dict[str, Node], marked: Sequence[Node
 
 
 def target_of(statuses: Iterable[NodeGroupStatus]) -> int:
-    """How many nodes these groups are to have."""
+    """Return the total target size of these node groups."""
     return sum(own.health.cloud_provider_target for own in statuses)
 
 

@@ -1,4 +1,4 @@
-"""Instance types that a snapshot does not show: the EC2 table that kschedx ships, or a user's file.
+"""Instance types from the EC2 table that ships with kschedx, or from a user's file.
 
 Upstream: github.com/aws/karpenter-provider-aws pkg/providers/instancetype/types.go (v1.15.0), with
 the defaults of an EC2NodeClass.
@@ -29,7 +29,7 @@ _VM_OVERHEAD_PER_MILLE: Final = 75
 _ARM_OVERHEAD_MIB: Final = 64
 _EVICTION_MIB: Final = 100
 _CPU_SHARES: Final = ((0, 1000, 600), (1000, 2000, 100), (2000, 4000, 50), (4000, None, 25))
-"""Of each part of a machine's cpu (in milli), so many ten-thousandths are the kubelet's."""
+"""Cpu reserved for the kubelet, as (from millicores, to millicores, share in 1/10,000)."""
 
 UNKNOWN_LABELS: Final = frozenset(
     f"{AWS}/instance-{name}"
@@ -49,14 +49,14 @@ UNKNOWN_LABELS: Final = frozenset(
         "network-bandwidth",
     )
 )
-"""Labels of EC2 instance types that the table does not hold."""
+"""Labels of EC2 instance types that the bundled table does not include."""
 
 UNKNOWN_RESOURCES: Final = ("aws.amazon.com/", "habana.ai/", "vpc.amazonaws.com/")
-"""Beginnings of resources of EC2 instance types that the table does not hold."""
+"""Prefixes of the resources of EC2 instance types that the bundled table does not include."""
 
 
 class _Size(Record):
-    """What EC2 says of an instance type."""
+    """The specifications and price of an EC2 instance type."""
 
     name: str
     cpu: int
@@ -64,16 +64,16 @@ class _Size(Record):
     arm: bool
     interfaces: int
     addresses: int
-    """Per network interface."""
+    """Number of IPv4 addresses per network interface."""
     gpus: int
     gpu_maker: str
     capacity_types: tuple[str, ...]
     price: float
-    """Per hour, on demand in us-east-1, in US dollars; infinite if it is not known."""
+    """Hourly on-demand price in us-east-1, in US dollars; infinite if unknown."""
 
 
 def ec2_instance_types(zones: Iterable[str] = ()) -> tuple[InstanceType, ...]:
-    """Every instance type of EC2, for sale in these zones; by default wherever a pod wants it."""
+    """Return all EC2 instance types, offered in these zones or, by default, in any zone."""
     content = gzip.decompress(
         (resources.files("kschedx") / "snapshot" / "machines" / _TABLE).read_bytes()
     )
@@ -159,7 +159,7 @@ def _labels(size: _Size) -> Iterator[NodeSelectorRequirement]:
 
 
 def read_instance_types(path: str) -> tuple[InstanceType, ...]:
-    """The instance types in a user's file: ours, or what `aws ec2 describe-instance-types` prints.
+    """Read instance types in kschedx's format or from `aws ec2 describe-instance-types`.
 
     Raises KschedxError if it is neither.
     """
@@ -185,7 +185,7 @@ def read_instance_types(path: str) -> tuple[InstanceType, ...]:
 
 
 def _described(item: Any) -> _Size:
-    """One entry of EC2's own description."""
+    """Convert one entry from the output of `aws ec2 describe-instance-types`."""
     network = item["NetworkInfo"]
     card = network["NetworkCards"][network["DefaultNetworkCardIndex"]]
     gpus = [

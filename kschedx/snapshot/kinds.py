@@ -49,22 +49,22 @@ from kschedx.api.workloads.workload import Rollable, Workload
 
 
 class Kind(Record):
-    """One kind of object."""
+    """A Kubernetes kind, with its Python type, API groups and resource names."""
 
     type: type[Object]
     groups: tuple[str, ...]
-    """The API groups that serve it, or did in the past; "" is the core group. Any version is read."""
+    """API groups that serve or once served the kind, in any version. "" is the core group."""
     plural: str
     short: tuple[str, ...] = ()
-    """Short names, such as "po"."""
+    """Short names that kubectl accepts for the kind, such as "po"."""
     namespaced: bool = True
     version: str = "v1"
     custom: bool = False
-    """A CustomResourceDefinition defines it: clusters without one have no such objects."""
+    """Whether a CustomResourceDefinition defines the kind, so that a cluster may not have it."""
     stated: str = ""
-    """`kind` in manifests, where another kind of this table has the same."""
+    """The `kind` in manifests if it differs from the type's name, such as "Job" for VolcanoJob."""
     only: tuple[str, ...] = ()
-    """Only objects with these names are read; empty for all."""
+    """Names of the only objects to read. Empty means all objects."""
 
     @property
     def name(self) -> str:
@@ -72,28 +72,28 @@ class Kind(Record):
 
     @property
     def kind(self) -> str:
-        """As manifests state it."""
+        """The value of the `kind` field in manifests."""
         return self.stated or self.name
 
     @property
     def api_version(self) -> str:
-        """Such as "v1" or "apps/v1"."""
+        """The kind's apiVersion, such as "v1" or "apps/v1"."""
         return f"{self.groups[0]}/{self.version}" if self.groups[0] else self.version
 
     @property
     def resource(self) -> str:
-        """For kubectl: custom resources with their group, since other groups may have the same name."""
+        """The resource name for kubectl. For custom resources it includes the API group."""
         return f"{self.plural}.{self.groups[0]}" if self.custom else self.plural
 
     def path(self, version: str = "", namespace: str = "") -> str:
-        """The URL path of the list of all such objects, or of those in a namespace."""
+        """Return the URL path that lists all objects of this kind, or those in a namespace."""
         group, version = self.groups[0], version or self.version
         start = f"/apis/{group}/{version}" if group else f"/api/{version}"
         place = f"/namespaces/{quote(namespace, safe='')}" if namespace and self.namespaced else ""
         return f"{start}{place}/{self.plural}"
 
     def key(self, name: str, namespace: str) -> str:
-        """The key of such an object in a Snapshot."""
+        """Return the Snapshot key of an object of this kind."""
         return f"{namespace}/{name}" if self.namespaced else name
 
 
@@ -172,7 +172,7 @@ APPLIED: Final[tuple[type[Workload], ...]] = (
     *ROLLED_OUT,
     *(kind for kind in WORKLOADS if kind.runs_to_completion),
 )
-"""The kinds of which all fields are compared with a manifest, not only those that are read."""
+"""Kinds that keep all their fields, to compare with a manifest, not only those for scheduling."""
 BY_TYPE: Final[dict[type[Object], Kind]] = {kind.type: kind for kind in ALL}
 WORKLOAD_WORDS: Final = tuple(
     (*BY_TYPE[kind].short, kind.__name__.lower())[0] for kind in WORKLOADS
@@ -189,7 +189,7 @@ _BY_WORD: Final[dict[str, Kind]] = {
 
 
 def kind_of(api_version: str, kind: str) -> Kind | None:
-    """The kind of an object with these fields; None if scheduling does not read it.
+    """Return the Kind for an apiVersion and kind name, or None if scheduling does not read it.
 
     The group matters: a Service of serving.knative.dev is not a core Service. Without an
     apiVersion, the name of the kind alone decides.
@@ -202,7 +202,7 @@ def kind_of(api_version: str, kind: str) -> Kind | None:
 
 
 def find_kind(word: str) -> Kind | None:
-    """The kind that kubectl understands by a word: "po", "pods", "Pod", "deployments.apps"."""
+    """Return the Kind for a kubectl name such as "po", "Pod" or "deployments.apps", or None."""
     name, dot, group = word.lower().partition(".")
     kind = _BY_WORD.get(name)
     if kind is None or not dot:
@@ -215,7 +215,7 @@ def find_kind(word: str) -> Kind | None:
 
 
 def parse_kind(word: str) -> Kind:
-    """The kind that kubectl understands by a word. Raises UsageError for any other word."""
+    """Return the Kind for a kubectl name such as "po". Raises UsageError if it is unknown."""
     kind = find_kind(word)
     if kind is None:
         similar = difflib.get_close_matches(word.lower(), _BY_WORD, n=1)
@@ -230,7 +230,7 @@ def parse_kind(word: str) -> Kind:
 
 
 def parse_object_name(text: str, namespace: str = "default") -> tuple[type[Object], str]:
-    """ "KIND/NAME" or "KIND/NAMESPACE/NAME" as a kind and a Snapshot key.
+    """Parse "KIND/NAME" or "KIND/NAMESPACE/NAME" into a type and a Snapshot key.
 
     `namespace` applies if the text has none. Raises UsageError.
     """

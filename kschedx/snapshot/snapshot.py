@@ -19,20 +19,23 @@ TAKEN_AT: Final = "kschedx.io/taken-at"
 COMPLETE: Final = "kschedx.io/complete"
 UNREAD: Final = "kschedx.io/unread"
 REDACTED: Final = "kschedx.io/redacted"
-"""A saved snapshot is a List with these annotations: a version, a time, "true", a list of kinds, "true"."""
+"""Annotation that is "true" on the List of a saved snapshot if it is redacted.
+
+The other annotations hold its version, its time, "true" if it is complete, and its unread kinds.
+"""
 
 T = TypeVar("T", bound=Object)
 Original = bytes | dict[str, Any]
-"""An object as it was read: JSON or plain values."""
+"""An object with all its fields as it was read: raw JSON or plain values."""
 
 
 def key_of(item: Object) -> str:
-    """ "namespace/name" for a namespaced object, otherwise "name": unique within its kind."""
+    """Return the object's key: "namespace/name", or "name" if it is cluster-scoped."""
     return item.name if isinstance(item, CLUSTER_SCOPED) else f"{item.namespace}/{item.name}"
 
 
 class Source(Record):
-    """Where an object was read from. Lines and columns start at 1; 0 means unknown."""
+    """The position in a file that an object was read from, counted from 1. 0 means unknown."""
 
     file: str
     line: int = 0
@@ -46,31 +49,36 @@ class Snapshot(Record):
     """A cluster at one moment. Immutable: every change returns a new snapshot."""
 
     objects: Mapping[type[Object], Mapping[str, Object]] = field(default_factory=dict)
-    """By kind, then by `key_of`."""
+    """All objects by type, and then by key ("namespace/name" or "name")."""
     complete: bool = False
-    """The snapshot holds every object of the cluster: a kind without objects is empty, not unread."""
+    """Whether the snapshot has all objects of the cluster, so that an absent kind has none."""
     unread: frozenset[str] = frozenset()
     """Kinds that could not be read (forbidden, not served), even if `complete` is set."""
     read_in: Mapping[type[Object], frozenset[str]] | None = None
-    """Kind -> the namespaces in which it was read. By default, those that have such objects now:
-    objects that a what-if or a simulation adds later do not count."""
+    """The namespaces in which each kind was read.
+
+    By default, these are the namespaces that have such objects when the snapshot is created.
+    Objects that a what-if or a simulation adds later do not count.
+    """
     only_namespace: str | None = None
     """The namespace that was read because the user may not list all pods; otherwise None."""
     context_namespace: str | None = None
-    """Of a live cluster: the namespace that kubectl would use. It is the first choice for a name."""
+    """The namespace of a live cluster's kubeconfig context. Names are looked up there first."""
     version: str | None = None
     """The Kubernetes version that the source states, such as "v1.35.4"."""
     taken_at: str | None = None
     redacted: bool = False
-    """Texts are pseudonyms: what the world knows by name, such as an instance type, is not found."""
+    """Whether strings are pseudonyms, so that lookups by name, such as of instance types, fail."""
     supposed: bool = False
-    """Objects were added or removed as a what-if: recorded messages describe another cluster."""
+    """Whether a what-if added or removed objects, so that recorded messages may not apply."""
     notes: tuple[str, ...] = ()
-    """Remarks of the loader for the user, such as duplicate objects and skipped kinds."""
+    """Notes for the user from loading, such as about duplicate objects and skipped kinds."""
     sources: Mapping[tuple[type[Object], str], Source] = field(default_factory=dict)
     originals: Mapping[tuple[type[Object], str], Original] = field(default_factory=dict)
-    """Workloads with all their fields, which `kubectl apply` compares. Never saved: they may hold
-    secrets."""
+    """Workloads with all their fields, for comparing them with manifests.
+
+    They are never saved, because they may contain secrets.
+    """
 
     def __post_init__(self) -> None:
         if self.read_in is None:
@@ -82,25 +90,25 @@ class Snapshot(Record):
             force_setattr(self, "read_in", places)
 
     def __repr__(self) -> str:
-        """Without `originals`."""
+        """Show the objects and notes, but not `originals`, which may contain secrets."""
         return f"Snapshot(objects={self.objects!r}, notes={self.notes!r})"
 
     def all(self, kind: type[T]) -> Mapping[str, T]:
-        """All objects of a kind by key; empty if there are none or the kind was not read."""
+        """Return all objects of a kind by key; empty if there are none or the kind was not read."""
         return self.objects.get(kind, {})  # type: ignore[return-value]
 
     def get(self, kind: type[T], key: str) -> T | None:
         return self.all(kind).get(key)
 
     def original(self, item: Object) -> dict[str, Any] | None:
-        """The object with all its fields as plain values, if they are known."""
+        """Return the object with all its fields as plain values, if they are known."""
         original = self.originals.get((type(item), key_of(item)))
         return json.decode(original) if isinstance(original, bytes) else original
 
     def read(self, kind: type[Object], namespace: str | None = None) -> bool:
-        """Whether this kind was read, in this namespace if one is given.
+        """Return whether this kind was read, in this namespace if one is given.
 
-        If not, a missing object proves nothing.
+        If it was not, an object that is absent from the snapshot may still exist in the cluster.
         """
         if kind.__name__ in self.unread:
             return False
@@ -108,7 +116,7 @@ class Snapshot(Record):
         return self.complete or (bool(places) if namespace is None else namespace in places)
 
     def with_objects(self, items: Iterable[Object]) -> Snapshot:
-        """With these objects added; they replace objects of the same kind and key."""
+        """Return a snapshot with these objects added, replacing any of the same kind and key."""
         changed: dict[type[Object], dict[str, Object]] = {}
         for item in items:
             kind = type(item)
@@ -118,7 +126,7 @@ class Snapshot(Record):
         return replace(self, objects={**self.objects, **changed})
 
     def without_object(self, kind: type[Object], key: str) -> Snapshot:
-        """Without this object. Raises KeyError if it does not exist."""
+        """Return a snapshot without this object. Raises KeyError if it does not exist."""
         remaining = dict(self.objects.get(kind, {}))
         del remaining[key]
         return replace(self, objects={**self.objects, kind: remaining})

@@ -1,4 +1,4 @@
-"""What a snapshot keeps of the ConfigMap of the Volcano scheduler: the settings that affect verdicts."""
+"""Trimming of the Volcano scheduler's ConfigMap to the settings that affect scheduling."""
 
 from __future__ import annotations
 
@@ -12,22 +12,22 @@ from kschedx.api.volcano import ACTIONS, PLUGINS
 
 FILE: Final = "volcano-scheduler.conf"
 _CUSTOM: Final = "custom-plugin"
-"""In place of the name of a plugin that Volcano does not have."""
+"""Placeholder for the name of a plugin that is not built into Volcano."""
 _SWITCH: Final = "enable"
-"""How the keys of all switches begin."""
+"""Prefix of the keys that turn a Volcano plugin's features on or off."""
 
 
 def configured_text(data: Mapping[str, Any]) -> str:
-    """The scheduler's configuration among the files of its ConfigMap; "" if there is none."""
+    """Return the scheduler's configuration file from its ConfigMap's data, or "" if absent."""
     files = {name: text for name, text in sorted(data.items()) if name.endswith(".conf")}
     text = files.get(FILE, next(iter(files.values()), ""))
     return text if isinstance(text, str) else ""
 
 
 def settings_alone(data: StringMap) -> StringMap:
-    """The ConfigMap's data with nothing in it but actions, plugins, switches and their arguments.
+    """Reduce the ConfigMap's data to Volcano's actions, plugins, switches and arguments.
 
-    Plugins that are not replayed lose their arguments, which may hold addresses and credentials.
+    Unmodelled plugins lose their arguments, which may contain addresses and credentials.
     """
     # Not at the top: few clusters have this text, and the parser takes time to load.
     from kschedx.snapshot.files.yaml_values import documents
@@ -99,4 +99,4 @@ _OTHERS: Final = (
     "tdm",
     "usage",
 )
-"""Volcano's own plugins that are not replayed."""
+"""Built-in Volcano plugins that kschedx does not model."""

@@ -1,1 +1,1 @@
-"""Kubernetes' controllers, as far as they create, replace and delete pods."""
+"""The simulated Kubernetes controllers, as far as they create, replace and delete pods."""

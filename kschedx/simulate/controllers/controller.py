@@ -1,6 +1,6 @@
-"""The contract for controllers: the behaviour of a workload kind over time.
+"""The contract for controllers, which simulate the behaviour of a workload kind over time.
 
-What is known without a simulation is the other contract, in `api/workloads/workload.py`.
+Facts about a kind that need no simulation are in `api/workloads/workload.py`.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ W = TypeVar("W", bound=Workload)
 
 
 class MissedDeadline(Record):
-    """A rollout that makes no progress for longer than its workload allows."""
+    """A missed progress deadline of a rollout: the time at which it expired, and its length."""
 
     at: Seconds
     deadline_seconds: int
@@ -35,7 +35,7 @@ class Controller(ABC, Generic[W]):
     """
 
     awaited_state: ClassVar[str] = "available"
-    """The state that a new pod must reach before the rollout goes on, as a report words it."""
+    """The word in reports for the state that a new pod must reach before the rollout goes on."""
     assumption: ClassVar[str] = ""
     """A sentence for reports, if the simulation assumes something that Kubernetes leaves open."""
 
@@ -50,7 +50,10 @@ class Controller(ABC, Generic[W]):
 
     @abstractmethod
     def sync(self) -> None:
-        """Take one step towards the workload's spec. It is called whenever one of its pods changes."""
+        """Take one step towards the workload's spec.
+
+        This is called whenever one of its pods changes.
+        """
 
     def create_pod(self, template: PodTemplate, labels: Mapping[str, str]) -> bool:
         """Create a pod with a generated name and these extra labels; False if a quota forbids it."""

@@ -1,4 +1,4 @@
-"""The DaemonSet controller: one pod per node that should run it, replaced node by node.
+"""The DaemonSet controller, which keeps one pod on each eligible node and updates them in turn.
 
 Upstream: pkg/controller/daemon/{daemon_controller,update}.go, util/daemonset_util.go (v1.35.4).
 Differences: failed pods are replaced without the exponential back-off.
@@ -30,7 +30,10 @@ from kschedx.simulate.world import World
 
 
 def _initial_revisions(world: World, item: DaemonSet) -> Revisions:
-    """The newest ControllerRevision, or what most pods carry."""
+    """Return the DaemonSet's revisions as the snapshot shows them.
+
+    The update revision is the newest ControllerRevision, or else the revision of most pods.
+    """
     owner = Owner.of(item)
     own = [
         revision
@@ -59,7 +62,7 @@ def _hash_of(revision: ControllerRevision, item: DaemonSet) -> str:
 
 
 def target_node(live: LivePod) -> str:
-    """The node that a pod is on or made for. Upstream: GetTargetNodeName."""
+    """Return the node that a DaemonSet pod runs on or is meant for. Upstream: GetTargetNodeName."""
     if live.node:
         return live.node
     affinity = live.pod.spec.affinity
@@ -72,7 +75,7 @@ def target_node(live: LivePod) -> str:
 
 
 def _nodes_for(world: World, item: DaemonSet) -> list[str]:
-    """The names of the nodes that should run a pod."""
+    """Return the names of the nodes that should run a pod of the DaemonSet."""
     wanted = DaemonNodes(item)
     return [name for name, node in sorted(world.cluster.nodes.items()) if wanted.include(node)]
 
@@ -90,17 +93,17 @@ def _stays_on(world: World, item: DaemonSet, node: str) -> bool:
 
 
 class _State(enum.Enum):
-    """Where a node stands in a rolling update. It can be in several states."""
+    """The state of a node in a DaemonSet's rolling update. A node can be in several states."""
 
     CANDIDATE = enum.auto()
-    """Its old pod is available, and waits for its turn."""
+    """The node's old pod is available and waits for its turn to be replaced."""
     URGENT = enum.auto()
-    """Its old pod is not available, and is replaced at once."""
+    """The node's old pod is not available, and is replaced at once."""
     IN_PROGRESS = enum.auto()
-    """It counts towards maxUnavailable or maxSurge."""
+    """The node counts towards maxUnavailable or maxSurge."""
     AVAILABLE = enum.auto()
     UNWANTED = enum.auto()
-    """It has an old pod, and should run none."""
+    """The node has an old pod but should not run one."""
 
 
 class _IncrementalSync:
@@ -121,7 +124,7 @@ class _IncrementalSync:
         self.on_node: dict[str, list[LivePod]] = {}
         self.old_pods: set[str] = set()
         self.due = set(self.should_run)
-        """Nodes that the next sync looks at."""
+        """Names of the nodes that the next sync has to examine."""
         self.nodes_in: dict[_State, set[str]] = {state: set() for state in _State}
         self._node_of: dict[str, str] = {}
         self._events_seen = len(world.events)
@@ -133,14 +136,14 @@ class _IncrementalSync:
         return self.item is item and self.revisions == revisions and same_nodes
 
     def _catch_up(self) -> None:
-        """Read the new events: they record every pod change that matters here."""
+        """Update the index of pods by node from the events since the last call."""
         for event in self.world.events[self._events_seen :]:
             if event.pod.owner == self.owner:
                 self._notice(event.pod.key)
         self._events_seen = len(self.world.events)
 
     def _notice(self, key: str) -> None:
-        """This pod is new, has changed, or is gone."""
+        """Update the index of pods by node for a pod that was created, changed or removed."""
         self.old_pods.discard(key)
         if node := self._node_of.pop(key, ""):
             self.on_node[node] = [live for live in self.on_node[node] if live.key != key]
@@ -175,7 +178,10 @@ class _IncrementalSync:
         self.world.resync_when_available(self.owner, pods, self.item.spec.min_ready_seconds)
 
     def _manage(self) -> bool:
-        """Whether anything was or should have been written. Upstream: manage."""
+        """Create missing pods and delete surplus ones, and return whether there were any.
+
+        Upstream: manage.
+        """
         needing: list[str] = []
         going: dict[str, str] = {}
         for name in sorted(self.due):
@@ -208,7 +214,11 @@ class _IncrementalSync:
         return bool(needing or going)
 
     def _beyond_two(self, running: list[LivePod]) -> dict[str, str]:
-        """With maxSurge: an old pod stays beside a new one only while it alone is of use."""
+        """Return the surplus pods of one node under maxSurge, each with the reason to delete it.
+
+        An old pod stays beside a new one only while it is Ready and the new one is not yet
+        available.
+        """
         new = [live for live in running if not self.outdated(live)]
         old = [live for live in running if self.outdated(live)]
         going = dict.fromkeys(
@@ -221,13 +231,16 @@ class _IncrementalSync:
         return going
 
     def _by_revision(self, node: str) -> tuple[list[LivePod], list[LivePod]]:
-        """The node's new and old pods. Upstream: findUpdatedPodsOnNode."""
+        """Return the node's new pods and its old pods. Upstream: findUpdatedPodsOnNode."""
         pods = [live for live in self.on_node.get(node, []) if not live.terminating]
         old = [live for live in pods if self.outdated(live)]
         return [live for live in pods if not self.outdated(live)], old
 
     def _update_states(self) -> None:
-        """Update the nodes that are due. A node stays due while a Ready pod is not available yet."""
+        """Recompute the rolling-update states of the nodes in `due`.
+
+        A node stays in `due` while it has a Ready pod that is not yet available.
+        """
         due, self.due = self.due, set()
         for names in self.nodes_in.values():
             names -= due
@@ -259,11 +272,11 @@ class _IncrementalSync:
             yield _State.CANDIDATE if self.available(old[0]) else _State.URGENT
 
     def _old_pods_in(self, state: _State, most: int | None = None) -> list[LivePod]:
-        """The old pod of each such node, by node name."""
+        """Return the old pod of each node in this state, sorted by node name."""
         return [self._by_revision(name)[1][0] for name in sorted(self.nodes_in[state])[:most]]
 
     def _next(self, allowed: int, *, beside: bool) -> list[LivePod]:
-        """The old pods to replace now. Candidates come in the order of Go's map."""
+        """Choose the old pods to replace now. Upstream takes candidates in random map order."""
         chosen = self._old_pods_in(_State.URGENT)
         many = allowed - len(self.nodes_in[_State.IN_PROGRESS])
         if many <= 0:
@@ -280,12 +293,15 @@ class _IncrementalSync:
         return chosen
 
     def _replace(self) -> None:
-        """With maxSurge 0 an old pod goes before its successor comes. Upstream: rollingUpdate."""
+        """Delete the next old pods before their replacements exist (maxSurge 0).
+
+        Upstream: rollingUpdate.
+        """
         for live in self._next(self.limits.max_unavailable, beside=False):
             self.world.delete(live.key, why="its revision is old")
 
     def _surge(self) -> None:
-        """With maxSurge the successor comes beside the old pod."""
+        """Create the next replacement pods beside the old pods (maxSurge above 0)."""
         for live in self._next(self.limits.max_surge, beside=True):
             self._create(target_node(live))
         # On nodes that should run none, they stay until enough are available on the others.
@@ -310,7 +326,7 @@ class _IncrementalSync:
 
 
 def _only_on(node: str, affinity: Affinity | None) -> Affinity:
-    """The template's required node terms make way for the node's name."""
+    """Return the affinity with its required node terms replaced by the name of this node."""
     match = NodeSelectorRequirement("metadata.name", "In", (node,))
     required = NodeSelector((NodeSelectorTerm(match_fields=(match,)),))
     if affinity is None:

@@ -1,4 +1,4 @@
-"""The Deployment controller: a new ReplicaSet grows while the old ones shrink.
+"""The Deployment controller, which scales a new ReplicaSet up and the old ones down.
 
 Upstream: pkg/controller/deployment/{rolling,recreate,sync,deployment_controller}.go,
 util/deployment_util.go (v1.35.4).
@@ -44,21 +44,24 @@ class _ReplicaSets:
         self.wanted = item.replicas
         limits = item.limits
         self.most = self.wanted + limits.max_surge
-        """How many pods may exist during a rollout."""
+        """Maximum number of pods during a rollout, which is replicas plus maxSurge."""
         self.least = self.wanted - limits.max_unavailable
-        """How many pods must be available during a rollout."""
+        """Minimum number of available pods during a rollout."""
 
     def all(self) -> list[ReplicaSet]:
-        """The oldest first."""
+        """Return the Deployment's ReplicaSets, the oldest first."""
         store = self.world.store
         items = (store.workloads[owner] for owner in store.replica_sets_of(self.owner))
         own = [item for item in items if isinstance(item, ReplicaSet)]
         return sorted(own, key=lambda r: (r.metadata.creation_timestamp or "", r.name))
 
     def new(self) -> ReplicaSet | None:
-        """The oldest one with the Deployment's template. Upstream: FindNewReplicaSet.
+        """Return the oldest ReplicaSet that has the Deployment's template.
 
-        Templates that differ only in fields that were not read look alike: there the revision tells.
+        Templates that differ only in fields that were not read look equal, so a ReplicaSet with the
+        Deployment's revision annotation is preferred.
+
+        Upstream: FindNewReplicaSet.
         """
         wanted = without_hash(self.item.spec.template)
         same = [r for r in self.all() if without_hash(r.spec.template) == wanted]
@@ -67,12 +70,12 @@ class _ReplicaSets:
         return next(current, same[0] if same else None)
 
     def old(self) -> list[ReplicaSet]:
-        """All but the new one, the oldest first."""
+        """Return all ReplicaSets except the new one, the oldest first."""
         new = self.new()
         return [r for r in self.all() if new is None or r.name != new.name]
 
     def available(self, replica_set: ReplicaSet) -> int:
-        """How many of its pods are available."""
+        """Return the number of available pods of a ReplicaSet."""
         wait = self.item.spec.min_ready_seconds
         return sum(
             live.active and live.available(wait, self.world.now)
@@ -80,7 +83,7 @@ class _ReplicaSets:
         )
 
     def scale(self, replica_set: ReplicaSet, size: int) -> bool:
-        """Set a ReplicaSet's size; returns whether that changes it."""
+        """Set a ReplicaSet's replicas, and return whether they have changed."""
         if replica_set.replicas == size:
             return False
         self.annotate(replica_set.with_replicas(size))
@@ -96,7 +99,7 @@ class _ReplicaSets:
         return {DESIRED: str(self.wanted), MAXIMUM: str(self.most)}
 
     def create_new(self, size: int) -> None:
-        """A ReplicaSet with the Deployment's template, unless a quota forbids one more."""
+        """Create a ReplicaSet with the Deployment's template, unless a quota forbids it."""
         item, world = self.item, self.world
         quotas = world.snapshot.all(ResourceQuota).values()
         existing = sum(
@@ -183,7 +186,10 @@ class DeploymentController(Controller[Deployment]):
         return None
 
     def _progress_times(self, newest: Owner) -> Iterator[Seconds]:
-        """Yield the start, and each time with more new, Ready or available pods, or fewer old."""
+        """Yield the start of the rollout and each time at which it makes progress.
+
+        Progress means more new, Ready or available pods, or fewer old pods.
+        """
         begun, _ = self.world.changes[-1]
         yield begun
         for event in self.world.events:
@@ -201,7 +207,7 @@ def _total(replica_sets: Iterable[ReplicaSet]) -> int:
 
 
 def _roll(sets: _ReplicaSets) -> None:
-    """Upstream: rolloutRolling."""
+    """Take one step of a rolling update. Upstream: rolloutRolling."""
     new = sets.new()
     if new is None:
         sets.create_new(_new_size(sets, 0))
@@ -210,14 +216,17 @@ def _roll(sets: _ReplicaSets) -> None:
 
 
 def _new_size(sets: _ReplicaSets, size: int) -> int:
-    """The size of the new ReplicaSet, which has `size` pods now. Upstream: NewRSNewReplicas."""
+    """Return the next size of the new ReplicaSet, given its current one.
+
+    Upstream: NewRSNewReplicas.
+    """
     if size > sets.wanted:
         return sets.wanted
     return size + min(max(sets.most - _total(sets.all()), 0), sets.wanted - size)
 
 
 def _shrink_old(sets: _ReplicaSets, new: ReplicaSet) -> None:
-    """Remove old pods that are not available, then others. Upstream: reconcileOldReplicaSets."""
+    """Scale down the old ReplicaSets, unavailable pods first. Upstream: reconcileOldReplicaSets."""
     old = sets.old()
     new_unavailable = new.replicas - sets.available(new)
     removable = _total(sets.all()) - sets.least - new_unavailable
@@ -239,7 +248,7 @@ def _shrink_old(sets: _ReplicaSets, new: ReplicaSet) -> None:
 
 
 def _recreate(sets: _ReplicaSets) -> None:
-    """Upstream: rolloutRecreate."""
+    """Take one step of the Recreate strategy. Upstream: rolloutRecreate."""
     old = sets.old()
     shrunk = [r for r in old if sets.scale(r, 0)]
     if shrunk:
@@ -254,7 +263,7 @@ def _recreate(sets: _ReplicaSets) -> None:
 
 
 def _is_resized(sets: _ReplicaSets) -> bool:
-    """Whether the Deployment's size has changed since its pods were counted.
+    """Whether the Deployment's replicas have changed since its ReplicaSets were last scaled.
 
     Upstream: isScalingEvent.
     """
@@ -285,13 +294,13 @@ def _scale_proportionally(sets: _ReplicaSets) -> None:
 
 
 def _is_saturated(sets: _ReplicaSets, new: ReplicaSet) -> bool:
-    """Whether the new ReplicaSet has all the pods that the Deployment wants, and all available."""
+    """Whether the new ReplicaSet has all desired pods and all of them are available."""
     stated = new.metadata.annotations.get(DESIRED, "")
     return stated == str(sets.wanted) and new.replicas == sets.wanted == sets.available(new)
 
 
 def _proportional_sizes(sets: _ReplicaSets, active: list[ReplicaSet]) -> Mapping[str, int]:
-    """The size of each ReplicaSet by name; the largest one gets what rounding leaves."""
+    """Return the new size of each ReplicaSet by name. The largest gets the rounding remainder."""
     change = sets.most - _total(active)
     # The largest first. Of equal ones the newest grows first, and the oldest shrinks first.
     by_age = active[::-1] if change > 0 else active
@@ -308,7 +317,7 @@ def _proportional_sizes(sets: _ReplicaSets, active: list[ReplicaSet]) -> Mapping
 
 
 def _part_of(sets: _ReplicaSets, replica_set: ReplicaSet, left: int) -> int:
-    """A ReplicaSet's part of the change, of which `left` is not distributed yet.
+    """Return a ReplicaSet's share of a change in replicas, of which `left` is undistributed.
 
     Upstream: GetReplicaSetProportion.
     """

@@ -1,4 +1,4 @@
-"""The disruption controller: it counts the healthy pods of each budget as pods change.
+"""The disruption controller, which counts the healthy pods of each budget as pods change.
 
 Upstream: pkg/controller/disruption/disruption.go trySync, getExpectedScale, countHealthyPods
 (v1.35.4).
@@ -27,14 +27,14 @@ _WITHOUT_SCALE: Final = frozenset(k.__name__ for k in WORKLOADS if not issubclas
 
 
 class DisruptionController:
-    """Keeps the status of one world's budgets current."""
+    """Keeps the status of the disruption budgets up to date in one simulation."""
 
     def __init__(self, world: World) -> None:
         self._world = world
         self._pods: dict[str, set[str]] = {}
-        """Budget -> the pods that it covers now."""
+        """The keys of the pods that each budget currently covers."""
         self._first: dict[str, tuple[PodDisruptionBudget, Health | None]] = {}
-        """Budgets whose pods have changed: as the snapshot has them, and their health then."""
+        """The initial object and initial health of each budget that has been recounted."""
 
     def sync(self) -> None:
         """Update the budgets of all pods that have changed."""
@@ -60,7 +60,7 @@ class DisruptionController:
             world.set_objects(changed)
 
     def count_anew(self, keys: Iterable[str]) -> None:
-        """Count the pods of these budgets: their status in the snapshot may be old, or missing."""
+        """Recompute the status of these budgets, which may be stale or missing in the snapshot."""
         world, initial = self._world, self._world.initial
         changed = []
         for key in keys:
@@ -75,7 +75,7 @@ class DisruptionController:
             world.set_objects(changed)
 
     def _updated(self, key: str) -> PodDisruptionBudget | None:
-        """The budget with a new status; None if it stays as it is."""
+        """Return the budget with its recomputed status; None if the status does not change."""
         world = self._world
         current = world.snapshot.all(PodDisruptionBudget)[key]
         if key not in self._first:
@@ -109,7 +109,7 @@ def _with_status(budget: PodDisruptionBudget, counted: Health) -> PodDisruptionB
 def _health(
     budget: PodDisruptionBudget, pods: list[LivePod], workloads: Mapping[Owner, object]
 ) -> Health | None:
-    """None if the size of one of the controllers is unknown."""
+    """Compute a budget's health from its pods; None if a controller's replica count is unknown."""
     spec, disrupted = budget.spec, budget.status.disrupted_pods
     healthy = sum(
         live.ready and not live.terminating and live.pod.name not in disrupted for live in pods
@@ -124,7 +124,7 @@ def _health(
 
 
 def _total_replicas(owners: Iterable[Owner], workloads: Mapping[Owner, object]) -> int | None:
-    """The replicas of all controllers, those of a Deployment once. Upstream: getExpectedScale."""
+    """Sum the owners' replicas, counting each Deployment once. Upstream: getExpectedScale."""
     sizes: dict[Owner, int] = {}
     for owner in owners:
         item = workloads.get(owner)

@@ -1,4 +1,4 @@
-"""The table of controllers. A workload kind that is missing in it is reported as not checked."""
+"""The table of controllers by workload kind. A kind without one is reported as not checked."""
 
 from __future__ import annotations
 

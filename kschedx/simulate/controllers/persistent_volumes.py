@@ -1,4 +1,4 @@
-"""The controllers of volumes: claims get volumes, and generic ephemeral volumes get claims.
+"""The volume controllers, which bind claims and create the claims of ephemeral volumes.
 
 Upstream: pkg/controller/volume/persistentvolume/pv_controller.go syncUnboundClaim,
 pkg/controller/volume/ephemeral/controller.go; plugins/volumebinding/binder.go BindPodVolumes
@@ -43,7 +43,7 @@ from kschedx.snapshot.snapshot import Snapshot
 def with_volumes(
     claims: Iterable[PersistentVolumeClaim], snapshot: Snapshot, release: Release
 ) -> list[Object]:
-    """New claims, bound to a volume if their class does not wait for a pod."""
+    """Bind new claims whose class binds immediately, and return all claims and bound volumes."""
     changed: list[Object] = []
     taken: set[str] = set()
     for claim in claims:
@@ -56,7 +56,7 @@ def with_volumes(
 def _volume_at_once(
     claim: PersistentVolumeClaim, snapshot: Snapshot, release: Release, taken: set[str]
 ) -> PersistentVolume | None:
-    """An existing or a provisioned volume; None if the claim has to wait."""
+    """Return an existing or newly provisioned volume for the claim; None if it has to wait."""
     name = class_of(claim)
     storage_class = snapshot.get(StorageClass, name) if name else None
     if claim.spec.volume_name or (
@@ -73,7 +73,7 @@ def _volume_at_once(
 def bound_claims(
     pod: PodView, labels: Mapping[str, str], snapshot: Snapshot, release: Release
 ) -> list[Object]:
-    """The pod's waiting claims, bound to volumes that a node with these labels can use."""
+    """Bind the pod's unbound claims for a node with these labels. Return the changed objects."""
     changed: list[Object] = []
     taken: set[str] = set()
     for volume in pod.pod.spec.volumes:
@@ -94,7 +94,7 @@ def _existing_volume(
     taken: set[str],
     labels: Mapping[str, str] | None = None,
 ) -> PersistentVolume | None:
-    """A volume of the cluster for the claim; with `labels` one that their node can use."""
+    """Return an existing volume that matches the claim and, if given, a node's `labels`."""
     volumes = snapshot.all(PersistentVolume)
     try:
         matches = MatchFinder(volumes.values(), release.minor).matches(claim)
@@ -107,7 +107,7 @@ def _existing_volume(
 def _provisioned(
     claim: PersistentVolumeClaim, snapshot: Snapshot, zone: str | None = None
 ) -> PersistentVolume:
-    """A new volume, as its class's provisioner creates it."""
+    """Return a new volume for the claim, as the provisioner of its class would create it."""
     name = f"provisioned-{claim.namespace}-{claim.name}"
     storage_class = snapshot.get(StorageClass, class_of(claim))
     driver = storage_class.provisioner if storage_class is not None else ""
@@ -131,7 +131,7 @@ def _provisioned(
 
 
 def _bound(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tuple[Object, Object]:
-    """Both objects after they were bound to each other."""
+    """Return the volume and the claim, bound to each other."""
     reference = ObjectReference(
         "PersistentVolumeClaim", claim.namespace, claim.name, claim.metadata.uid
     )
@@ -148,7 +148,7 @@ def _bound(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tuple[Obje
 
 
 def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
-    """The claims of the pod's generic ephemeral volumes, which are deleted with the pod."""
+    """Yield the claims for the pod's generic ephemeral volumes, which are deleted with the pod."""
     owner = OwnerReference("Pod", pod.name, pod.metadata.uid, "v1", controller=True)
     for volume in pod.spec.volumes:
         template = volume.ephemeral.volume_claim_template if volume.ephemeral is not None else None
@@ -159,7 +159,7 @@ def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
 
 
 def delete_claims(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:
-    """Delete the ephemeral claims of a removed pod, and the deleted claims that only it has kept."""
+    """Delete a removed pod's ephemeral claims, and terminating claims that only it still used."""
     for volume in pod.spec.volumes:
         key = f"{pod.namespace}/{claim_name(pod, volume)}"
         claim = snapshot.get(PersistentVolumeClaim, key)

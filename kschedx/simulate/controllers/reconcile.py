@@ -1,4 +1,4 @@
-"""All controllers, run until none has anything left to do."""
+"""The loop that syncs all controllers until none has work left."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.world import World
 
 MOST_SYNCS: Final = 100_000
-"""A controller that never comes to rest would be a fault of the simulation."""
+"""Maximum number of syncs in one reconcile loop. More would be a bug in the simulation."""
 
 
 class NeverAtRestError(Exception):
-    """Controllers keep undoing each other; the text names the last one."""
+    """Raised when controllers keep undoing each other's changes. The message names the last one."""
 
 
 def run(world: World) -> bool:
-    """Sync every controller that has something to look at; whether anything was synced."""
+    """Sync controllers until none has work left, and return whether any was synced."""
     synced = 0
     while world.dirty:
         owner = min(world.dirty)

@@ -1,4 +1,4 @@
-"""The ReplicaSet controller: it keeps a number of equal pods running.
+"""The ReplicaSet controller, which keeps a number of identical pods running.
 
 Upstream: pkg/controller/replicaset/replica_set.go, controller_utils.go ActivePodsWithRanks
 (v1.35.4).
@@ -95,9 +95,10 @@ def _choose_pods_to_delete(
 
 
 def _some(world: World, item: Object, equals: list[LivePod], many: int) -> list[LivePod]:
-    """Choose from equal pods: if their ages are similar, the lower uid goes first.
+    """Choose `many` pods to delete from pods that rank equally, the lower uid first.
 
-    Pods of exactly the same age come in any order, and uids that a run has made mean nothing.
+    Pods of exactly the same age may go in any order. So may pods that the simulation has created,
+    because their uids are invented.
     """
     chosen: list[LivePod] = []
     known = [live for live in equals if live.created <= 0 and live.pod.metadata.uid]
@@ -118,7 +119,7 @@ def _ages(live: LivePod) -> tuple[Seconds | None, Seconds]:
 
 
 def _successor(world: World, item: Object) -> PodView | None:
-    """The pod that a Deployment makes instead; None where the set is only too large."""
+    """Return the Deployment's replacement for a pod of this ReplicaSet; None for a scale-down."""
     owner = owner_of(item.metadata)
     above = world.store.workloads.get(owner) if owner is not None else None
     if not isinstance(above, Deployment) or not isinstance(item, ReplicaSet):
@@ -134,7 +135,10 @@ def _deletion_cost(live: LivePod) -> int:
 
 
 def _age_bucket(world: World, since: Seconds | None) -> int:
-    """Upstream compares ages by powers of two; the younger goes first."""
+    """Return the logarithm of an age, as upstream compares ages by powers of two.
+
+    Younger pods are deleted first.
+    """
     if since is None:
         return 0
     age = world.now - since

@@ -30,7 +30,10 @@ class Revisions(Record):
     templates: dict[str, PodTemplate] = field(default_factory=dict)
 
     def with_template(self, name: str, template: PodTemplate) -> Revisions:
-        """This template as the update revision, under its existing name if it has one."""
+        """Return the revisions with this template as the update revision.
+
+        A template that is already known keeps its name.
+        """
         same = [known for known, other in self.templates.items() if other == template]
         if same:
             # Templates can differ in fields that were not read: then this is no change.
@@ -38,7 +41,7 @@ class Revisions(Record):
         return replace(self, update=name, templates={**self.templates, name: template})
 
     def advanced(self) -> Revisions:
-        """The revisions after the rollout has completed."""
+        """Return the revisions after a completed rollout, with the update revision as current."""
         return replace(self, current=self.update)
 
 

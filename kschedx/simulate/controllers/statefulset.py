@@ -1,4 +1,4 @@
-"""The StatefulSet controller: ordinals, revisions, one step at a time.
+"""The StatefulSet controller, which creates, updates and deletes pods by ordinal.
 
 Upstream: pkg/controller/statefulset/stateful_set_control.go, stateful_set_utils.go
 (v1.30.14 to v1.37.2).
@@ -36,22 +36,22 @@ ORDERED_READY: Final = "OrderedReady"
 
 
 class SetSpec(Record):
-    """A set's spec with its defaults filled in."""
+    """A StatefulSet's spec with its defaults filled in."""
 
     start: int
     replicas: int
     ordered: bool
     strategy: str
     partition: int
-    """An index, counted from `start`."""
+    """The index of the first pod that a rolling update replaces, counted from `start`."""
     rolling_update: RollingUpdateStatefulSet | None
     min_ready_seconds: int
     max_unavailable: int | None
-    """None where the gate is off: one at a time."""
+    """The maxUnavailable limit; None if its feature gate is off and pods are updated singly."""
 
 
 def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
-    """What the set asks for, as an API server of this release understands it."""
+    """Return the StatefulSet's spec with the defaults and feature gates of this release."""
     spec = item.spec
     strategy = spec.update_strategy
     rolling = strategy.rolling_update
@@ -73,7 +73,7 @@ def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
 
 
 def _initial_revisions(world: World, item: StatefulSet) -> Revisions:
-    """What the snapshot says of the set's revisions before anything changes."""
+    """Return the StatefulSet's revisions as the snapshot shows them."""
     owner = Owner.of(item)
     templates = {
         revision.name: revision.data.spec.template
@@ -89,7 +89,7 @@ def _initial_revisions(world: World, item: StatefulSet) -> Revisions:
 
 
 class _Sync:
-    """One pass over a set."""
+    """One reconciliation of a StatefulSet."""
 
     def __init__(self, world: World, item: StatefulSet, revisions: Revisions) -> None:
         self.world = world
@@ -100,7 +100,7 @@ class _Sync:
         self.revisions = revisions
         self.claims_go = go_when_scaled(item)
         self.refused = False
-        """A pod could not be created."""
+        """Whether the creation of a pod has failed in this sync."""
         end = self.spec.start + self.spec.replicas
         replicas: dict[int, LivePod] = {}
         self.condemned: list[LivePod] = []
@@ -113,7 +113,7 @@ class _Sync:
             else:
                 self.condemned.append(live)
         self.replicas = dict(sorted(replicas.items()))
-        """The pods by index. Not a list: a set can want two billion."""
+        """The existing pods by index. This is not a list because replicas may be two billion."""
         missing = self.spec.replicas - len(replicas)
         self.may_create = world.cap_pods_to_create(self.owner, len(replicas), missing)
         self.condemned.sort(key=lambda live: -(live.ordinal or 0))
@@ -131,7 +131,10 @@ class _Sync:
         )
 
     def unavailable(self, live: LivePod | None) -> bool:
-        """What the update step waits for. Upstream: isUnavailable; isHealthy until 1.33."""
+        """Whether a rolling update has to wait for this pod.
+
+        Upstream: isUnavailable; isHealthy until 1.33.
+        """
         if live is None or live.terminating:
             return True
         if self.world.server.minor <= 33:
@@ -162,9 +165,11 @@ class _Sync:
         self.world.resync_when_available(self.owner, pods, self.spec.min_ready_seconds)
 
     def _fill(self) -> bool:
-        """Create or check each ordinal in order; False ends the sync. Upstream: processReplica, runForAll.
+        """Create or check the pod of each ordinal in order, and return whether the sync goes on.
 
-        A Parallel set takes 1, 2, 4, ... ordinals at a time, until a quota refuses one of its pods.
+        A Parallel set takes 1, 2, 4, ... ordinals at a time, until a quota rejects one of its pods.
+
+        Upstream: processReplica, runForAll.
         """
         done, batch = 0, 1
         while done < self.spec.replicas:
@@ -213,7 +218,10 @@ class _Sync:
         return created and not self.spec.ordered
 
     def _revision_for(self, number: int) -> str:
-        """Upstream: newVersionedStatefulSetPod."""
+        """Return the revision for a new pod of this ordinal.
+
+        Upstream: newVersionedStatefulSetPod.
+        """
         spec = self.spec
         current = self.revisions.current
         if spec.strategy == ROLLING_UPDATE:
@@ -229,7 +237,10 @@ class _Sync:
         return self.revisions.update
 
     def _shrink(self) -> bool:
-        """Pods out of range, the highest first. Upstream: processCondemned."""
+        """Delete surplus pods, highest ordinal first, and return whether the sync goes on.
+
+        Upstream: processCondemned.
+        """
         for live in self.condemned if self.claims_go else ():
             own_claims(self.world, self.item, live)
         first = self._first_unhealthy()
@@ -254,7 +265,10 @@ class _Sync:
         return None
 
     def _update(self) -> None:
-        """The rolling step. Upstream: updateStatefulSetAfterInvariantEstablished."""
+        """Delete the next outdated pods of a rolling update.
+
+        Upstream: updateStatefulSetAfterInvariantEstablished.
+        """
         limit = self.spec.max_unavailable
         targets = [index for index in reversed(self.replicas) if index >= self.spec.partition]
         if limit is None:
@@ -265,7 +279,7 @@ class _Sync:
             self._roll(targets, limit - self._missing())
 
     def _missing(self) -> int:
-        """How many pods are unavailable or do not exist."""
+        """Return the number of desired pods that are unavailable or do not exist."""
         available = sum(not self.unavailable(live) for live in self.replicas.values())
         return self.spec.replicas - available
 
@@ -279,7 +293,7 @@ class _Sync:
                 return
 
     def _now(self, index: int) -> LivePod | None:
-        """The pod of an index as this very sync has left it."""
+        """Return the current pod at this index, including changes made by this sync."""
         return self.world.store.pods.get(
             f"{self.item.namespace}/{self.item.name}-{self.spec.start + index}"
         )
@@ -294,7 +308,10 @@ class _Sync:
                 budget -= 1
 
     def _broken_first(self, targets: Sequence[int], limit: int) -> None:
-        """1.37, Parallel: broken old pods go without counting against the limit."""
+        """Delete unavailable old pods regardless of the limit, then others within the limit.
+
+        A Parallel StatefulSet does this from 1.37 on.
+        """
         broken = [
             live
             for live in reversed(self.replicas.values())
@@ -310,7 +327,10 @@ class _Sync:
         self._roll(healthy, limit - missing)
 
     def _complete(self) -> None:
-        """Upstream: completeRollingUpdate; completeUpdate from 1.37 on."""
+        """Make the update revision the current one once all pods are updated and Ready.
+
+        Upstream: completeRollingUpdate; completeUpdate from 1.37 on.
+        """
         rolling = self.spec.strategy == ROLLING_UPDATE or self.world.server.minor >= 37
         pods = [live for live in self.world.store.pods_of(self.owner) if not live.terminal]
         updated = [p for p in pods if not p.terminating and not self.outdated(p)]
@@ -320,7 +340,7 @@ class _Sync:
 
 
 def with_claims(pod: Pod, claims: dict[str, str]) -> Pod:
-    """The pod with a volume per claim template, in the place of template volumes of that name."""
+    """Return the pod with a volume for each claim, replacing any volume of the same name."""
     if not claims:
         return pod
     kept = tuple(volume for volume in pod.spec.volumes if volume.name not in claims)

@@ -1,7 +1,7 @@
-"""A StatefulSet's claims: one per template and ordinal, kept for the next pod of that ordinal.
+"""The PersistentVolumeClaims of a StatefulSet, one for each claim template and ordinal.
 
-Where whenScaled is Delete, a pod that is scaled away becomes the owner of its claims, and the
-garbage collector takes them once it is gone.
+A claim is kept for the next pod of its ordinal. If whenScaled is Delete, a pod that is scaled down
+becomes the owner of its claims, and the garbage collector deletes them once the pod is gone.
 
 Upstream: pkg/controller/statefulset/stateful_set_utils.go getPersistentVolumeClaims,
 isClaimOwnerUpToDate, updateClaimOwnerRefForSetAndPod; stateful_pod_control.go (v1.30.14 to
@@ -29,7 +29,7 @@ _SET: Final = "StatefulSet"
 
 
 def go_when_scaled(item: StatefulSet) -> bool:
-    """Whether the claims of pods that are scaled away go with them."""
+    """Whether the StatefulSet deletes the claims of pods that are scaled down."""
     policy = item.spec.persistent_volume_claim_retention_policy
     return (
         policy is not None
@@ -40,7 +40,7 @@ def go_when_scaled(item: StatefulSet) -> bool:
 
 
 def claims_of(item: StatefulSet, pod_name: str) -> dict[str, str]:
-    """Volume name -> claim name of one pod."""
+    """Return the names of one StatefulSet pod's claims, by volume name."""
     return {
         claim.metadata.name: f"{claim.metadata.name}-{pod_name}"
         for claim in item.spec.volume_claim_templates
@@ -48,9 +48,10 @@ def claims_of(item: StatefulSet, pod_name: str) -> dict[str, str]:
 
 
 def ensure_claims(world: World, item: StatefulSet, pod_name: str) -> None:
-    """Create the claims that the pod lacks; existing ones are reused.
+    """Create the claims that a StatefulSet pod lacks, and reuse the existing ones.
 
-    A set that existed before may have claims that were not read: no others are invented.
+    If the StatefulSet is in the snapshot but claims were not read, none is created, because they
+    may exist.
     """
     before = world.initial.snapshot
     existed = before.get(StatefulSet, f"{item.namespace}/{item.name}") is not None
@@ -71,7 +72,7 @@ def ensure_claims(world: World, item: StatefulSet, pod_name: str) -> None:
 
 
 def own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
-    """The pod is scaled away: its claims will go with it."""
+    """Make a scaled-down pod the owner of its claims, so that they are deleted with it."""
     reference = OwnerReference(
         kind=_POD, name=live.pod.name, uid=live.pod.metadata.uid, api_version="v1", controller=True
     )
@@ -79,7 +80,7 @@ def own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
 
 
 def disown_claims(world: World, item: StatefulSet, live: LivePod) -> None:
-    """The pod is wanted again: its claims stay."""
+    """Remove the pod as the owner of its claims, so that they are kept after a scale-up."""
     kept = any(_owned_by(claim, live) for claim in _claims(world, item, live))
     if kept:
         _refer(world, item, live, ())
@@ -103,7 +104,10 @@ def _owned_by(claim: PersistentVolumeClaim, live: LivePod) -> bool:
 def _refer(
     world: World, item: StatefulSet, live: LivePod, references: tuple[OwnerReference, ...]
 ) -> None:
-    """These instead of what the claims say of the set and the pod; others' claims stay theirs."""
+    """Replace the owner references from the pod's claims to the StatefulSet or the pod.
+
+    Claims that another controller owns are left unchanged.
+    """
     ours = {(_SET, item.name): item.metadata.uid, (_POD, live.pod.name): live.pod.metadata.uid}
     changed = []
     for claim in _claims(world, item, live):
@@ -123,7 +127,7 @@ def _refer(
 
 
 def collect_claims(world: World, item: StatefulSet) -> None:
-    """The garbage collector: claims whose only owners were pods that are gone."""
+    """Delete the claims whose owners are all pods that are gone, as the garbage collector does."""
     snapshot = world.snapshot
     for key, claim in snapshot.all(PersistentVolumeClaim).items():
         owners = claim.metadata.owner_references

@@ -1,4 +1,4 @@
-"""Pods as controllers create them from a template.
+"""Creation of pods from a workload's template, as controllers do it.
 
 Upstream: pkg/controller/controller_utils.go GetPodFromTemplate (v1.35.4).
 Differences: hashes and generated names differ from upstream's.
@@ -15,12 +15,12 @@ from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 
 
 def template_hash(template: PodTemplate) -> str:
-    """Ten characters that identify a template."""
+    """Return a hash of ten characters that identifies the template."""
     return fingerprint(template)
 
 
 def without_hash(template: PodTemplate) -> PodTemplate:
-    """A ReplicaSet's template as its Deployment has it."""
+    """Return the template without the pod-template-hash label that a ReplicaSet has."""
     metadata = template.metadata
     if TEMPLATE_HASH_LABEL not in metadata.labels:
         return template
@@ -29,7 +29,7 @@ def without_hash(template: PodTemplate) -> PodTemplate:
 
 
 def pod_suffix(serial: int) -> str:
-    """The five characters at the end of a generated name, such as "aaaab" for 1."""
+    """Return the five characters at the end of a generated name, such as "aaaab" for 1."""
     letters = ""
     for _ in range(5):
         serial, digit = divmod(serial, 26)
@@ -40,7 +40,7 @@ def pod_suffix(serial: int) -> str:
 def pod_from_template(
     template: PodTemplate, owner: Object, name: str, labels: Mapping[str, str], timestamp: str
 ) -> Pod:
-    """The pod before admission; `labels` are added to the template's."""
+    """Build a pod from a template, before admission. `labels` are added to the template's."""
     reference = OwnerReference(
         kind=type(owner).__name__,
         name=owner.name,

@@ -1,11 +1,11 @@
-"""Which of several equal pods is deleted first, where this matters to a waiting pod.
+"""The choice of which of several equal pods a controller deletes first.
 
-Controllers leave the order of equals open: a ReplicaSet sorts them unstably or by uid, a DaemonSet
-walks a Go map. Of pods whose room would serve the same pods any one will do.
+Controllers leave this order open: a ReplicaSet sorts equal pods unstably or by uid, and a DaemonSet
+iterates over a Go map. The order matters only if the deletions make different pending pods fit.
 
 Upstream: none; an order of events that every controller allows.
-Differences: room is looked at for requests and required node affinity alone, and only that of the
-first equals is.
+Differences: only requests and required node affinity are evaluated, and only for the first of the
+equal pods.
 """
 
 from __future__ import annotations
@@ -21,22 +21,28 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 MOST_EQUALS: Final = 32
-"""How many equal pods are compared."""
+"""Maximum number of equal pods that are compared as candidates for deletion."""
 MOST_WAITING: Final = 256
-"""Waiting pods that are looked at."""
+"""Maximum number of pending pods that are considered when choosing a pod to delete."""
 MOST_SHAPES: Final = 16
-"""Shapes of waiting pods for which room is looked at."""
+"""Maximum number of distinct kinds of pending pods, by requests and affinity, to evaluate."""
 
 
 _Serves = tuple[tuple[bool, ...], bool]
-"""Whether the room of a pod serves each stranger, and the successor."""
+"""Whether each other pending pod, and the replacement pod, fits after a pod is deleted."""
 
 
 class Turns:
-    """Chooses among equal pods of one workload, while the world stays as it is."""
+    """Chooses which of a workload's equal pods is deleted first.
+
+    An instance is valid only until the cluster changes.
+    """
 
     def __init__(self, world: World, successor: PodView | None, *, beside: bool = False) -> None:
-        """`successor`: a pod that the workload makes now; `beside`: it comes before they go."""
+        """Prepare the choice for a workload that creates the given replacement pod, if any.
+
+        `beside` means that the replacement is created before the old pod is deleted.
+        """
         self._world = world
         self._own = _Shape.of(successor) if successor is not None else None
         self._beside = beside
@@ -44,7 +50,7 @@ class Turns:
         self._known: dict[str, _Serves] = {}
 
     def next(self, equals: Sequence[LivePod]) -> LivePod:
-        """The one that goes first; the first of them where it does not matter."""
+        """Return the pod to delete next, which is the first one if the choice has no effect."""
         cluster = self._world.cluster
         if len(equals) < 2 or not (self._own or cluster.waiting):
             return equals[0]
@@ -69,7 +75,7 @@ class Turns:
 
 
 class _Shape(Record):
-    """What a pod asks of a node, as far as it is looked at."""
+    """A pod's requests and required node affinity, for a quick check whether it fits a node."""
 
     pod: PodView
     affinity: RequiredNodeAffinity
@@ -86,7 +92,7 @@ class _Shape(Record):
 
 
 def _strangers(world: World, live: LivePod) -> list[_Shape]:
-    """Waiting pods of other workloads, one of each shape."""
+    """Return the distinct requirements of the pending pods outside this pod's workload."""
     owner = world.store.workload_of(live)
     shapes: dict[str, PodView] = {}
     for key, view in islice(world.cluster.waiting.items(), MOST_WAITING):

@@ -1,1 +1,1 @@
-"""What can be played: one package per question."""
+"""The scenarios that can be simulated, such as rollouts and drains."""

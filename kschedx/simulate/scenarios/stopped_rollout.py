@@ -1,4 +1,4 @@
-"""Rollouts that their own rules stop, and what lets them continue.
+"""Rollouts that are blocked by their own update strategy, and fixes that unblock them.
 
 A Deployment may keep old pods until a new one is Ready. A StatefulSet may keep a Pending pod of an
 older revision.
@@ -39,15 +39,19 @@ from kschedx.simulate.world import SchedulingPolicy, World
 from kschedx.snapshot.snapshot import Snapshot
 
 MOST_LOOKS_FOR_FIX: Final = 500_000
-"""Nodes that the scheduler may look at in the rollout of a fix: 500 pods on 1,000 nodes."""
+"""Maximum node evaluations when simulating the rollout of a fix (500 pods on 1,000 nodes)."""
 
 
 class _TooLongError(Exception):
-    """The rollout is still making progress."""
+    """Raised when a rollout exceeds its limit of node evaluations while still making progress."""
 
 
 class _Limited(SchedulingPolicy):
-    """Ends a long run, unless a pod was evicted or other pods took room: then the end matters."""
+    """A policy that aborts the simulation after a maximum number of node evaluations.
+
+    It does not abort once a pod was preempted or another workload's pod was bound, because then the
+    final state matters.
+    """
 
     last_look: int
 
@@ -65,10 +69,10 @@ class _Limited(SchedulingPolicy):
 def rolls_out(
     edits: Edits, pod: Pod, workload: Rollable, cluster: ClusterView, control_plane: ControlPlane
 ) -> bool | None:
-    """Whether a change of the pod's template reaches the pod, and leaves no more pods waiting.
+    """Whether rolling out these edits replaces the pod without leaving more pods pending.
 
-    The change replaces all pods of the workload: played as `simulate-upgrade` plays it.
-    None if the rollout is too long to play to its end.
+    The edits change the template, so all pods of the workload are replaced. That is simulated as in
+    `simulate-upgrade`. Return None if the rollout is too long or cannot be simulated.
     """
     if workload.paused:
         return False
@@ -98,10 +102,10 @@ def rolls_out(
 def outdated(
     pod: Pod, stateful_set: str, snapshot: Snapshot, control_plane: ControlPlane
 ) -> Outdated | None:
-    """What happens if a pod of this StatefulSet that has an older revision is deleted.
+    """Simulate deleting a StatefulSet pod that has an old revision, and return the result.
 
-    None if its revision is current, if its StatefulSet replaces it anyway, or if it gets no node
-    then either.
+    Return None if the pod's revision is current, if its StatefulSet replaces it anyway, or if the
+    recreated pod gets no node either.
     """
     own = pod.labels.get(REVISION_LABEL, "")
     item = snapshot.get(StatefulSet, f"{pod.namespace}/{stateful_set}")
@@ -124,7 +128,7 @@ def outdated(
 
 
 def recreation(found: Outdated, pod: Pod, cluster: ClusterView) -> Fix:
-    """The pod is deleted, and its StatefulSet recreates it from the current template."""
+    """Return the fix that deletes the pod, so that it is recreated from the current template."""
     result = (
         f"StatefulSet {found.workload.name} recreates it with revision "
         f"{found.current_revision}, which fits "
@@ -142,9 +146,9 @@ def recreation(found: Outdated, pod: Pod, cluster: ClusterView) -> Fix:
 def another_strategy(
     found: Deadlock, pod: Pod, cluster: ClusterView, control_plane: ControlPlane
 ) -> Fix | None:
-    """The strategy that gets the rollout furthest, and the pod a node.
+    """Return a fix with the update strategy that gets the pod a node and the rollout furthest.
 
-    None if the rollout does not stop, or if no strategy gets this very pod a node.
+    Return None if the rollout is not stuck, or if no strategy gets this pod a node.
     """
     item = cluster.snapshot.get(Deployment, f"{found.workload.namespace}/{found.workload.name}")
     if item is None:
@@ -171,7 +175,7 @@ def another_strategy(
 
 
 def of_whole_rollout(pod: Pod, snapshot: Snapshot, control_plane: ControlPlane) -> Fixes | None:
-    """What lets the rollout of the pod's workload complete; None if it does not stop."""
+    """Return fixes for the rollout of the pod's workload; None if that rollout is not stuck."""
     item = rollable_owner(pod, snapshot)
     if item is None:
         return None
@@ -184,5 +188,5 @@ def of_whole_rollout(pod: Pod, snapshot: Snapshot, control_plane: ControlPlane) 
 
 
 def _given(run: RolloutRun, pod: str) -> tuple[str, ...]:
-    """The node that the pod gets, if any."""
+    """Return the nodes to which the pod is bound during the rollout; empty if there are none."""
     return tuple(e.node for e in run.timeline if (e.event, e.pod) == ("bound", pod))

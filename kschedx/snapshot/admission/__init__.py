@@ -1,1 +1,1 @@
-"""Defaults and admission: what an API server adds to an object."""
+"""Defaults, admission and validation, as an API server applies them to an object."""

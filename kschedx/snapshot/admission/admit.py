@@ -1,4 +1,4 @@
-"""What an API server adds to a new object: the admission plugins and the pod strategy.
+"""The changes that admission plugins and the pod strategy make to a new object.
 
 Upstream: plugin/pkg/admission/{limitranger,priority,defaulttolerationseconds,runtimeclass},
 plugin/pkg/admission/storage/storageclass/setdefault, pkg/registry/core/pod/strategy.go,
@@ -37,19 +37,19 @@ _CONDITION_TAINTS: Final[Mapping[tuple[str, str], tuple[str, tuple[str, ...]]]] 
     ("PIDPressure", "True"): ("pid-pressure", (NO_SCHEDULE,)),
     ("NetworkUnavailable", "True"): ("network-unavailable", (NO_SCHEDULE,)),
 }
-"""Condition and status -> taint and effects."""
+"""Taint name and effects for each node condition, by (condition type, status)."""
 _TOLERATED_SECONDS: Final = 300
 _MOST_COMPARED: Final = 200
-"""Tolerations that are compared with each other, which takes quadratic time."""
+"""Maximum number of tolerations to compare pairwise, which takes quadratic time."""
 
 Note = Callable[[str], None]
 
 
 def with_admission(snapshot: Snapshot, server: Release) -> Snapshot:
-    """The snapshot with its new objects as an API server would have stored them.
+    """Return the snapshot with admission applied to its new objects.
 
-    The objects must have their defaults. Notes say what a server would reject and what depends on
-    objects that the snapshot does not have.
+    Defaults must already be applied. Notes are added for objects that a server would reject, and
+    for values that depend on objects missing from the snapshot.
     """
     admission = Admission(snapshot, server)
     notes = dict.fromkeys(snapshot.notes)
@@ -73,13 +73,13 @@ def with_admission(snapshot: Snapshot, server: Release) -> Snapshot:
 
 
 class Admission(Record, dict=True):
-    """The admission plugins of an API server that holds these objects."""
+    """The admission plugins of an API server that holds the objects of a snapshot."""
 
     snapshot: Snapshot
     server: Release
 
     def pod(self, pod: Pod) -> tuple[Pod, tuple[str, ...]]:
-        """A new pod as an API server would store it, and notes about it."""
+        """Return a new pod as an API server would store it, and notes about any problems."""
         notes: list[str] = []
         pod = self._with_limits(pod)
         pod = self._with_priority(pod, notes.append)
@@ -97,14 +97,14 @@ class Admission(Record, dict=True):
         return pod, tuple(f"Pod {pod.key}: {note}" for note in notes)
 
     def claim(self, claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
-        """A new claim; without a storage class it gets the default one, if there is any."""
+        """Return a new claim with the default StorageClass filled in, if it sets no class."""
         if not claim.takes_default or not self._default_class:
             return claim
         return replace(claim, spec=replace(claim.spec, storage_class_name=self._default_class))
 
     @cached_property
     def _default_class(self) -> str | None:
-        """The newest default class; the first by name if several are equally new."""
+        """Name of the newest default StorageClass. Ties go to the first name."""
         defaults = [item for item in self.snapshot.all(StorageClass).values() if item.is_default]
         defaults.sort(key=lambda item: item.name)
         defaults.sort(key=lambda item: item.metadata.creation_timestamp or "", reverse=True)
@@ -119,7 +119,10 @@ class Admission(Record, dict=True):
         return limits
 
     def _with_limits(self, pod: Pod) -> Pod:
-        """Upstream: limitranger, mergePodResourceRequirements."""
+        """Apply the default requests and limits of LimitRanges to the pod.
+
+        Upstream: limitranger, mergePodResourceRequirements.
+        """
         for limit_range in self._limits.get(pod.namespace, ()):
             requests: dict[str, Quantity] = {}
             limits: dict[str, Quantity] = {}
@@ -132,12 +135,12 @@ class Admission(Record, dict=True):
 
     @cached_property
     def _default_priority(self) -> PriorityClass | None:
-        """The global default; the one with the lowest value if there are several."""
+        """The globalDefault PriorityClass. If there are several, the lowest value wins."""
         defaults = [c for c in self.snapshot.all(PriorityClass).values() if c.global_default]
         return min(defaults, key=lambda item: (item.value, item.name)) if defaults else None
 
     def _with_priority(self, pod: Pod, note: Note) -> Pod:
-        """Upstream: priority, admitPod."""
+        """Set the pod's priority from its PriorityClass. Upstream: priority, admitPod."""
         name = pod.spec.priority_class_name
         priority_class = self.snapshot.get(PriorityClass, name) if name else self._default_priority
         if priority_class is not None:
@@ -163,7 +166,10 @@ class Admission(Record, dict=True):
         )
 
     def _with_runtime(self, pod: Pod, note: Note) -> Pod:
-        """Upstream: runtimeclass, setOverhead and setScheduling."""
+        """Apply the overhead, nodeSelector and tolerations of the pod's RuntimeClass.
+
+        Upstream: runtimeclass, setOverhead and setScheduling.
+        """
         name = pod.spec.runtime_class_name
         if name is None:
             return pod
@@ -203,7 +209,7 @@ def _amounts(resources: Mapping[str, Quantity]) -> dict[str, int]:
 def _with_missing_resources(
     pod: Pod, requests: Mapping[str, Quantity], limits: Mapping[str, Quantity]
 ) -> Pod:
-    """The pod with these requests and limits in every container that does not state its own."""
+    """Fill in these requests and limits in every container that does not set its own."""
 
     def complete(container: Container) -> Container:
         stated = container.resources
@@ -218,7 +224,10 @@ def _with_missing_resources(
 
 
 def _default_tolerations(stated: Sequence[Toleration]) -> Iterator[Toleration]:
-    """Five minutes on a node that is not ready or unreachable. Upstream: defaulttolerationseconds."""
+    """Yield the five-minute tolerations for not-ready and unreachable that the pod lacks.
+
+    Upstream: defaulttolerationseconds.
+    """
     for key in (f"{_TAINT_PREFIX}not-ready", f"{_TAINT_PREFIX}unreachable"):
         if not any(t.key in (key, "") and t.effect in (NO_EXECUTE, "") for t in stated):
             yield Toleration(
@@ -232,7 +241,7 @@ def _default_tolerations(stated: Sequence[Toleration]) -> Iterator[Toleration]:
 def merged_tolerations(
     first: Sequence[Toleration], second: Sequence[Toleration]
 ) -> tuple[Toleration, ...]:
-    """Both lists in order, without tolerations that another one covers. Upstream: MergeTolerations."""
+    """Join two lists of tolerations, dropping redundant ones. Upstream: MergeTolerations."""
     candidates = (*first, *second)
     if len(candidates) > _MOST_COMPARED:
         return tuple(dict.fromkeys(candidates))  # longer, but the same taints are tolerated
@@ -245,7 +254,7 @@ def merged_tolerations(
 
 
 def _covers(wide: Toleration, narrow: Toleration) -> bool:
-    """Whether `wide` tolerates everything that `narrow` does, for at least as long."""
+    """Return whether `wide` tolerates everything that `narrow` does, for at least as long."""
     if wide == narrow:
         return True
     if narrow.key != wide.key and (wide.key or wide.operator != "Exists"):
@@ -262,7 +271,7 @@ def _covers(wide: Toleration, narrow: Toleration) -> bool:
 
 
 def with_label_keys(pod: Pod, server: Release) -> Pod:
-    """The pod with its own label values in the selectors that matchLabelKeys extend.
+    """Merge matchLabelKeys and mismatchLabelKeys into the pod's selectors, with its label values.
 
     Upstream: mutatePodAffinity, mutateTopologySpreadConstraints.
     """
@@ -306,7 +315,7 @@ def _extended(
     match: Sequence[str],
     mismatch: Sequence[str] = (),
 ) -> LabelSelector | None:
-    """The selector with a requirement for each key; a missing selector still matches nothing."""
+    """Add an In or NotIn requirement for each key that is in `labels`. None stays None."""
     added = tuple(
         LabelSelectorRequirement(key, operator, (labels[key],))
         for operator, keys in ((IN, match), (NOT_IN, mismatch))
@@ -319,7 +328,7 @@ def _extended(
 
 
 def with_condition_taints(node: Node) -> Node:
-    """The node with the taints that its conditions and its cordon cause.
+    """Return the node with the taints that follow from its conditions and from a cordon.
 
     Upstream: the node lifecycle controller. A node without conditions counts as ready.
     """

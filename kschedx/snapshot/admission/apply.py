@@ -1,7 +1,8 @@
-"""A stored workload after its manifest was applied, by kubectl, Helm, Argo CD or Flux.
+"""The effect of applying a manifest to a stored workload with kubectl, Helm, Argo CD or Flux.
 
-Fields that scheduling does not read count too: another environment variable is a rollout. A file
-of `kschedx snapshot` lacks these; then the manifest that was applied last shows their changes.
+Fields that scheduling ignores count too, because a changed environment variable starts a rollout. A
+file from `kschedx snapshot` lacks those fields, so their changes are found by comparing with the
+previously applied manifest.
 """
 
 from __future__ import annotations
@@ -35,14 +36,17 @@ from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 CHANGED_FIELDS: Final = "kschedx.io/changed-fields"
-"""An annotation of a template of which only fields change that scheduling does not read."""
+"""Annotation that marks a pod template as changed if only non-scheduling fields differ."""
 
 _SERVER_DEFAULTS: Final = {
     "strategy": {"rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}},
     "updateStrategy": {"rollingUpdate": {"partition": 0, "maxUnavailable": 1, "maxSurge": 0}},
     "completions": 1,
 }
-"""Defaults that matter because they stay if no manifest stated them, and do not come back if one did."""
+"""Server defaults whose ownership affects the result of an apply.
+
+Such a value stays if no manifest ever set it, and is not restored if a manifest did.
+"""
 _JOB_LABELS: Final = ("controller-uid", "job-name")
 _NOT_FROM_MANIFESTS: Final = {
     "replicas": ...,
@@ -58,36 +62,39 @@ _NOT_FROM_MANIFESTS: Final = {
         }
     },
 }
-"""If owners are unknown, these are taken to come from an autoscaler, kubectl or the API server."""
+"""Fields that are assumed not to come from a manifest when field owners are unknown.
+
+They usually come from an autoscaler, kubectl or the API server.
+"""
 
 
 class Update(Record):
-    """What applying a manifest does to a stored workload."""
+    """The result of applying a manifest to a stored workload."""
 
     item: Object
-    """With its defaults. It is the stored object itself if nothing changes."""
+    """The workload after the apply, with defaults. If nothing changes, it is the stored object."""
     fields: frozenset[str] = frozenset()
-    """The fields of its spec that change, such as "template"."""
+    """Names of the fields in the workload's spec that change, such as "template"."""
     template_fields: tuple[str, ...] = ()
-    """The fields in its pod template that change, such as "env"."""
+    """Names of the fields in the pod template that change, such as "env"."""
     overwrites: tuple[str, ...] = ()
-    """The fields that others have written, and that get another value."""
+    """Paths of the fields that other managers set and that the manifest overwrites."""
     owners: FieldOwners = field(default_factory=FieldOwners)
 
 
 class Applier(Record):
-    """Applies manifests. The objects have their defaults in `today`, but not in the manifests."""
+    """Applies manifests to stored workloads. The stored objects have defaults; manifests do not."""
 
     today: Snapshot
     manifests: Snapshot
     server: Release
     base: Snapshot | None = None
-    """The manifests that were applied last."""
+    """The previously applied manifests, if known."""
     removes_in_doubt: bool = False
-    """Whether a field goes if the manifest lacks it and it is not known who stated it."""
+    """Whether to remove a field that the manifest omits when the field's owner is unknown."""
 
     def update(self, before: Object, manifest: Object) -> Update:
-        """Raises KschedxError for an object that is nested too deep."""
+        """Apply the manifest to a stored workload. Raises KschedxError if it is nested too deep."""
         try:
             return self._update(before, manifest)
         except RecursionError as error:
@@ -133,9 +140,9 @@ class Applier(Record):
         return spec
 
     def _applied_last(self, live: Value, owners: FieldOwners, last: Value | None) -> Fields:
-        """The fields that go unless the manifest states them.
+        """Return the previously applied fields, which are removed if the manifest omits them.
 
-        A snapshot may be older than the base, so the fields of both count.
+        The snapshot may be older than the base manifests, so the fields of both count.
         """
         own, with_defaults = owners.own, owners.with_defaults
         if own and with_defaults:
@@ -149,22 +156,25 @@ class Applier(Record):
 
 
 def has_all_fields(item: Object, snapshot: Snapshot) -> bool:
-    """Whether changes to fields that scheduling does not read can be seen."""
+    """Return whether the snapshot has all fields of the object, not only those for scheduling."""
     return (type(item), key_of(item)) in snapshot.originals
 
 
 def _spec(item: Object, snapshot: Snapshot) -> Value:
-    """With all the fields that the snapshot has."""
+    """Return the object's spec as plain values, with all fields that the snapshot has."""
     return (snapshot.original(item) or plain(item)).get("spec") or {}
 
 
 def _saved_spec(item: Object) -> Value:
-    """With the fields that a file of `kschedx snapshot` has."""
+    """Return the object's spec with only the fields that `kschedx snapshot` saves."""
     return plain(allowed(item)).get("spec") or {}
 
 
 def _with_empty_fields(saved: Any, stated: Any) -> Any:
-    """A saved value lacks null, 0 and false, with which a manifest resets a field."""
+    """Copy the empty values (null, 0, false) that the manifest sets from `stated` to `saved`.
+
+    Saving drops such values, but a manifest uses them to reset a field.
+    """
     if isinstance(stated, list) and isinstance(saved, list) and len(saved) == len(stated):
         return list(map(_with_empty_fields, saved, stated))
     if not isinstance(stated, dict) or not isinstance(saved, dict):
@@ -181,7 +191,7 @@ def _with_empty_fields(saved: Any, stated: Any) -> Any:
 
 
 def _changes(item: Object, old: Value, new: Value) -> tuple[set[str], set[str]]:
-    """The fields that differ in two specs: those beside the pod template, and those in it."""
+    """Return the fields that differ between two specs, as (outside the pod template, inside)."""
     quantity = nano if isinstance(item, Workload) and item.compares_amounts else canonical
     inner = changed_fields(old.get("template") or {}, new.get("template") or {}, quantity)
     one, other = stored_value(old), stored_value(new)
@@ -190,7 +200,10 @@ def _changes(item: Object, old: Value, new: Value) -> tuple[set[str], set[str]]:
 
 
 def _with_spec(before: Any, spec: Any, template_fields: tuple[str, ...]) -> Object:
-    """The template differs from the stored one exactly if some of its fields change."""
+    """Return the stored workload with a new spec.
+
+    Its pod template differs from the stored one if and only if `template_fields` is not empty.
+    """
     template = getattr(spec, "template", None)
     if template is not None:
         if not template_fields:

@@ -64,7 +64,7 @@ Item = TypeVar("Item", bound=Object)
 
 
 def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
-    """The snapshot as an API server of this release returns it."""
+    """Return the snapshot with the API server defaults of this release applied."""
     objects: dict[type[Object], Mapping[str, Object]] = dict(snapshot.objects)
     for kind, items in snapshot.objects.items():
         rule = _RULES.get(kind)
@@ -77,7 +77,7 @@ def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
 
 
 def defaulted(item: Item, server: Release) -> Item:
-    """One object with its defaults."""
+    """Return the object with the API server's defaults applied."""
     rule = _RULES.get(type(item))
     if rule is None and isinstance(item, Workload):  # its pods get these defaults in any case
         return item.with_template(_template(item.template))
@@ -85,19 +85,19 @@ def defaulted(item: Item, server: Release) -> Item:
 
 
 def _fill(item: T, **defaults: Any) -> T:
-    """The item with these values for fields that are unset."""
+    """Return the item with these defaults filled into its unset fields."""
     missing = {name: v for name, v in defaults.items() if getattr(item, name) in (None, "")}
     return replace(item, **missing) if missing else item
 
 
 def _set(item: T, **fields: Any) -> T:
-    """The item with these values; itself if it has them already."""
+    """Return a copy with these fields set, or the item itself if nothing changes."""
     changed = {name: value for name, value in fields.items() if getattr(item, name) is not value}
     return replace(item, **changed) if changed else item
 
 
 def _each(items: tuple[T, ...], change: Callable[[T], T]) -> tuple[T, ...]:
-    """All items changed; the same tuple if none of them is."""
+    """Apply `change` to each item. Return the original tuple if no item changes."""
     changed = tuple(map(change, items))
     return (
         changed if any(new is not old for new, old in zip(changed, items, strict=True)) else items
@@ -105,13 +105,13 @@ def _each(items: tuple[T, ...], change: Callable[[T], T]) -> tuple[T, ...]:
 
 
 def _or_from(stated: Mapping[str, Quantity], fallback: Mapping[str, Quantity]) -> Any:
-    """The stated quantities, and those of the fallback for other resources."""
+    """Return `stated`, with missing resources filled in from `fallback`."""
     missing = {name: value for name, value in fallback.items() if name not in stated}
     return {**stated, **missing} if missing else stated
 
 
 def pod_defaults(pod: Pod, server: Release) -> Pod:
-    """A pod with its defaults: requests from limits, host ports, pod-level requests."""
+    """Apply a pod's defaults, such as requests from limits, host ports and pod-level requests."""
     spec = pod.spec
     if not _has_defaults(spec):
         pod = _set(pod, spec=_pod_spec(spec, host_network=spec.host_network, in_pod=True))
@@ -125,7 +125,7 @@ def pod_defaults(pod: Pod, server: Release) -> Pod:
 
 
 def _has_defaults(spec: PodSpec) -> bool:
-    """A quick check for the many pods of a large snapshot that come from an API server."""
+    """Check quickly whether a pod spec already has its defaults, as most stored pods do."""
     if not (spec.scheduler_name and spec.restart_policy):
         return False
     for container in spec.containers + spec.init_containers:
@@ -142,9 +142,9 @@ def _has_defaults(spec: PodSpec) -> bool:
 
 
 def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
-    """The pod with the pod-level requests that follow from its containers and pod-level limits.
+    """Default the pod-level requests from the pod's containers and its pod-level limits.
 
-    `without_limits`: also if the pod has no pod-level limits, as 1.37 does.
+    With `without_limits`, this also happens if the pod has no pod-level limits, as in 1.37.
     """
     stated = pod.spec.resources
     if stated is None or not (stated.limits or stated.requests):
@@ -167,7 +167,10 @@ def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
 
 
 def _aggregate(pod: Pod, field: str) -> dict[str, Quantity]:
-    """The largest total at any moment. Upstream: AggregateContainerRequests, ...Limits."""
+    """Return the peak total of the containers' requests or limits.
+
+    Upstream: AggregateContainerRequests, ...Limits.
+    """
     running, sidecars = Counter[str](), Counter[str]()
     moments = [running]
     for container in pod.spec.containers:
@@ -190,12 +193,12 @@ def _amounts(container: Container, field: str) -> dict[str, int]:
 
 
 def _as_quantity(amount: int) -> str:
-    """An amount in 10^-9, in the largest unit that keeps it whole."""
+    """Format an amount in units of 10^-9 with the largest suffix that needs no fraction."""
     return next(f"{amount // unit}{suffix}" for unit, suffix in _UNITS if amount % unit == 0)
 
 
 def _template(template: PodTemplate) -> PodTemplate:
-    """A template gets fewer defaults: requests and host ports are set when the pod is created."""
+    """Apply a pod template's defaults. Requests and host ports are defaulted only in pods."""
     return _set(template, spec=_pod_spec(template.spec, host_network=False, in_pod=False))
 
 

@@ -1,7 +1,7 @@
-"""Who applied a stored workload, and which of its fields they stated.
+"""Detection of the tool that applied a stored workload, and of the fields that it set.
 
-A cluster shows that in marks, managedFields and the last-applied annotation. A file of
-`kschedx snapshot` has none of these, but one annotation with the paths of the fields that it keeps.
+A live cluster shows this in labels, annotations and managedFields. A file from `kschedx snapshot`
+has a single annotation instead, with the paths of the saved fields.
 """
 
 from __future__ import annotations
@@ -33,17 +33,17 @@ class FieldOwners(Struct, frozen=True):
     """The owners of the fields in the spec of one object."""
 
     by: str = ""
-    """The code of its deliverer; empty if that is not known."""
+    """Code of the tool that applied the object; empty if unknown."""
     server_side: bool | None = None
-    """Whether it was applied server-side; None if that is not known."""
+    """Whether the object was applied server-side; None if unknown."""
     own: Fields | None = None
-    """The fields that were applied last; None if they are not known."""
+    """The fields that the last apply set; None if unknown."""
     with_defaults: bool = False
-    """`own` also has the fields that the API server filled in."""
+    """Whether `own` also includes the fields that the API server defaulted."""
     others: Fields = {}  # noqa: RUF012 - msgspec copies it
-    """The fields that others have written since, such as an autoscaler."""
+    """The fields that other managers, such as an autoscaler, have set since the last apply."""
     kept: bool = False
-    """An annotation keeps its deliverer from deleting it."""
+    """Whether an annotation protects the object from being pruned by its deploy tool."""
 
     @property
     def deliverer(self) -> Deliverer:
@@ -51,7 +51,7 @@ class FieldOwners(Struct, frozen=True):
 
 
 class _Entry(Struct, frozen=True):
-    """An item of managedFields."""
+    """An entry in metadata.managedFields."""
 
     manager: str = ""
     operation: str = ""
@@ -64,7 +64,7 @@ class _Entry(Struct, frozen=True):
 
 
 def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
-    """What the snapshot shows of an object's owners."""
+    """Return the owners of the object's fields, as far as the snapshot shows them."""
     original = snapshot.original(item)
     if original is None and FIELD_OWNERS in item.metadata.annotations:
         return _saved(item.metadata.annotations[FIELD_OWNERS])
@@ -121,7 +121,7 @@ def _saved(text: str) -> FieldOwners:
 
 
 def with_field_owners(saved: Snapshot, source: Snapshot) -> Snapshot:
-    """The snapshot that is saved, with the owners of the fields that are left of `source`."""
+    """Annotate the workloads in `saved` with their field owners, as found in `source`."""
     return saved.with_objects(
         annotated
         for kind in APPLIED

@@ -1,4 +1,4 @@
-"""Sets of fields in the form of managedFields: paths without values.
+"""Operations on sets of field paths, in the format of managedFields.
 
 A set looks like {"f:containers": {'k:{"name":"app"}': {".": {}, "f:image": {}}}}.
 
@@ -23,7 +23,7 @@ _ITSELF: Final = "."
 
 
 def fields_of(value: Any, field: str = "") -> Fields:
-    """The fields that a value has."""
+    """Return the set of all field paths in a value."""
     if isinstance(value, dict):
         return {f"f:{name}": fields_of(part, name) for name, part in value.items()}
     if not isinstance(value, list) or field not in MERGE_KEYS:
@@ -37,7 +37,7 @@ def fields_of(value: Any, field: str = "") -> Fields:
 
 
 def union(sets: Iterable[Fields]) -> Fields:
-    """The fields that any of the sets has."""
+    """Return the union of several sets of field paths."""
     parts: dict[str, list[Fields]] = {}
     for fields in sets:
         for key, part in fields.items():
@@ -48,7 +48,7 @@ def union(sets: Iterable[Fields]) -> Fields:
 
 
 def _key(item: Mapping[str, Any]) -> str:
-    """One spelling for the key of an item."""
+    """Return the canonical "k:" key that identifies a list item in managedFields."""
     return "k:" + json.dumps({k: str(item[k]) for k in sorted(item)}, separators=(",", ":"))
 
 
@@ -59,7 +59,7 @@ def _item_of(key: str) -> dict[str, Any] | None:
 
 
 def within(fields: Fields, value: Any) -> Fields:
-    """The fields of the set that the value has."""
+    """Return the field paths in `fields` that exist in `value`."""
     found = {
         key: within(fields[key], part) for key, part, _ in _parts(fields, value) if key in fields
     }
@@ -67,7 +67,10 @@ def within(fields: Fields, value: Any) -> Fields:
 
 
 def without_values(fields: Fields, value: Any, values: Mapping[str, Any]) -> Fields:
-    """The set without the fields that have these values; ... stands for any value."""
+    """Remove from `fields` each path at which `value` equals `values`.
+
+    An ellipsis (...) in `values` matches any value.
+    """
     kept = dict(fields)
     for name, unwanted in values.items():
         key = f"f:{name}"
@@ -83,7 +86,10 @@ def without_values(fields: Fields, value: Any, values: Mapping[str, Any]) -> Fie
 
 
 def _parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, Any, Any]]:
-    """Each field or item of a value: its key in the set, itself, and the same part of `twin`."""
+    """Yield (managedFields key, child, twin's child) for each field or item of `value`.
+
+    The twin's child is the corresponding field or item of `twin`, or None.
+    """
     if isinstance(value, dict):
         twins = twin if isinstance(twin, dict) else {}
         yield from ((f"f:{name}", part, twins.get(name)) for name, part in value.items())
@@ -97,7 +103,7 @@ def _parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, 
 
 
 def removed(live: Any, own: Fields, others: Fields, new: Any) -> Any:
-    """`live` without the fields that `own` has, `others` lacks, and the manifest no longer states."""
+    """Return `live` without the fields that only `own` manages and that `new` no longer sets."""
     kept = []
     for key, part, stated in _parts(own, live, new):
         also = others.get(key)
@@ -113,7 +119,10 @@ def removed(live: Any, own: Fields, others: Fields, new: Any) -> Any:
 
 
 def with_keys_of_maps(fields: Fields, live: Any) -> Fields:
-    """ManagedFields name an atomic map as a whole. A client-side apply removes its keys singly."""
+    """Expand the atomic maps in `fields`, such as nodeSelector, into their individual keys.
+
+    managedFields lists such a map as a whole, but a client-side apply removes single keys.
+    """
     inner = {
         key: fields_of(part) if key[2:] in ATOMIC_MAPS else with_keys_of_maps(fields[key], part)
         for key, part, _ in _parts(fields, live)
@@ -123,7 +132,7 @@ def with_keys_of_maps(fields: Fields, live: Any) -> Fields:
 
 
 def overwritten(fields: Fields, live: Any, new: Any, path: Sequence[str] = ()) -> Iterator[str]:
-    """The fields of the set to which the manifest gives another value, such as "replicas"."""
+    """Yield the paths in `fields`, such as "replicas", to which `new` gives a different value."""
     for key, part, stated in _parts(fields, live, new):
         name = key.removeprefix("f:")
         is_stated = isinstance(new, dict) and name in new

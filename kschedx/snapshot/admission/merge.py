@@ -1,4 +1,4 @@
-"""Merges a manifest into a stored object, as plain values. field_sets.py removes what it lacks.
+"""Merging of a manifest into a stored object. field_sets.py removes the fields that it omits.
 
 Upstream: apimachinery pkg/util/strategicpatch/patch.go, CreateThreeWayMergePatch (v0.35.4); the
 merge keys are those of api/core/v1/types.go.
@@ -28,17 +28,21 @@ MERGE_KEYS: Final[Mapping[str, tuple[str, ...]]] = {
     "hostAliases": ("ip",),
     "topologySpreadConstraints": ("topologyKey", "whenUnsatisfiable"),
 }
-"""The lists whose items are merged, and what identifies an item. Other lists are replaced."""
+"""Lists that are merged item by item, with the fields that identify an item.
+
+Others are replaced.
+"""
 _RETAIN_KEYS: Final = frozenset({"strategy", "volumes", "resourceClaims"})
-"""Fields that lose every key that the manifest does not have, if it is applied client-side."""
+"""Fields in which a client-side apply drops every key that the manifest omits."""
 ATOMIC_MAPS: Final = frozenset({"nodeSelector", "selector"})
-"""The same for a server-side apply."""
+"""Maps that a server-side apply replaces as a whole."""
 
 
 def merged(new: Any, live: Any, field: str = "", *, client_side: bool) -> Any:
-    """`live` with all that the manifest states.
+    """Merge the manifest's value `new` into the stored value `live`.
 
-    A null removes a field. Server-side, it leaves a field alone whose parts have owners of their own.
+    A null removes a field. In a server-side apply, a null has no effect on a field whose parts have
+    owners of their own.
     """
     if new is None and not client_side and has_parts(live, field):
         return live
@@ -54,7 +58,7 @@ def merged(new: Any, live: Any, field: str = "", *, client_side: bool) -> Any:
 
 
 def has_parts(value: Any, field: str) -> bool:
-    """Whether a server-side apply merges the value, and does not replace it."""
+    """Return whether a server-side apply merges this value instead of replacing it."""
     return field in MERGE_KEYS or (isinstance(value, dict) and field not in ATOMIC_MAPS)
 
 
@@ -80,7 +84,7 @@ def _list(new: Sequence[Any], live: Sequence[Any], field: str, *, client_side: b
 
 
 def _keyed(items: Iterable[Any], field: str) -> dict[tuple[str, ...], Any]:
-    """The items by what identifies them; equal keys are told apart by their order."""
+    """Index list items by their merge key. Duplicate keys are numbered in order."""
     seen: Counter[tuple[str, ...]] = Counter()
     keyed = {}
     for item in items:
@@ -91,7 +95,7 @@ def _keyed(items: Iterable[Any], field: str) -> dict[tuple[str, ...], Any]:
 
 
 def identity(item: Any, names: Iterable[str]) -> tuple[str, ...]:
-    """The values of the fields that identify an item of a list."""
+    """Return the values of a list item's merge key fields."""
     if not isinstance(item, dict):
         return (str(item),)
     return tuple(str(item.get(name, "TCP" if name == "protocol" else None)) for name in names)

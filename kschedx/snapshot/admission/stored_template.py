@@ -1,4 +1,4 @@
-"""Whether an API server would store two pod templates alike: defaults, units and empty fields.
+"""Comparison of pod templates as an API server stores them, with defaults and canonical units.
 
 Upstream: pkg/apis/core/v1/defaults.go and api/core/v1/types.go (v1.35.4).
 Differences: unlike `defaults`, this knows the fields that scheduling does not read, but only to
@@ -25,9 +25,9 @@ _CONTAINER: Final = {
 }
 _FILES: Final = {"defaultMode": 0o644}
 _POD: Final = "pod"
-"""Stands for the field `spec` of the template."""
+"""Name under which the tables in this module list the `spec` of a pod template."""
 _WORKLOAD: Final = "workload"
-"""Stands for the field `spec` of a workload of any kind."""
+"""Name under which the tables in this module list the `spec` of a workload of any kind."""
 _DEFAULTS: Final[Mapping[str, Mapping[str, Any]]] = {
     _POD: {
         "dnsPolicy": "ClusterFirst",
@@ -65,17 +65,17 @@ _DEFAULTS: Final[Mapping[str, Mapping[str, Any]]] = {
     },
     "scaleIO": {"storageMode": "ThinProvisioned", "fsType": "xfs"},
 }
-"""Field -> what an object in it gets where it says nothing."""
+"""Default values for nested objects, by the name of the field that holds the object."""
 _ZERO_IS_UNSET: Final = frozenset(
     {"hostIPC", "hostNetwork", "hostPID", "stdin", "stdinOnce", "tty", "readOnly"}
     | {"hostPort", "initialDelaySeconds", *_PROBE}
 )
-"""Fields where false or 0 means the same as nothing. Elsewhere it is a value of its own."""
+"""Fields in which false or 0 is equivalent to leaving the field unset."""
 _EMPTY_IS_UNSET: Final = frozenset(
     {"resources", "metadata", "labels", "annotations", "nodeSelector", "matchLabels"}
     | {"limits", "requests", "overhead"}
 )
-"""The same for an empty object."""
+"""Fields in which an empty object is equivalent to leaving the field unset."""
 _QUANTITIES: Final = frozenset({"limits", "requests", "overhead"})
 _QUANTITY: Final = frozenset({"divisor", "sizeLimit"})
 _PARTS: Final = frozenset({"metadata", "spec", _POD, "containers", "initContainers"})
@@ -84,10 +84,11 @@ _PARTS: Final = frozenset({"metadata", "spec", _POD, "containers", "initContaine
 def changed_fields(
     old: Mapping[str, Any], new: Mapping[str, Any], quantity: Callable[[Any], Any] = nano
 ) -> list[str]:
-    """The fields in which two pod templates differ once they are stored, such as "env".
+    """Return the fields, such as "env", in which two pod templates differ once stored.
 
-    `quantity`: what counts of one. A Deployment compares amounts. A StatefulSet and a DaemonSet
-    compare `canonical` texts: they roll out if 1Gi becomes 1073741824.
+    `quantity` normalizes quantities for the comparison. A Deployment compares amounts. A
+    StatefulSet and a DaemonSet compare `canonical` strings, so they roll out if 1Gi becomes
+    1073741824.
     """
     stored = (stored_template(template, quantity) for template in (old, new))
     return sorted(set(_changed("template", *stored)))
@@ -110,7 +111,7 @@ def _changed(field: str, old: Any, new: Any) -> Iterator[str]:
 
 
 def stored_template(template: Mapping[str, Any], quantity: Callable[[Any], Any] = nano) -> Any:
-    """A pod template in the one form that all templates have which are stored alike."""
+    """Normalize a pod template, so that templates which are stored alike compare equal."""
     return {
         "metadata": _stored(template.get("metadata"), "metadata", quantity),
         "spec": _stored(template.get("spec") or {}, _POD, quantity),
@@ -118,7 +119,7 @@ def stored_template(template: Mapping[str, Any], quantity: Callable[[Any], Any] 
 
 
 def stored_value(spec: Mapping[str, Any]) -> dict[str, Any]:
-    """The same for the spec of a workload, without its pod template."""
+    """Normalize a workload's spec for comparison, leaving out its pod template."""
     beside = {name: part for name, part in spec.items() if name != "template"}
     found: dict[str, Any] = _stored(beside, _WORKLOAD, nano)
     found["volumeClaimTemplates"] = [
@@ -160,7 +161,7 @@ def _unset(name: str, value: Any) -> bool:
 
 
 def _pull_policy(image: Any) -> str:
-    """Always for the tag latest, and for an image without tag and digest."""
+    """Return the default imagePullPolicy, which is Always for :latest or no tag and digest."""
     name, digest, _ = str(image).rpartition("/")[2].partition("@")
     tag = name.partition(":")[2]
     return "Always" if tag == "latest" or not (tag or digest) else "IfNotPresent"

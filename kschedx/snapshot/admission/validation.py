@@ -41,7 +41,10 @@ def immutable_in_workload(before: Object, update: Update) -> Iterator[InvalidFie
 
 
 def immutable_in_pod(last: Pod, manifest: Pod) -> Iterator[InvalidField]:
-    """Admission changes a stored pod, so its last manifest is compared with the new one."""
+    """Yield an error if a pod's manifest changes immutable fields.
+
+    It is compared with the previous manifest, because admission changes the stored pod.
+    """
     fields = [f for f in changed_fields(plain(last), plain(manifest)) if f not in _MUTABLE_IN_PODS]
     if fields:
         yield InvalidField(
@@ -50,7 +53,10 @@ def immutable_in_pod(last: Pod, manifest: Pod) -> Iterator[InvalidField]:
 
 
 def immutable_in_other(before: Object, manifest: Object) -> Iterator[InvalidField]:
-    """The same for a claim or a class. `manifest`: without defaults."""
+    """Yield the forbidden changes to a PersistentVolumeClaim, PriorityClass or StorageClass.
+
+    `manifest` must not have defaults applied.
+    """
     for path in _IMMUTABLE_IF_STATED.get(type(before), ()):
         old, new = _at(plain(before), path), _at(plain(manifest), path)
         if None not in (old, new) and old != new:
@@ -74,7 +80,7 @@ def _at(value: Any, path: str) -> Any:
 
 
 def invalid(item: Object) -> Iterator[InvalidField]:
-    """The fields of an object, with its defaults, that cannot have their value."""
+    """Yield the fields of a defaulted object that have invalid values."""
     if isinstance(item, PodDisruptionBudget) and None not in (
         item.spec.min_available,
         item.spec.max_unavailable,

@@ -1,7 +1,7 @@
-"""Tar and zip archives: the files in them that may hold objects.
+"""Reading of the JSON and YAML files in tar and zip archives.
 
-Nothing is written to disk. Links and devices in an archive are ignored, archives inside an archive
-stay closed, and a path that points outside the archive is an error.
+Nothing is written to disk. Links and devices are ignored, nested archives are not opened, and a
+path that points outside the archive is an error.
 """
 
 from __future__ import annotations
@@ -22,21 +22,21 @@ GZIP_MAGIC: Final = b"\x1f\x8b"
 _TAR_MAGIC_AT: Final = 257
 _TAR_MAGIC: Final = b"ustar"
 _ZIP_MAGIC: Final = (b"PK\x03\x04", b"PK\x05\x06")
-"""Of an archive with files, and of an empty one."""
+"""The first bytes of a non-empty zip archive and of an empty one."""
 _ZIP_ENTRY: Final = b"PK\x01\x02"
-"""How each file begins in the list at the end of a zip archive."""
+"""Signature of each entry in the central directory of a zip archive."""
 _ENCRYPTED: Final = 1
 _SUFFIXES: Final = (".tar", ".tar.gz", ".tgz", ".zip")
 _READ: Final = (".json", ".yaml", ".yml", ".json.gz", ".yaml.gz", ".yml.gz")
 
 
 def starts_archive(content: bytes) -> bool:
-    """Whether this is a zip archive or an uncompressed tar archive."""
+    """Return whether the content starts like a zip archive or an uncompressed tar archive."""
     return content.startswith(_ZIP_MAGIC) or content.startswith(_TAR_MAGIC, _TAR_MAGIC_AT)
 
 
 def is_archive(content: bytes, name: str) -> bool:
-    """Whether this is an archive, compressed or not, or at least called one."""
+    """Return whether the content or the file name indicates an archive, compressed or not."""
     try:
         start = _tar_stream(content).read(tarfile.BLOCKSIZE)
     except (OSError, EOFError, zlib.error):
@@ -50,7 +50,7 @@ def _tar_stream(content: bytes) -> gzip.GzipFile | io.BytesIO:
 
 
 def files_in_archive(content: bytes, name: str, limit: Limit) -> dict[str, bytes]:
-    """The JSON and YAML files of an archive by path, still compressed if they are.
+    """Return the JSON and YAML files of an archive by path. Gzipped files stay compressed.
 
     Raises KschedxError if the archive is broken, too large or unsafe.
     """
@@ -95,7 +95,7 @@ def _read_tar(archive: tarfile.TarFile, name: str, limit: Limit) -> dict[str, by
 
 
 def _read_zip(content: bytes, name: str, limit: Limit) -> dict[str, bytes]:
-    """Files that are skipped are not unpacked."""
+    """Return the JSON and YAML files of a zip archive, without unpacking any other files."""
     if content.count(_ZIP_ENTRY) > MAX_FILES:  # zipfile reads the whole list at once
         raise _too_many(name)
     files: dict[str, bytes] = {}

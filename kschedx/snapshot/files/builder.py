@@ -35,19 +35,23 @@ from kschedx.snapshot.snapshot import (
 
 DEFAULT_NAMESPACE: Final = "default"
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
-"""Skipped without a note: every dump holds them."""
+"""Kinds that are skipped without a note, because every cluster dump contains them."""
 _OWN: Final = re.compile(r"kschedx\.io/")
-"""The annotations of a List that kschedx saved. Its objects have only some of their fields."""
+"""Pattern for the annotations that mark a List as saved by kschedx, with trimmed objects."""
 _VERSION: Final = re.compile(r"v?(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?")
 
 
 class SnapshotBuilder:
-    """Collects objects. An object replaces an earlier one of the same kind and name."""
+    """Collects objects into a Snapshot. An object replaces an earlier one of equal kind and key."""
 
     def __init__(
         self, namespace: str = DEFAULT_NAMESPACE, extra_kinds: Iterable[Kind] = ()
     ) -> None:
-        """`namespace`: for objects without one. `extra_kinds`: read besides those of a Snapshot."""
+        """Start with no objects.
+
+        `namespace` is the default for objects without one. `extra_kinds` are read in addition to
+        the kinds of a Snapshot.
+        """
         self._namespace = namespace
         self._extra_kinds = {
             (group, kind.name): kind for kind in extra_kinds for group in kind.groups
@@ -61,36 +65,39 @@ class SnapshotBuilder:
         self._originals: dict[tuple[type[Object], str], Original] = {}
         self._trimmed = False
         self.reads_dumps = False
-        """The objects come from a cluster: text fields take YAML's scalars as they are written."""
+        """Whether the input is a cluster dump, whose string fields keep YAML scalars verbatim."""
         self.table_limit: Limit | None = None
-        """For the objects in tables. None: tables are skipped like other unknown kinds."""
+        """Size limit for the objects in pod and node tables. If None, tables are skipped."""
 
     def __len__(self) -> int:
         return len(self._sources)
 
     def kind(self, api_version: str, name: str) -> Kind | None:
-        """The kind of an object with these fields; None if it is skipped."""
+        """Return the Kind for this apiVersion and kind name, or None if it is not read."""
         extra = self._extra_kinds.get((api_version.rpartition("/")[0], name))
         return extra or kinds.kind_of(api_version, name)
 
     def skip(self, kind: str) -> None:
-        """Count an object that scheduling does not read; "" if it has no kind."""
+        """Count a skipped object of this kind. Pass "" for a document without a kind."""
         self._skipped[kind] += 1
 
     def add_other(self, api_version: str, kind: str, value: dict[str, Any], source: Source) -> None:
-        """Take an object of a kind that has no type."""
+        """Handle an object of a kind that kschedx has no type for. By default it is skipped."""
         self.skip(kind)
 
     def listed(self, kind: Kind, namespace: str) -> None:
-        """A file holds all objects of a kind in a namespace, perhaps none; "" if cluster-scoped."""
+        """Record that all objects of a kind in a namespace were read, even if there are none.
+
+        `namespace` is "" for cluster-scoped kinds.
+        """
         self._listed.setdefault(kind.type, set()).add(namespace)
 
     def listed_in(self, kind: type[Object]) -> Collection[str]:
-        """The namespaces whose objects of a kind a bundle holds, perhaps none."""
+        """Return the namespaces for which a support bundle has a list of this kind."""
         return self._listed.get(kind, ())
 
     def annotate(self, metadata: Any) -> None:
-        """Take over what a List states about the snapshot."""
+        """Read the snapshot's annotations, such as its version, from the metadata of a List."""
         annotations = metadata.get("annotations") if isinstance(metadata, dict) else None
         self._trimmed = isinstance(annotations, dict) and any(map(_OWN.match, annotations))
         for key in (VERSION, TAKEN_AT, COMPLETE, UNREAD, REDACTED):
@@ -99,7 +106,10 @@ class SnapshotBuilder:
                 self._annotations[key] = value
 
     def add(self, kind: Kind, item: Object, source: Source, original: Original) -> None:
-        """Add an object. `original`: with all its fields. Raises KschedxError if it has no name."""
+        """Add an object, along with its `original`, which has all its fields.
+
+        Raises KschedxError if the object has no name.
+        """
         metadata = item.metadata
         if kind.only and metadata.name not in kind.only:
             self.skip(kind.name)
@@ -129,7 +139,7 @@ class SnapshotBuilder:
     def add_table(
         self, api_version: str, name: str, table: Raw | dict[str, Any], source: Source
     ) -> bool:
-        """Add the objects of a table. Returns False if this is not one."""
+        """Add the objects of a PodTable or NodeTable. Return False if this is not a table."""
         kind = tables.KINDS.get(name) if api_version.startswith(tables.GROUP) else None
         if kind is None or self.table_limit is None:
             return False
@@ -140,9 +150,9 @@ class SnapshotBuilder:
     def add_value(
         self, kind: Kind, value: Any, source: Source, *, as_written: bool = False
     ) -> None:
-        """Add an object that is decoded to plain values. Raises KschedxError if it does not fit.
+        """Convert plain values to an object and add it. Raises KschedxError for wrong types.
 
-        `as_written`: see written_scalars.py.
+        With `as_written`, string fields keep YAML scalars verbatim (see written_scalars.py).
         """
         metadata = value.get("metadata") if isinstance(value, dict) else None
         name = metadata.get("name") if isinstance(metadata, dict) else None
@@ -162,7 +172,7 @@ class SnapshotBuilder:
         self.add(kind, item, source, value)
 
     def notes(self) -> Iterator[str]:
-        """Remarks for the user about replaced and skipped objects."""
+        """Yield notes for the user about replaced and skipped objects."""
         if self._replaced:
             count = len(self._replaced)
             yield (
@@ -179,7 +189,7 @@ class SnapshotBuilder:
             yield f"skipped {counted(total, 'object')} that {verb} not affect scheduling: {by_kind}"
 
     def snapshot(self, *, complete: bool = False) -> Snapshot:
-        """All objects so far, without defaults."""
+        """Return a Snapshot of all objects added so far, without defaults."""
         stated = self._annotations
         unread = (kind.strip() for kind in stated.get(UNREAD, "").split(","))
         read = Snapshot(
@@ -199,7 +209,7 @@ class SnapshotBuilder:
         return replace(read, read_in=read_in)
 
     def _newest_kubelet(self) -> str | None:
-        """The version of the newest kubelet: the API server is at least as new."""
+        """Return the newest kubelet version. The API server is at least as new."""
         versions = {
             node.status.node_info.kubelet_version
             for node in self._objects.get(Node, {}).values()

@@ -1,4 +1,4 @@
-"""Folders and archives that tools write: which of their files hold objects, and of which kind.
+"""Layouts of support bundles: which of their files hold objects, and of which kind.
 
 These layouts are recognised by their paths: OpenShift's must-gather, support bundles of Troubleshoot
 and of Harvester and Longhorn, results of Sonobuoy, and `kubectl cluster-info dump`. Files that
@@ -24,10 +24,10 @@ _CORE: Final = "core"
 _KINDS: Final[Mapping[tuple[str, str], Kind]] = {
     (group or _CORE, kind.plural): kind for kind in (*kinds.ALL, EVENT) for group in kind.groups
 }
-"""By API group and the plural that URLs have."""
+"""Kinds by (API group, plural resource name)."""
 _GROUPS: Final = frozenset(group for group, _ in _KINDS)
 _BY_PLURAL: Final = {kind.plural: kind for kind in reversed(list(_KINDS.values()))}
-"""Of several with the same plural, such as "jobs", the first counts, as for kubectl."""
+"""Kinds by plural name. If several share one, such as "jobs", the first wins, as in kubectl."""
 _OTHER_WORDS: Final[Mapping[str, str]] = {
     "pod-disruption-budgets": "poddisruptionbudgets",
     "pvcs": "persistentvolumeclaims",
@@ -36,19 +36,19 @@ _OTHER_WORDS: Final[Mapping[str, str]] = {
     "resource-quota": "resourcequotas",
     "storage-classes": "storageclasses",
 }
-"""The names of kinds that only some tools use."""
+"""Non-standard resource names that some bundle tools use, with the standard plural of each."""
 
 
 class Place(NamedTuple):
-    """What a file holds according to its path."""
+    """The kind and namespace of the objects in a bundle's file, according to its path."""
 
     kind: Kind
     namespace: str
-    """Empty for cluster-scoped objects."""
+    """Namespace of the objects; empty for cluster-scoped objects."""
 
 
 Layout = Callable[[tuple[str, ...]], Place | None]
-"""What the file with this path holds; None if no objects for scheduling."""
+"""A function from a file's path to its kind and namespace, or None if the file is irrelevant."""
 
 
 def _stem(file: str) -> str:
@@ -56,7 +56,10 @@ def _stem(file: str) -> str:
 
 
 def _must_gather(parts: tuple[str, ...]) -> Place | None:
-    """ "cluster-scoped-resources/GROUP/KIND..." or "namespaces/NAME/GROUP/KIND..."."""
+    """Return the kind and namespace for a path in an OpenShift must-gather.
+
+    Paths are "cluster-scoped-resources/GROUP/KIND..." or "namespaces/NAME/GROUP/KIND...".
+    """
     for place, part in enumerate(parts):
         if part == _MUST_GATHER:
             return _gathered(parts[place + 1 :], "")
@@ -66,7 +69,7 @@ def _must_gather(parts: tuple[str, ...]) -> Place | None:
 
 
 def _gathered(parts: tuple[str, ...], namespace: str) -> Place | None:
-    """ "GROUP/KIND.yaml", or one file for each object: "GROUP/KIND/NAME.yaml"."""
+    """Return the kind and namespace for a path "GROUP/KIND.yaml" or "GROUP/KIND/NAME.yaml"."""
     if len(parts) not in (2, 3):
         return None
     kind = _KINDS.get((parts[0], _stem(parts[1])))
@@ -74,7 +77,10 @@ def _gathered(parts: tuple[str, ...], namespace: str) -> Place | None:
 
 
 def _troubleshoot(parts: tuple[str, ...]) -> Place | None:
-    """ "cluster-resources/KIND.json" or "cluster-resources/KIND/NAMESPACE.json"."""
+    """Return the kind and namespace for a path in a Troubleshoot support bundle.
+
+    Paths are "cluster-resources/KIND.json" or "cluster-resources/KIND/NAMESPACE.json".
+    """
     if _TROUBLESHOOT not in parts[:-1] or parts[-1].endswith("-errors.json"):
         return None
     match parts[parts.index(_TROUBLESHOOT) + 1 :]:
@@ -88,7 +94,10 @@ def _troubleshoot(parts: tuple[str, ...]) -> Place | None:
 
 
 def _harvester(parts: tuple[str, ...]) -> Place | None:
-    """ "yamls/cluster/GROUP/VERSION/KIND.yaml" or "yamls/namespaced/NAMESPACE/..."."""
+    """Return the kind and namespace for a path in a Harvester or Longhorn support bundle.
+
+    Paths are "yamls/cluster/GROUP/VERSION/KIND.yaml" or "yamls/namespaced/NAMESPACE/...".
+    """
     rest, namespace = parts[parts.index("yamls") + 1 :] if "yamls" in parts else (), ""
     if rest[:1] == ("namespaced",) and len(rest) > 1:
         rest, namespace = rest[1:], rest[1]
@@ -101,7 +110,10 @@ def _harvester(parts: tuple[str, ...]) -> Place | None:
 
 
 def _sonobuoy(parts: tuple[str, ...]) -> Place | None:
-    """ "resources/cluster/GROUP_VERSION_KIND.json" or "resources/ns/NAMESPACE/..."."""
+    """Return the kind and namespace for a path in the results of Sonobuoy.
+
+    Paths are "resources/cluster/GROUP_VERSION_KIND.json" or "resources/ns/NAMESPACE/...".
+    """
     match parts[parts.index("resources") + 1 :] if "resources" in parts else ():
         case ("cluster", file):
             namespace = ""
@@ -114,7 +126,10 @@ def _sonobuoy(parts: tuple[str, ...]) -> Place | None:
 
 
 def _cluster_info(parts: tuple[str, ...]) -> Place | None:
-    """ "nodes.json" or "NAMESPACE/KIND.json"."""
+    """Return the kind and namespace for a path in a `kubectl cluster-info dump`.
+
+    Paths are "nodes.json" or "NAMESPACE/KIND.json".
+    """
     kind = _by_word(_stem(parts[-1]), "")
     if kind is None or not kind.kind.namespaced:
         return kind
@@ -127,7 +142,7 @@ def _by_word(word: str, namespace: str) -> Place | None:
 
 
 def _layout(paths: Iterable[tuple[str, ...]]) -> Layout | None:
-    """The layout of a bundle; None for any other files."""
+    """Detect a bundle's layout from its paths. Return None if they are not a known bundle."""
     ends = {parts[-1] for parts in paths}
     folders = {pair for parts in paths for pair in zip(("", *parts), parts[:-1], strict=False)}
     names = {name for _, name in folders}
@@ -145,25 +160,32 @@ def _layout(paths: Iterable[tuple[str, ...]]) -> Layout | None:
 
 
 class Tree:
-    """The paths of a folder or an archive."""
+    """The file paths of a folder or archive, and the bundle layout that they follow, if any."""
 
     def __init__(self, paths: Iterable[str], *, bundle: bool = True) -> None:
-        """`paths`: relative to the root, with forward slashes. `bundle`: it may be a bundle."""
+        """Take paths that are relative to the root and use forward slashes.
+
+        If `bundle` is False, no bundle layout is detected.
+        """
         self._parts = {path: PurePosixPath(path).parts for path in paths}
         self._layout = _layout(self._parts.values()) if bundle else None
 
     def relevant(self) -> list[str]:
-        """The paths that may hold objects, in the given order."""
+        """Return the paths that may hold objects, in the given order."""
         if self._layout is None:
             return list(self._parts)
         return [path for path in self._parts if self.place(path) or self._states_version(path)]
 
     def place(self, path: str) -> Place | None:
-        """What the file holds according to its path; None if the path does not tell."""
+        """Return the kind and namespace that the file's path implies, or None."""
         return None if self._layout is None else self._layout(self._parts[path])
 
     def content(self, path: str, text: bytes) -> bytes:
-        """The text of a file, or an empty List with the version that it states."""
+        """Return the text to parse for a file, which is usually `text` itself.
+
+        A bundle's version file becomes an empty List with a version annotation. A file without any
+        of the wanted ConfigMaps becomes empty.
+        """
         place = self.place(path)
         only = place.kind.only if place is not None else ()
         if only and not any(name.encode() in text for name in only):
@@ -175,7 +197,7 @@ class Tree:
 
 
 def _version_list(content: bytes) -> bytes:
-    """An empty List with the cluster's version as annotation; nothing if it is not stated."""
+    """Convert a bundle's version file to an empty List with a version annotation, or to b""."""
     try:
         version = json.loads(content)["string"]
     except (ValueError, KeyError, TypeError, RecursionError):

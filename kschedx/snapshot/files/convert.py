@@ -1,4 +1,4 @@
-"""Decoded JSON or YAML -> API objects, as tolerant as an API server.
+"""Conversion of decoded JSON or YAML to API objects, as leniently as an API server.
 
 Upstream: encoding/json. A null leaves a field unset; in a list or map it is the zero value. yes,
 no, on and off are booleans in YAML 1.1, which sigs.k8s.io/yaml reads.
@@ -30,7 +30,7 @@ BOOLEAN_WORDS: Final = {
 
 
 class LongNumber(Record):
-    """A number in JSON that Python cannot hold. Only a quantity may be that long."""
+    """A JSON number that is too long or too large to parse. It is valid only as a quantity."""
 
     text: str
 
@@ -43,7 +43,7 @@ _JSON_TYPES: Final[Mapping[type[types.Type], tuple[str, tuple[type, ...]]]] = {
     types.DictType: ("an object", (dict,)),
     types.StructType: ("an object", (dict,)),
 }
-"""What a field of such a type expects, and the Python types of such values."""
+"""For each field type, its description in error messages and the Python types it accepts."""
 _ACTUAL: Final = {
     str: "a string",
     int: "a number",
@@ -56,11 +56,11 @@ _ACTUAL: Final = {
 
 
 class WrongTypeError(ValueError):
-    """A value that does not fit its field; the text names the field and the problem."""
+    """Error for a value of the wrong type. The message names the field and the problem."""
 
 
 def convert(value: Any, cls: type[T]) -> T:
-    """An object of this type. Raises WrongTypeError for the first value that does not fit."""
+    """Convert plain values to `cls`. Raises WrongTypeError for the first value of a wrong type."""
     try:
         return msgspec.convert(value, cls)
     except msgspec.ValidationError:
@@ -74,20 +74,20 @@ def convert(value: Any, cls: type[T]) -> T:
 
 @cache
 def type_info(cls: Any) -> types.Type:
-    """What msgspec knows of a type."""
+    """Return msgspec's description of a type, cached."""
     return types.type_info(cls)
 
 
 @cache
 def field_types(cls: Any) -> Mapping[str, types.Type]:
-    """The types of a struct's fields, by their names in JSON."""
+    """Return the types of a struct's fields, by their names in JSON."""
     info = type_info(cls)
     assert isinstance(info, types.StructType)
     return {field.encode_name: field.type for field in info.fields}
 
 
 def _fit(value: Any, wanted: types.Type, path: str) -> Any:
-    """The value without nulls and with booleans in place of words."""
+    """Check a value against its type, resolving nulls and turning yes and no into booleans."""
     if isinstance(wanted, types.UnionType):
         return _fit_union(value, wanted, path)
     if isinstance(wanted, types.AnyType):
@@ -119,7 +119,7 @@ def _fit(value: Any, wanted: types.Type, path: str) -> Any:
 
 
 def _fit_union(value: Any, wanted: types.UnionType, path: str) -> Any:
-    """A union is an optional field, a quantity, or an integer that may also be a percentage."""
+    """Check a value against a union type: an optional field, a quantity or an IntOrString."""
     others = [option for option in wanted.types if not isinstance(option, types.NoneType)]
     if value is None:
         return None if wanted.includes_none else 0

@@ -1,4 +1,4 @@
-"""Which nodes and which namespaces' pods files lack: then nodes look emptier than they are."""
+"""Detection of nodes and pods that the input files lack, which makes the results unreliable."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _WITHOUT_PODS: Final = frozenset(("kube-node-lease", "kube-public"))
 
 
 def missing_nodes(snapshot: Snapshot) -> str:
-    """A note about nodes that were not read although pods run there; empty if there are none."""
+    """Return a note about nodes that have pods but were not read, or "" if there are none."""
     nodes = snapshot.all(Node)
     if snapshot.complete or not nodes:
         return ""
@@ -35,13 +35,13 @@ def missing_nodes(snapshot: Snapshot) -> str:
 
 
 def lacks_node_pools(snapshot: Snapshot) -> bool:
-    """Whether nodes belong to Karpenter, but its NodePools were not read."""
+    """Return whether nodes belong to Karpenter, but its NodePools were not read."""
     nodes = snapshot.all(Node).values()
     return not snapshot.read(NodePool) and any(NODE_POOL in node.labels for node in nodes)
 
 
 def missing_node_pools(snapshot: Snapshot) -> str:
-    """A note about that; empty otherwise."""
+    """Return a note if Karpenter has nodes but its NodePools were not read, otherwise ""."""
     if not lacks_node_pools(snapshot):
         return ""
     return (
@@ -51,9 +51,9 @@ def missing_node_pools(snapshot: Snapshot) -> str:
 
 
 def without_devices(snapshot: Snapshot) -> Snapshot:
-    """The snapshot, with claims and devices as unread if there is no claim, but pods use some.
+    """Mark the DRA kinds as unread if pods use ResourceClaims but the snapshot has none.
 
-    A file can hold every object of the kinds that somebody thought of.
+    A file that is declared complete may still lack kinds that its author did not think of.
     """
     if snapshot.all(ResourceClaim) or not any(
         pod.spec.resource_claims and (pod.spec.node_name or pod.status.resource_claim_statuses)
@@ -64,9 +64,9 @@ def without_devices(snapshot: Snapshot) -> Snapshot:
 
 
 def missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
-    """A note about the pods that were not read; empty if all were, or if nothing tells.
+    """Return a note if the pods of some namespaces seem to be missing, otherwise "".
 
-    `listed_in`: the namespaces whose pods a bundle holds, perhaps none.
+    `listed_in` has the namespaces for which a support bundle has a list of pods, even an empty one.
     """
     nodes = snapshot.all(Node).values()
     if snapshot.complete or not nodes:

@@ -1,4 +1,4 @@
-"""Custom resources in manifests: those that make pods, and KEDA's, which scale a workload."""
+"""Custom resources in manifests that create pods or, like KEDA's, scale a workload."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _KEDA_MAXIMUM: Final = 100
 
 
 class ReplicaRange(Record):
-    """The limits that an autoscaler sets for a workload of its namespace."""
+    """The minimum and maximum replicas that an autoscaler sets for a workload."""
 
     kind: str
     namespace: str
@@ -31,14 +31,17 @@ class CustomResource(Record):
     namespace: str
     name: str
     value: dict[str, Any]
-    """As it is written. It may hold secrets."""
+    """The whole object as written in the manifest. It may contain secrets."""
     source: Source
 
     @classmethod
     def of(
         cls, api_version: str, kind: str, value: dict[str, Any], source: Source, namespace: str
     ) -> CustomResource | None:
-        """None for a kind of Kubernetes itself. `namespace`: if it states none."""
+        """Return the custom resource, or None if the kind is built into Kubernetes.
+
+        `namespace` is the default for an object without one.
+        """
         group = api_version.rpartition("/")[0]
         if "." not in group or group.endswith(".k8s.io"):
             return None
@@ -59,13 +62,13 @@ class CustomResource(Record):
 
     @property
     def renderer(self) -> tuple[str, ...]:
-        """The command that prints the manifests for which it stands; mostly empty."""
+        """The command that renders this resource into manifests; empty for most kinds."""
         render = RENDERERS.get((self.group, self.kind))
         return () if render is None else render(self.name, self.namespace, self.spec)
 
     @property
     def replica_range(self) -> ReplicaRange | None:
-        """What a ScaledObject of KEDA sets."""
+        """The replica limits if this is a KEDA ScaledObject, otherwise None."""
         if (self.group, self.kind) != ("keda.sh", "ScaledObject"):
             return None
         metadata = self.value.get("metadata")

@@ -1,4 +1,4 @@
-"""Documents -> objects: JSON and YAML, single objects and lists.
+"""Decoding of JSON and YAML documents into objects, from single objects or Lists.
 
 The items of a JSON list are decoded straight into their types, which is what makes large files
 fast. Everything else is first decoded to plain values.
@@ -41,14 +41,14 @@ _LIST: Final = "List"
 _ITEM_HEAD: Final = re.compile(
     rb'\s*\{\s*"apiVersion"\s*:\s*"([^"\\]*)"\s*,\s*"kind"\s*:\s*"([^"\\]*)"\s*,'
 )
-"""How kubectl and this program begin each item."""
+"""Pattern for the apiVersion and kind with which kubectl and kschedx begin each List item."""
 _MOST_DIGITS: Final = 300
 _MAX_UNCLOSED: Final = 10_000
 _LONG_LIST_BYTES: Final = PART_BYTES
-"""A longer List is read in parts, and only the file of its objects is known, not their lines."""
+"""Size above which a List is read in parts, without recording the lines of its objects."""
 _OTHER_LIST: Final = re.compile(rb'"kind"\s*:\s*"(?!List")')
 _POD_TABLE: Final = b'"PodTable"'
-"""The first item of a large snapshot. It is too long to be a part."""
+"""Marker of a large snapshot, whose first item is a pod table too long to read in parts."""
 _BETWEEN_ITEMS: Final = re.compile(rb"[\s,]*")
 _LOGS: Final = re.compile(r"(?:\s+|==== START logs for .*?\n==== END logs for [^\n]*)*", re.DOTALL)
 _ERROR_PLACE: Final = re.compile(r"(.*?)(?: - at `.*`)?(?: \(byte (\d+)\))?", re.DOTALL)
@@ -78,13 +78,13 @@ _MISTAKES: Final = (
         "use kubectl get -o json",
     ),
 )
-"""What people save by mistake: first line, error code, problem and hint."""
+"""Output that users often save by mistake, as (first line, error code, problem, hint)."""
 
 
 def read_document(document: Document, builder: SnapshotBuilder) -> None:
-    """Add the objects of a document, JSON or YAML whatever its name.
+    """Add a document's objects to the builder, detecting JSON or YAML from the content.
 
-    Raises KschedxError with the place of anything that cannot be read.
+    Raises KschedxError with the location of anything that cannot be read.
     """
     if document.place is not None:
         builder.listed(document.place.kind, document.place.namespace)
@@ -102,7 +102,7 @@ def read_document(document: Document, builder: SnapshotBuilder) -> None:
 
 
 def _read_braced(document: Document, builder: SnapshotBuilder) -> None:
-    """JSON, or YAML that begins like it."""
+    """Read a document that starts with { or [, which is JSON or flow-style YAML."""
     content = document.content
     blocks = (content[at : at + PART_BYTES] for at in range(0, len(content), PART_BYTES))
     if _read_in_parts(document, blocks, builder):
@@ -130,7 +130,7 @@ def _too_deep(document: Document) -> KschedxError:
 
 
 class _JsonList(msgspec.Struct, rename="camel"):
-    """A List whose items are still text."""
+    """A JSON List whose items are not decoded yet."""
 
     items: list[msgspec.Raw]
     api_version: str | None = None
@@ -148,7 +148,7 @@ _raw_items: Final = msgspec.json.Decoder(list[msgspec.Raw]).decode
 
 @cache
 def _all_alike(cls: type[Object], version: str, name: str) -> Callable[[memoryview], list[Object]]:
-    """Decodes a list of which every item states this apiVersion and kind; others do not fit."""
+    """Return a decoder for a JSON list that fails unless all items have this version and kind."""
     stated = msgspec.defstruct(
         cls.__name__,
         [("api_version", Literal[version]), ("kind", Literal[name])],
@@ -161,7 +161,7 @@ def _all_alike(cls: type[Object], version: str, name: str) -> Callable[[memoryvi
 
 
 def _read_json(document: Document, builder: SnapshotBuilder) -> None:
-    """Raises DecodeError if it is not JSON."""
+    """Add the objects of a JSON document to the builder. Raises DecodeError if it is not JSON."""
     content = document.content
     outer = _json_list(content)
     if outer is None:
@@ -182,7 +182,7 @@ def _read_json(document: Document, builder: SnapshotBuilder) -> None:
 
 
 def _stated(text: msgspec.Raw | memoryview, at: int = 0) -> tuple[str, str]:
-    """The apiVersion and kind with which an item begins; empty if it begins otherwise."""
+    """Return the apiVersion and kind at the start of a JSON item, or empty strings."""
     head = _ITEM_HEAD.match(text, at)
     if head is None:
         return "", ""
@@ -192,11 +192,14 @@ def _stated(text: msgspec.Raw | memoryview, at: int = 0) -> tuple[str, str]:
 def _typed(
     builder: SnapshotBuilder, implied: tuple[str, str]
 ) -> Callable[[msgspec.Raw], tuple[Kind, Object] | None]:
-    """A function that decodes an item straight into its type; None if it must be read tolerantly."""
+    """Return a function that decodes a JSON item directly into its type.
+
+    The function returns None if the item needs the slower, lenient conversion.
+    """
 
     @cache
     def kind_of(version: bytes, name: bytes) -> Kind | None:
-        """None also for the kinds of old versions, which have another shape."""
+        """Return the Kind, or None if it is unknown or its API version needs conversion."""
         api_version = version.decode(errors="replace")
         known = builder.kind(api_version, name.decode(errors="replace"))
         return None if is_old(api_version) else known
@@ -219,9 +222,9 @@ def _typed(
 
 
 def read_long_file(path: str, max_bytes: int, builder: SnapshotBuilder) -> bool:
-    """Add the objects of a long List without holding its text. The file may be compressed.
+    """Stream a large JSON List from a file, which may be gzipped, into the builder.
 
-    Adds nothing and returns False if the source is anything else, or has to be read in one piece.
+    Adds nothing and returns False if the source is not such a List or has to be read in one piece.
     """
     if path == STDIN or path.startswith(EXAMPLE):
         return False
@@ -252,9 +255,10 @@ def _read_in_parts(
     builder: SnapshotBuilder,
     max_bytes: int = DEFAULT_MAX_BYTES,
 ) -> bool:
-    """Add the objects of a long List. Returns False if it has to be read in one piece.
+    """Add the objects of a large List part by part. Return False if it must be read whole.
 
-    Then it has added nothing, unless that will fail: not all of the text is UTF-8.
+    After False, nothing has been added, unless the text is not UTF-8. Reading it whole then fails
+    too.
     """
     first = next(blocks, b"")
     if len(first) < _LONG_LIST_BYTES or _POD_TABLE in first:
@@ -288,7 +292,10 @@ def _read_in_parts(
 
 
 _Found = tuple[Kind, Object, bytes] | bytes
-"""An object, with its text if that is compared later; or the text alone of what has no type."""
+"""A List item: (kind, object, raw JSON), or only its raw JSON if it was not decoded.
+
+In the tuple, the raw JSON is empty unless it will be compared with a manifest.
+"""
 
 
 def _part_decoder(
@@ -315,7 +322,7 @@ def _part_decoder(
 
 
 def _plain(content: bytes | msgspec.Raw) -> Any:
-    """Plain values. Raises DecodeError if it is not JSON."""
+    """Decode JSON to plain values. Raises DecodeError if it is not JSON."""
     try:
         return msgspec.json.decode(content)
     except msgspec.DecodeError as error:
@@ -328,7 +335,7 @@ def _plain(content: bytes | msgspec.Raw) -> Any:
 
 
 def _number(text: str) -> int | float | LongNumber:
-    """JSON allows numbers of any size."""
+    """Parse a JSON number of any size, returning a LongNumber if it is too long or too large."""
     if len(text) > _MOST_DIGITS:
         return LongNumber(text)
     value = int(text) if text.lstrip("-").isdecimal() else float(text)
@@ -336,9 +343,9 @@ def _number(text: str) -> int | float | LongNumber:
 
 
 def _read_several(document: Document, builder: SnapshotBuilder) -> bool:
-    """JSON documents in a row; `kubectl cluster-info dump` writes logs among them.
+    """Read concatenated JSON documents, skipping logs from `kubectl cluster-info dump`.
 
-    Adds nothing and returns False if this is anything else.
+    Adds nothing and returns False if the content has any other format.
     """
     decoder = json.JSONDecoder(parse_int=_number, parse_float=_number)
     values: list[tuple[Any, Source]] = []
@@ -358,19 +365,19 @@ def _read_several(document: Document, builder: SnapshotBuilder) -> bool:
 
 
 def _after_logs(text: str, at: int) -> int:
-    """Where the next document begins."""
+    """Return the offset of the next JSON document, skipping whitespace and log sections."""
     match = _LOGS.match(text, at)
     return at if match is None else match.end()
 
 
 def _implied(document: Document) -> tuple[str, str]:
-    """The apiVersion and kind of objects that state neither, according to the path."""
+    """Return the default apiVersion and kind that a bundle's file path implies for its objects."""
     place = document.place
     return ("", "") if place is None else (place.kind.api_version, place.kind.kind)
 
 
 def _json_list(content: bytes) -> _JsonList | None:
-    """The outermost list; None if the document is a single object."""
+    """Decode the document's top-level list, or return None if it is a single object."""
     try:
         if content.lstrip().startswith(b"["):
             return _JsonList(msgspec.json.decode(content, type=list[msgspec.Raw]))
@@ -381,7 +388,7 @@ def _json_list(content: bytes) -> _JsonList | None:
 
 
 def _sources(document: Document, items: Sequence[msgspec.Raw]) -> Iterator[Source]:
-    """Where each item of a JSON list begins; for a large file only the file, which is faster."""
+    """Yield the position of each item of a JSON list. For speed, large files give no lines."""
     content = document.content
     if len(content) > _LONG_LIST_BYTES:
         yield from repeat(Source(document.name))
@@ -399,7 +406,7 @@ def _sources(document: Document, items: Sequence[msgspec.Raw]) -> Iterator[Sourc
 
 
 def _not_json(document: Document, error: msgspec.DecodeError) -> KschedxError:
-    """What is wrong with a document that is not JSON, and where."""
+    """Return the error for invalid JSON, with its line and column."""
     content = document.content
     try:
         _json_list(content)
@@ -458,7 +465,7 @@ def _read_yaml(document: Document, builder: SnapshotBuilder) -> None:
 
 
 class _Values:
-    """Adds the objects in plain values: a single one, a list, or lists in a list."""
+    """Adds objects to a builder from plain values: one object, a list, or nested lists."""
 
     def __init__(
         self,
@@ -469,7 +476,10 @@ class _Values:
         *,
         from_yaml: bool = False,
     ) -> None:
-        """`start`: where the values begin; `places`: line and column of single values, by id()."""
+        """Prepare to read values that begin at position `start` in the document.
+
+        `places` has the line and column of individual values, by their id().
+        """
         self._discovered = document.discovered
         self._implied = _implied(document)
         self._builder = builder
@@ -497,7 +507,7 @@ class _Values:
     def read_items(
         self, items: list[Any], api_version: str = "", kind: str = "", depth: int = 0
     ) -> None:
-        """`api_version` and `kind`: those of items that do not state their own."""
+        """Add the items of a list. `api_version` and `kind` are the defaults for its items."""
         for item in items if depth < MAX_NESTED_LISTS else ():
             if isinstance(item, dict):
                 self._read_object(item, api_version if kind else "", kind, depth + 1)

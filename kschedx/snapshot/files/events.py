@@ -1,4 +1,4 @@
-"""Events of the scheduler: its message where a pod's status does not have it."""
+"""FailedScheduling events, which supply the scheduler's message if a pod's status lacks it."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ class Involved(Struct, frozen=True):
 
 
 class Series(Struct, frozen=True):
-    """Later events of the same content."""
+    """The series field of an Event, which records its repetitions."""
 
     last_observed_time: str | None = None
 
 
 class Event(Object, frozen=True, kw_only=True):
-    """Upstream: api/core/v1 (v1.35.4)."""
+    """A Kubernetes Event. Upstream: api/core/v1 (v1.35.4)."""
 
     involved_object: Involved = Involved()
     reason: str = ""
@@ -39,7 +39,7 @@ class Event(Object, frozen=True, kw_only=True):
 
     @property
     def seen_at(self) -> str:
-        """When it was seen last."""
+        """Timestamp of the event's last occurrence."""
         last = self.series.last_observed_time if self.series is not None else None
         return last or self.last_timestamp or self.event_time or ""
 
@@ -48,7 +48,10 @@ EVENT: Final = Kind(Event, ("",), "events", ("ev",))
 
 
 def with_messages(pods: Mapping[str, Pod], events: Iterable[Event]) -> dict[str, Pod]:
-    """The waiting pods without a PodScheduled condition, with the message of their last event."""
+    """Give pending pods that lack a PodScheduled condition one from their latest event.
+
+    Only the changed pods are returned.
+    """
     found: dict[str, Pod] = {}
     failed = [event for event in events if event.reason == _FAILED]
     for event in sorted(failed, key=lambda event: (event.seen_at, event.name)):

@@ -32,47 +32,50 @@ _DELETED_FIRST: Final = frozenset({"before-hook-creation", "BeforeHookCreation"}
 
 
 class Hook(Record):
-    """A Job or pod that runs to its end at one moment."""
+    """A Helm or Argo CD hook: a Job or pod that runs to completion before or after an apply."""
 
     item: Object
     event: str
-    """Such as "pre-upgrade"."""
+    """The event that triggers the hook, such as "pre-upgrade"."""
     before: bool
-    """Whether it runs before the other manifests are applied, or after."""
+    """Whether the hook runs before the other manifests are applied, rather than after."""
     order: int
     alone: bool
-    """Helm runs one hook at a time, Argo CD all hooks of one order."""
+    """Whether the hook runs alone, as in Helm. Argo CD runs the hooks of a wave together."""
     keeps_earlier_run: bool = False
-    """The object of an earlier run is not deleted first, as it is by default."""
+    """Whether the hook's object from an earlier run is kept. By default it is deleted first."""
 
     @property
     def group(self) -> tuple[bool, int, str]:
-        """Hooks of one group run at the same time, the groups one after the other."""
+        """Sort key for the order of hooks. Hooks with equal keys run at the same time."""
         name = f"{type(self.item).__name__} {self.item.namespace}/{self.item.name}"
         return not self.before, self.order, name if self.alone else ""
 
 
 class HookRules(Record):
-    """How a deliverer treats hooks."""
+    """The rules by which a deploy tool runs hooks."""
 
     deliverer: Deliverer = UNKNOWN
     upgrades: bool = False
-    """The release is installed already. Otherwise the hooks of its first upgrade count too."""
+    """Whether the release is already installed. If not, install and upgrade hooks both count."""
 
     def events(self, item: Object) -> tuple[str, ...]:
-        """The events at which a hook runs; none for any other object."""
+        """Return the events that trigger the hook; empty if the object is not a hook."""
         return words_of(item, self._annotation(item))
 
     def _annotation(self, item: Object) -> str:
         return next((key for key in self.deliverer.hooks if key in item.metadata.annotations), "")
 
     def _due(self, item: Object) -> list[str]:
-        """The events that happen now. Argo CD does not tell an upgrade from an installation."""
+        """Return the hook's events that this change triggers.
+
+        Install events are dropped for an upgrade, except in Argo CD, which treats both alike.
+        """
         past = _INSTALL if self.upgrades and self.deliverer is not ARGO_CD else frozenset()
         return [event for event in self.events(item) if event not in past]
 
     def hooks(self, items: Iterable[Object]) -> list[Hook]:
-        """The hooks that run, in order."""
+        """Return the hooks among `items` that this change runs, in the order in which they run."""
         hooks = []
         for item in items:
             for before, moment in ((True, _BEFORE), (False, _AFTER)):
@@ -88,18 +91,18 @@ class HookRules(Record):
         return next((order for text in stated if (order := parse_integer(text)) is not None), 0)
 
     def deletes_first(self, item: Object) -> bool:
-        """Whether the object is a hook whose earlier object is deleted before it is created."""
+        """Return whether the object is a hook whose previous instance is deleted before it runs."""
         policies = [
             w for key in self.deliverer.hooks for w in words_of(item, f"{key}-delete-policy")
         ]
         return bool(self._due(item)) and (not policies or not _DELETED_FIRST.isdisjoint(policies))
 
     def runs(self, item: Object) -> bool:
-        """Whether the object is created at any moment."""
+        """Return whether this change creates the object, as a hook or as an ordinary manifest."""
         return self.stays(item) or not (_BEFORE | _AFTER).isdisjoint(self._due(item))
 
     def stays(self, item: Object) -> bool:
-        """Whether the object is applied with the other manifests."""
+        """Return whether the object is applied with the other manifests."""
         due = self._due(item)
         if not self.events(item) or not _BESIDE.isdisjoint(due):
             return True

@@ -1,4 +1,4 @@
-"""How much input is read, so that a small file cannot fill the memory when it is unpacked."""
+"""Limits on the size of input, so that a small compressed file cannot exhaust memory."""
 
 from __future__ import annotations
 
@@ -10,39 +10,42 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.quantity import show_bytes
 
 DEFAULT_MAX_BYTES: Final = 1 << 30
-"""About 250,000 pods; fits the memory of a CI runner."""
+"""Default input size limit. It allows about 250,000 pods and fits in a CI runner's memory."""
 SKIPPED_FACTOR: Final = 32
-"""An archive may hold this many times as much in files that are skipped, such as logs."""
+"""Multiple of the size limit that an archive may reach with its skipped files, such as logs."""
 MAX_FILES: Final = 1_000_000
-"""Limit for the files of one archive."""
+"""Maximum number of files in one archive."""
 
 _READ_BYTES: Final = 1 << 20
 BYTES_PER_VALUE: Final = 16
-"""Objects have more text than this for each value. "{},{},{}" would take 20 times its size."""
+"""Bytes of the size limit that each JSON value uses up at least.
+
+Real objects have more text per value. Input like "{},{},{}" takes 20 times its size in memory.
+"""
 
 
 class Limit:
-    """How many bytes of text may be read from one source: a file, a folder or an archive."""
+    """The budget of bytes that may be read from one file, folder or archive."""
 
     def __init__(self, max_bytes: int = DEFAULT_MAX_BYTES) -> None:
         self.max_bytes = max_bytes
         self._left = max_bytes
 
     def count(self, text: bytes, name: str) -> None:
-        """Count text that was read. Raises KschedxError if it is too much."""
+        """Count text against the limit. Raises KschedxError for too many bytes or values."""
         self.take(len(text), name)
         most_values = self.max_bytes // BYTES_PER_VALUE
         if len(text) > 2 * most_values and max(text.count(b","), text.count(b"\n")) > most_values:
             raise self.too_large(name)
 
     def take(self, size: int, name: str) -> None:
-        """Count so many bytes. Raises KschedxError if they are too many."""
+        """Count `size` bytes against the limit. Raises KschedxError if it is exceeded."""
         self._left -= size
         if self._left < 0:
             raise self.too_large(name)
 
     def read(self, stream: IO[bytes] | gzip.GzipFile, name: str) -> bytes:
-        """The rest of a stream, unpacked as it is read. Raises KschedxError if it is too much."""
+        """Read the rest of a stream. Raises KschedxError if it exceeds the limit."""
         kept = io.BytesIO()  # its value is not copied
         while part := stream.read(_READ_BYTES):
             if kept.tell() + len(part) > self.max_bytes:

@@ -1,4 +1,4 @@
-"""Files -> Snapshot: reading `-f`, applying `--with` and `--without`, then defaults and admission."""
+"""Loading of a Snapshot from files: `-f`, `--with` and `--without`, then defaults and admission."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ from kschedx.snapshot.files.sources import OnRead, documents
 from kschedx.snapshot.snapshot import Snapshot
 
 ServerFor = Callable[[str | None], Release]
-"""Chooses the server by the version that the files state; None if they state none."""
+"""A function that picks the server release from the version in the files, which may be None."""
 ObjectName = tuple[type[Object], str]
-"""A kind and a Snapshot key."""
+"""An object's type and its key in a Snapshot."""
 
 _MAX_NOTES: Final = 10
 
@@ -42,12 +42,12 @@ def read_files(
     added_to: str | None = None,
     on_read: OnRead = lambda _: None,
 ) -> Snapshot:
-    """The objects in files as they are written, without defaults or admission.
+    """Read the objects in files into a Snapshot, without defaults or admission.
 
-    `sources`, `max_bytes`: see `sources.documents`; objects in later sources replace earlier ones.
-    `complete`: the files hold every object of the cluster. `added_to`: they add to other
-    objects, by default in this namespace, so that no note says what they lack.
-    Raises KschedxError if there is no object to read.
+    See `sources.documents` for `sources` and `max_bytes`. Objects in later sources replace earlier
+    ones. `complete` declares that the files hold every object of the cluster. Set `added_to` to the
+    default namespace if the files only add to another snapshot; notes about missing objects are
+    then left out. Raises KschedxError if there is no object to read.
     """
     builder = SnapshotBuilder(added_to or DEFAULT_NAMESPACE, extra_kinds=(EVENT,))
     builder.reads_dumps = added_to is None
@@ -77,7 +77,7 @@ def read_files(
 
 
 def _without_events(snapshot: Snapshot) -> Snapshot:
-    """Events only add the scheduler's message to pods that lack it."""
+    """Copy the scheduler's messages from Events to pods that lack one, and drop the Events."""
     events = snapshot.all(Event)
     if not events:
         return snapshot
@@ -97,10 +97,10 @@ def changed(  # noqa: PLR0913 - each is an option
     *,
     namespace: str = DEFAULT_NAMESPACE,
 ) -> Snapshot:
-    """A what-if: the snapshot with the objects of some files added and other objects removed.
+    """Return the snapshot with objects from `with_sources` added and `without` removed.
 
-    Call it before `settled`, so that added objects get their defaults. Raises KschedxError if an
-    object to remove does not exist.
+    Call it before server defaults are applied, so that the added objects get them too. Raises
+    KschedxError if an object to remove does not exist.
     """
     if with_sources:
         added = read_files(with_sources, max_bytes=max_bytes, added_to=namespace, on_read=on_read)
@@ -126,7 +126,7 @@ def changed(  # noqa: PLR0913 - each is an option
 
 
 def settled(snapshot: Snapshot, release: Release | ServerFor) -> Snapshot:
-    """The snapshot with every object as an API server of this release would return it."""
+    """Apply this release's API server defaults and admission to the snapshot's objects."""
     server = release(snapshot.version) if callable(release) else release
     snapshot = with_admission(with_defaults(snapshot, server), server)
     notes = snapshot.notes

@@ -1,4 +1,4 @@
-"""ManifestBuilder: collects the objects of manifests, also of kinds that a snapshot lacks."""
+"""ManifestBuilder, which collects the objects of manifests, including CronJobs and autoscalers."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ class JobTemplate(Struct, frozen=True):
 
 
 class CronJobSpec(Struct, frozen=True):
-    """Without the schedule: only the next Job is checked."""
+    """The spec of a CronJob. The schedule is left out, because only the next Job is checked."""
 
     suspend: bool = False
     job_template: JobTemplate = JobTemplate()
 
 
 class CronJob(Object, frozen=True, kw_only=True):
-    """Upstream: api/batch/v1 (v1.35.4)."""
+    """A Kubernetes CronJob. Upstream: api/batch/v1 (v1.35.4)."""
 
     spec: CronJobSpec = CronJobSpec()
 
@@ -49,7 +49,7 @@ class ScaleTarget(Struct, frozen=True):
 
 
 class AutoscalerSpec(Struct, frozen=True):
-    """The limits of an autoscaler."""
+    """The target and the replica limits of a HorizontalPodAutoscaler."""
 
     scale_target_ref: ScaleTarget = ScaleTarget()
     min_replicas: Int32 | None = None
@@ -57,7 +57,7 @@ class AutoscalerSpec(Struct, frozen=True):
 
 
 class HorizontalPodAutoscaler(Object, frozen=True, kw_only=True):
-    """Upstream: api/autoscaling/v2 (v1.35.4)."""
+    """A Kubernetes HorizontalPodAutoscaler. Upstream: api/autoscaling/v2 (v1.35.4)."""
 
     spec: AutoscalerSpec = AutoscalerSpec()
 
@@ -76,7 +76,7 @@ EXTRA_KINDS: Final = (
 
 
 class Unread(Record):
-    """An object or a file that makes pods, and that was skipped."""
+    """An object or file that would create pods but was skipped, with the reason."""
 
     kind: str
     namespace: str
@@ -86,7 +86,7 @@ class Unread(Record):
 
 
 class ManifestBuilder(SnapshotBuilder):
-    """Refuses templates and patches, which would replace the real objects."""
+    """A SnapshotBuilder for manifests. It rejects unrendered templates and partial patches."""
 
     def __init__(self, namespace: str, *, skips_patches: bool = False) -> None:
         super().__init__(namespace, EXTRA_KINDS)
@@ -123,7 +123,7 @@ class ManifestBuilder(SnapshotBuilder):
 
 
 def _pod_spec(item: Object) -> PodSpec | None:
-    """The spec of the pods that an object has, if it has any."""
+    """Return the pod spec of a pod, workload or CronJob, or None for other objects."""
     if isinstance(item, Pod):
         return item.spec
     if isinstance(item, CronJob):
@@ -132,7 +132,10 @@ def _pod_spec(item: Object) -> PodSpec | None:
 
 
 def _refuse_template(item: Object, source: Source) -> None:
-    """A placeholder in quotes is valid YAML; annotations may hold templates for other tools."""
+    """Raise KschedxError if the object contains an unrendered "{{" placeholder.
+
+    A quoted placeholder is valid YAML. Annotations are exempt, as other tools keep templates there.
+    """
     for text in _texts(msgspec.to_builtins(item)):
         if "{{" in text:
             raise KschedxError(
@@ -156,7 +159,7 @@ def _texts(value: Any) -> Iterator[str]:
 
 
 def _missing(spec: PodSpec) -> str:
-    """What shows that a manifest is only a patch; empty if nothing does."""
+    """Return why the pod spec is incomplete, as in a patch, or "" if it is complete."""
     if not spec.containers:
         return "it has no containers"
     containers = (*spec.containers, *spec.init_containers)
@@ -164,9 +167,9 @@ def _missing(spec: PodSpec) -> str:
 
 
 def _as_created(item: Object) -> Object:
-    """The object without what only the API server and controllers write, and nobody can apply.
+    """Return the object without its status and deletionTimestamp, which cannot be applied.
 
-    Otherwise a manifest could call its pod finished, or bring a node with any capacity.
+    Otherwise a manifest could declare its pod finished, or add a node with any capacity.
     """
     metadata = replaced(item.metadata, deletion_timestamp=None)
     status = getattr(item, "status", None)

@@ -46,7 +46,7 @@ class Manifests(Record, dict=True):
     """Objects to be applied, as they are written: without defaults or admission."""
 
     written: Snapshot = field(default_factory=Snapshot)
-    """All objects of kinds that have a type, hooks included, with their sources."""
+    """All objects of the kinds that kschedx reads, including hooks, with their sources."""
     custom: tuple[CustomResource, ...] = ()
     """Custom resources that make pods or scale a workload."""
     notes: tuple[str, ...] = ()
@@ -61,7 +61,7 @@ class Manifests(Record, dict=True):
 
     @cached_property
     def objects(self) -> Snapshot:
-        """The objects that are applied together, of the kinds that a snapshot has."""
+        """The objects that are applied together, without hooks, CronJobs and autoscalers."""
         extra = {kind.type for kind in EXTRA_KINDS}
         objects = {
             kind: {key: item for key, item in by_key.items() if self.hook_rules.stays(item)}
@@ -72,7 +72,7 @@ class Manifests(Record, dict=True):
 
     @cached_property
     def hooks(self) -> tuple[Hook, ...]:
-        """Jobs and pods that run before or after the others, in order."""
+        """Hook Jobs and pods that run before or after the other manifests, in order."""
         return tuple(self.hook_rules.hooks(self.items))
 
     @property
@@ -81,7 +81,7 @@ class Manifests(Record, dict=True):
 
     @property
     def replica_ranges(self) -> tuple[ReplicaRange, ...]:
-        """Of HorizontalPodAutoscalers and of KEDA."""
+        """Replica limits from HorizontalPodAutoscalers and KEDA ScaledObjects."""
         scalers = filter(self.hook_rules.stays, self.written.all(HorizontalPodAutoscaler).values())
         ranges = (
             *(each.replica_range for each in scalers),
@@ -91,7 +91,7 @@ class Manifests(Record, dict=True):
 
     @property
     def skipped(self) -> tuple[str, ...]:
-        """Notes on what was not read, and on hooks that do not run."""
+        """Notes about input that was not read, and about hooks that do not run."""
         names = [
             f"{type(item).__name__} {item.name} ({', '.join(self.hook_rules.events(item))})"
             for item in self.items
@@ -104,7 +104,7 @@ class Manifests(Record, dict=True):
 
     @property
     def nothing_to_check(self) -> bool:
-        """Whether no object has pods or limits the eviction of pods."""
+        """Whether the manifests have no workload, pod, hook or PodDisruptionBudget to check."""
         objects = (item for items in self.objects.objects.values() for item in items.values())
         due = any(not cron.spec.suspend for cron in self.cron_jobs)
         return not (due or self.hooks) and not any(
@@ -112,7 +112,10 @@ class Manifests(Record, dict=True):
         )
 
     def with_stdin_as(self, file: str) -> Manifests:
-        """What came from standard input is at the top of this file, which has other lines."""
+        """Return a copy in which objects from standard input have `file` as their source.
+
+        They point to its first line, because the lines of the file differ from those of the input.
+        """
 
         def moved(source: Source) -> Source:
             return Source(file, 1, 1) if source.file == STDIN_NAME else source
@@ -122,7 +125,7 @@ class Manifests(Record, dict=True):
         return replace(self, written=replace(self.written, sources=sources), custom=custom)
 
     def source(self, item: Object) -> Source | None:
-        """Where an object was read from; None if it is not in these manifests."""
+        """Return the file and line of an object, or None if it is not in these manifests."""
         return self.written.sources.get((type(item), key_of(item)))
 
 
@@ -146,11 +149,12 @@ def read_manifests(  # noqa: PLR0913 - each is an option of check
     skip_others: bool = False,
     on_read: OnRead = lambda _: None,
 ) -> Manifests:
-    """All objects in files, folders or standard input ("-"); later ones replace earlier ones.
+    """Read manifests from files, folders or standard input ("-"). Later objects win.
 
-    `namespace`: for objects without one. `max_bytes`: see `sources.documents`. `allow_empty`: files
-    and folders may be empty. `skip_others`: patches, and files that are not plain manifests, are skipped.
-    Raises KschedxError with the place of anything that cannot be read, and for templates and patches.
+    `namespace` is the default for objects without one. See `sources.documents` for `max_bytes`.
+    `allow_empty` accepts empty files and folders. `skip_others` skips patches, and files that are
+    not plain manifests. Raises KschedxError with the location of anything that cannot be read, and
+    for templates and patches.
     """
     found = _documents(paths, max_bytes, on_read, allow_empty=allow_empty)
     if not skip_others:
@@ -171,7 +175,10 @@ def read_manifests(  # noqa: PLR0913 - each is an option of check
 
 
 def _is_plain(document: Document) -> bool:
-    """Whether it is meant as a manifest. One with a mistake is, so that the mistake is reported."""
+    """Return whether the document is a plain manifest, rather than a template or other file.
+
+    An invalid manifest counts as plain, so that its error is reported.
+    """
     if b"kind" not in document.content or not split([document])[0]:
         return False
     try:
@@ -182,7 +189,7 @@ def _is_plain(document: Document) -> bool:
 
 
 def parse_manifests(text: str, namespace: str | None = None) -> Manifests:
-    """The same for YAML or JSON that is in no file."""
+    """Parse manifests from a string of YAML or JSON."""
     return _read([Document("manifests", text.encode())], namespace, allow_empty=False)
 
 

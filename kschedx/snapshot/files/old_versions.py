@@ -1,4 +1,4 @@
-"""Objects in versions of the API that are shaped differently, brought into today's shape.
+"""Conversion of objects from old API versions to the structure of the current version.
 
 Upstream: api/resource/v1alpha3, v1beta1 (v0.35.4).
 """
@@ -12,18 +12,18 @@ _CHANGED: Final = ("resource.k8s.io/v1beta1", "resource.k8s.io/v1alpha3")
 
 
 def is_old(api_version: str) -> bool:
-    """Whether objects of this version may have another shape."""
+    """Return whether objects of this API version may need conversion."""
     return api_version in _CHANGED
 
 
 def in_new_shape(api_version: str, kind: str, value: dict[str, Any]) -> dict[str, Any]:
-    """The object as today's version of the API has it. Values of the wrong type stay as they are."""
+    """Convert an object to the current API version. Values of a wrong type are not changed."""
     change = _CHANGES.get(kind) if is_old(api_version) else None
     return value if change is None else change(value)
 
 
 def _at(value: Any, path: tuple[str, ...], change: Callable[[Any], Any]) -> Any:
-    """The value with one part of it changed; "*" stands for each item of a list or map."""
+    """Apply `change` to the part of `value` at `path`. "*" matches each item of a list or map."""
     if not path:
         return change(value)
     if path[0] == "*" and isinstance(value, list):
@@ -36,7 +36,7 @@ def _at(value: Any, path: tuple[str, ...], change: Callable[[Any], Any]) -> Any:
 
 
 def _device(value: Any) -> Any:
-    """The fields of a device were below "basic", and in v1alpha3 a capacity was a mere quantity."""
+    """Convert an old device: move the fields out of "basic", and wrap bare capacity values."""
     if not isinstance(value, dict) or not isinstance(value.get("basic"), dict):
         return value
     device = {"name": value.get("name"), **value["basic"]}
@@ -44,7 +44,7 @@ def _device(value: Any) -> Any:
 
 
 def _request(value: Any) -> Any:
-    """The fields of "exactly" stood in the request itself."""
+    """Convert an old device request by moving its fields under "exactly"."""
     if not isinstance(value, dict) or "exactly" in value or value.get("firstAvailable"):
         return value
     exactly = {key: part for key, part in value.items() if key not in ("name", "firstAvailable")}

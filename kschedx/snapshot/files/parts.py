@@ -1,8 +1,8 @@
-"""A long List read in parts, so that its text is never held whole.
+"""Streaming of a large JSON List in parts, so that its whole text is never in memory.
 
-Nothing is guessed: text from the start of an item counts as a part only if it is valid JSON as a
-list of its own, so it ends where an item ends. Whatever does not look like a List from kubectl, an
-API server or this program is refused, and has to be read in one piece.
+A part starts at an item and is accepted only if it is a valid JSON list by itself, so it always
+ends where an item ends. Input that does not look like a List from kubectl, an API server or kschedx
+is rejected, and has to be read in one piece.
 """
 
 from __future__ import annotations
@@ -15,38 +15,41 @@ import msgspec
 
 PART_BYTES: Final = 4 << 20
 _LONGEST: Final = 4 * PART_BYTES
-"""A longer item is not read in parts: looking for its end again and again takes time."""
+"""Maximum size of one item when streaming. Searching repeatedly for its end would be slow."""
 _MOST_TRIES: Final = 3
 _HEAD: Final = re.compile(rb'\s*\{[^\\\[]*?"items"\s*:\s*(?=\[)')
 _FIRST_ITEM: Final = re.compile(rb'\[\s*(\{\s*"[^"\\]+")')
 _SECOND_KEY: Final = re.compile(rb'\s*:\s*"[^"\\]*"\s*,\s*("[^"\\]+")')
-"""After a first key with a text, such as apiVersion: managedFields have it, too, but no kind next."""
+"""Pattern for the second key of an item whose first value is a string.
+
+It tells List items from managedFields entries, which also have an apiVersion, but no kind.
+"""
 _SPACE_BETWEEN: Final = 64
 
 T = TypeVar("T")
 
 
 class NotInPartsError(Exception):
-    """The text has to be read in one piece, which also tells what may be wrong with it."""
+    """Signal that the text must be read in one piece, which also reports any syntax error."""
 
 
 class Parts(Generic[T]):
-    """What `decode` returns for each part: a JSON list of some items."""
+    """An iterable that splits a JSON List into smaller lists and yields each one decoded."""
 
     def __init__(self, blocks: Iterable[bytes], decode: Callable[[memoryview], T]) -> None:
-        """`blocks`: the text, each about as long as a part.
+        """Take the List's text as `blocks` of about PART_BYTES each.
 
-        `decode` raises DecodeError if a part is not JSON, and keeps nothing of its text.
+        `decode` must raise DecodeError if a part is not JSON, and must not keep a reference to it.
         """
         self._blocks = iter(blocks)
         self._decode = decode
         self.start = b""
-        """What comes before the items; known from the first part on."""
+        """The text before the List's items. It is set before the first part is decoded."""
         self.outer = b""
-        """The List without its items; known after the last part."""
+        """The text of the List without its items. It is set after the last part."""
 
     def __iter__(self) -> Iterator[T]:
-        """Raises NotInPartsError, perhaps after some parts."""
+        """Yield the decoded parts. Raises NotInPartsError, possibly after yielding some."""
         block = next(self._blocks, b"")
         head = _HEAD.match(block)
         first = _FIRST_ITEM.match(block, head.end()) if head is not None else None
@@ -77,7 +80,7 @@ class Parts(Generic[T]):
     def _part(
         self, text: bytearray, beginning: bytes, second: bytes | None
     ) -> tuple[T, bytearray] | None:
-        """The items that are complete, and the text from the next one on.
+        """Decode the complete items in `text`, and return them with the remaining text.
 
         Items start with `beginning`, and have `second` as their second key if it is known.
         """

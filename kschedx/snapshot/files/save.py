@@ -1,4 +1,4 @@
-"""Snapshot -> file: a List that kubectl can read, with the fields that affect scheduling."""
+"""Saving of a Snapshot as a List that kubectl can read, with the fields that affect scheduling."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from kschedx.snapshot.redact import public_words
 from kschedx.snapshot.snapshot import COMPLETE, REDACTED, TAKEN_AT, UNREAD, VERSION, Snapshot
 
 LARGE_PODS: Final = 10_000
-"""A snapshot with more pods is saved with tables."""
+"""Number of pods above which a snapshot is saved in the compact table format."""
 
 
 def trimmed(snapshot: Snapshot) -> Snapshot:
-    """The snapshot as it is saved: only with texts of the allow-list."""
+    """Return the snapshot with only the data that the allow-list permits saving."""
     return Snapshot(
         objects={
             kind: {key: allowed(item) for key, item in items.items()}
@@ -41,7 +41,7 @@ def trimmed(snapshot: Snapshot) -> Snapshot:
 
 
 def _matching(pattern: re.Pattern[str], text: str | None) -> str | None:
-    """What a file states about itself may be anything."""
+    """Return the start of `text` that matches the pattern, or None. The rest is not trusted."""
     match = pattern.match(text or "")
     return match and match.group()
 
@@ -49,7 +49,7 @@ def _matching(pattern: re.Pattern[str], text: str | None) -> str | None:
 def encoded(
     snapshot: Snapshot, *, redacted: bool = False, with_tables: bool = False
 ) -> Iterator[bytes]:
-    """The content of the file in parts, one item per line. Equal snapshots give equal bytes."""
+    """Yield the snapshot file in chunks, one item per line. Equal snapshots give equal bytes."""
     # One annotation is always there: it tells that the objects have only some of their fields.
     annotations: StringMap = {UNREAD: ",".join(sorted(snapshot.unread))}
     if snapshot.version:
@@ -86,7 +86,7 @@ def _items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
 def with_short_digests(snapshot: Snapshot) -> Snapshot:
     """Shorten the digests of unused images on nodes, unless two would become equal.
 
-    Digests are random, so they would be most of a compressed file.
+    Digests do not compress, so they would otherwise make up most of a compressed file.
     """
     used: set[str] = set()
 
@@ -110,7 +110,7 @@ def with_short_digests(snapshot: Snapshot) -> Snapshot:
 
 
 def write(parts: Iterable[bytes], path: Path) -> int:
-    """Write a file completely or not at all, compressed if it ends in .gz; returns its size.
+    """Write a file atomically, compressed if its name ends in .gz, and return its size.
 
     Raises KschedxError if it cannot be written.
     """

@@ -24,29 +24,29 @@ STDIN_NAME: Final = "standard input"
 EXAMPLE: Final = "example:"
 
 KUSTOMIZATION: Final = "Kustomization"
-"""The only YAML file whose name may lack a suffix."""
+"""Name of the only YAML file that is read from a folder although it has no suffix."""
 _EXAMPLES: Final = Path(__file__).parents[2] / "examples"
 _SUFFIXES: Final = (".json", ".yaml", ".yml")
 _FIRST_BYTES: Final = frozenset(
     bytes((code,)) for code in b"{[#-% \n" + string.ascii_letters.encode()
 )
-"""A Kubernetes manifest starts with one of these."""
+"""Bytes with which a Kubernetes manifest can start, used to detect UTF-16."""
 
 
 class Document(Record):
     """The text of one file, in UTF-8 without a byte order mark."""
 
     name: str
-    """As the user would write it."""
+    """Name of the file for messages, as the user would write it."""
     content: bytes
     discovered: bool = False
-    """Found in a folder or archive, not named by the user: it may hold anything."""
+    """Whether the file was found in a folder or archive, and so may hold unrelated content."""
     place: bundles.Place | None = None
-    """What it holds according to its path; None if that does not tell."""
+    """The kind and namespace that the file's path in a bundle implies, or None."""
 
 
 OnRead = Callable[[str], None]
-"""Called with a source once its text has arrived, before that is decoded."""
+"""Callback that gets the name of a source after it is read and before it is decoded."""
 
 
 def documents(
@@ -56,11 +56,11 @@ def documents(
     manifests: bool = False,
     on_read: OnRead = lambda _: None,
 ) -> Iterator[Document]:
-    """The documents of a source in a fixed order, each read when it is needed.
+    """Yield the documents of a source in a fixed order, reading each one on demand.
 
     `source` is a file, a folder (searched recursively), an archive, "-" or "example:NAME".
-    `max_bytes`: limit for its unpacked text. `manifests`: all files count, even if the folders are
-    called like those of a support bundle. Raises KschedxError if something cannot be read.
+    `max_bytes` limits its unpacked size. With `manifests`, all files are read even if the folders
+    look like a support bundle. Raises KschedxError if something cannot be read.
     """
     limit = Limit(max_bytes)
     if not source:  # an unset shell variable: Path("") would be the current folder
@@ -81,7 +81,7 @@ def documents(
 def _documents_in(
     content: bytes, name: str, limit: Limit, *, manifests: bool
 ) -> Iterator[Document]:
-    """The file itself, or the files in an archive."""
+    """Yield the content as one document or, if it is an archive, one for each file in it."""
     if not archives.is_archive(content, name):
         yield Document(name, _text(content, name, limit))
         return
@@ -102,7 +102,7 @@ def _documents_in(
 
 
 def _documents_below(folder: Path, limit: Limit, *, manifests: bool) -> Iterator[Document]:
-    """The files of a folder; hidden folders are skipped."""
+    """Yield the JSON and YAML files below a folder, skipping hidden folders."""
     files: dict[str, Path] = {}
     for directory, folders, names in os.walk(folder, onerror=_raise_unreadable):
         folders[:] = sorted(name for name in folders if not name.startswith("."))
@@ -124,12 +124,12 @@ def _documents_below(folder: Path, limit: Limit, *, manifests: bool) -> Iterator
 
 
 def example_names() -> list[str]:
-    """The names of the bundled examples, sorted."""
+    """Return the names of the bundled examples, sorted."""
     return sorted(_example_files())
 
 
 def _example_files() -> dict[str, str]:
-    """The file of each bundled example."""
+    """Return the file name of each bundled example, by the example's name."""
     files = [item.name for item in _EXAMPLES.iterdir()]
     return {_uncompressed(f).rpartition(".")[0]: f for f in files if f.endswith(_SUFFIXES)}
 
@@ -161,7 +161,7 @@ def _unreadable(error: OSError, name: str) -> KschedxError:
 
 
 def _read(path: Path, limit: Limit, *, discovered: bool = False) -> bytes:
-    """The content of a file. A pipe is read only if the user named it: another one may never end."""
+    """Read a file. A pipe is read only if the user named it, because it may never end."""
     try:
         mode = path.stat().st_mode
         if stat.S_ISCHR(mode) and not path.samefile(os.devnull) and not _is_terminal(path):
@@ -189,7 +189,7 @@ def _read_stdin(limit: Limit) -> bytes:
 
 
 def _text(content: bytes, name: str, limit: Limit) -> bytes:
-    """The content, unpacked and in UTF-8. Raises KschedxError if it is broken."""
+    """Decompress the content and convert it to UTF-8. Raises KschedxError if it is broken."""
     if content.startswith(archives.GZIP_MAGIC):
         content = _unpacked(content, name, limit)
     limit.count(content, name)
@@ -203,7 +203,7 @@ def _text(content: bytes, name: str, limit: Limit) -> bytes:
 
 
 def in_utf_8(content: bytes, name: str) -> bytes:
-    """The text without a byte order mark. Raises KschedxError for broken UTF-16."""
+    """Convert text to UTF-8 without a byte order mark. Raises KschedxError for broken UTF-16."""
     encoding = _utf_16(content[:4])
     if encoding is None:
         return content.removeprefix(codecs.BOM_UTF8)
@@ -216,7 +216,7 @@ def in_utf_8(content: bytes, name: str) -> bytes:
 
 
 def _utf_16(start: bytes) -> str | None:
-    """The byte order of UTF-16, which PowerShell writes; None for any other encoding."""
+    """Return the codec name if the text is UTF-16, which PowerShell writes, otherwise None."""
     first, second = start[:1], start[1:2]
     if start.startswith(codecs.BOM_UTF16_LE) or (second == b"\0" and first in _FIRST_BYTES):
         return "utf-16-le"

@@ -1,4 +1,4 @@
-"""Many objects of one kind as a table: field by field, and equal values only once.
+"""A columnar format for many objects of one kind, which stores equal values only once.
 
 docs/decisions/0008-large-snapshots-have-tables.md describes the format.
 """
@@ -25,29 +25,32 @@ from kschedx.snapshot.kinds import BY_TYPE, Kind
 GROUP: Final = "kschedx.io/"
 API_VERSION: Final = f"{GROUP}v1"
 KINDS: Final = {"PodTable": BY_TYPE[Pod], "NodeTable": BY_TYPE[Node]}
-"""The kind of a table -> that of its objects."""
+"""The Kind of the objects in a table, by the table's own kind name."""
 
 _Numbers = list[Annotated[int, msgspec.Meta(ge=0, lt=1 << 31)]]
 _Uses = list[int] | None
-"""How often each row of a column occurs in the objects; None: once."""
+"""Number of times that the objects use each row of a column. None means once each."""
 _OBJECT_BYTES: Final = 512
-"""What a pod or a node counts for besides its values."""
+"""Bytes that each pod or node counts towards the size limit, in addition to its values."""
 _NO_VALUES: Final = msgspec.Raw(b"[]")
 _encode: Final = msgspec.json.Encoder().encode
 _fields: Final = cache(msgspec.structs.fields)
 
 
 class _Column(msgspec.Struct, omit_defaults=True, forbid_unknown_fields=True):
-    """One value for each row. It has `values`, or `fields`, or `lengths` and `items`."""
+    """A table column, which has either `values`, or `fields`, or `lengths` and `items`."""
 
     values: msgspec.Raw = _NO_VALUES
     fields: dict[str, _Column] = {}
-    """For objects: a column for each field that any of them sets."""
+    """In a column of objects, one sub-column for each field that any of the objects sets."""
     lengths: _Numbers = []
     items: _Column | None = None
-    """For lists: the items of all of them. `lengths` says how many each has."""
+    """In a column of lists, the concatenated items of all lists.
+
+    `lengths` has each list's length.
+    """
     picks: _Numbers | None = None
-    """If set, the column holds each value once, and this is the index of each row's value."""
+    """Index of each row's value, if the column stores each distinct value only once."""
 
 
 class _Table(msgspec.Struct, rename="camel"):
@@ -56,7 +59,7 @@ class _Table(msgspec.Struct, rename="camel"):
 
 
 def encode_table(kind: Kind, objects: Iterable[Object]) -> bytes:
-    """An item for a List."""
+    """Encode the objects as one table, in JSON, for use as an item of a List."""
     head = {"apiVersion": API_VERSION, "kind": f"{kind.name}Table"}
     column = _split(list(objects), kind.type)
     return _encode({**head, "metadata": {"name": kind.plural}, "objects": column})
@@ -95,7 +98,7 @@ def _is_object(cls: Any) -> bool:
 def decode_table(
     kind: Kind, table: msgspec.Raw | dict[str, Any], limit: Limit, file: str
 ) -> list[Object]:
-    """The objects. Raises KschedxError if the table is invalid, or they exceed the limit."""
+    """Decode a table into objects. Raises KschedxError if it is invalid or exceeds the limit."""
     try:
         text = _encode(table) if isinstance(table, dict) else table
         decoded = msgspec.json.decode(text, type=_Table)
@@ -113,7 +116,10 @@ def decode_table(
 
 
 class _Reader:
-    """Counts each use of a value towards the limit: a short table can describe huge objects."""
+    """Decodes the columns of a table within a size limit.
+
+    Each use of a value counts, because a small table can expand to huge objects.
+    """
 
     def __init__(self, limit: Limit, file: str, most_rows: int) -> None:
         self._most_rows = most_rows
@@ -121,7 +127,7 @@ class _Reader:
         self._file = file
 
     def rows(self, column: _Column, cls: Any, uses: _Uses) -> list[Any]:
-        """Raises ValueError if columns do not fit their type or each other."""
+        """Decode a column into one value per row. Raises ValueError if the column is invalid."""
         picks = column.picks
         if picks is None:
             return self._values(column, cls, uses)
@@ -169,7 +175,7 @@ class _Reader:
         return list(map(tuple, map(islice, repeat(iter(items)), lengths)))
 
     def _objects(self, column: _Column, cls: Any, uses: _Uses) -> list[Any]:
-        """Unknown fields are ignored, as in any object."""
+        """Decode a column of objects, ignoring unknown fields."""
         stated = {
             field.name: self.rows(column.fields[field.encode_name], field.type, uses)
             for field in _fields(cls)

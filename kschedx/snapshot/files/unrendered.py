@@ -1,4 +1,4 @@
-"""Folders that a tool must render before they are manifests: kustomizations and Helm charts.
+"""Detection of kustomizations and Helm charts, which must be rendered before they are read.
 
 Upstream: kustomize api/konfig/general.go (the names of a kustomization file); Helm's Chart.yaml.
 """
@@ -21,26 +21,26 @@ _KUSTOMIZATION_FILES: Final = ("kustomization.yaml", "kustomization.yml", KUSTOM
 
 
 class Unrendered(Record):
-    """A folder that must be rendered."""
+    """A kustomization or Helm chart folder that must be rendered before it can be checked."""
 
     tool: str
-    """KUSTOMIZATION or CHART."""
+    """The type of the folder: KUSTOMIZATION or CHART."""
     folder: str
     source: Source
 
     @property
     def arguments(self) -> tuple[str, ...]:
-        """The command that renders it."""
+        """The command that renders the folder."""
         if self.tool == CHART:
             return "helm", "template", self.folder
         return "kustomize", "build", self.folder
 
 
 def split(documents: Iterable[Document]) -> tuple[list[Document], list[Unrendered]]:
-    """The documents that are manifests themselves, and the folders to render for the others.
+    """Separate plain manifests from kustomizations and charts, and return both lists.
 
-    Files that a kustomization names belong to it. What another kustomization includes is rendered
-    with that one. Raises KschedxError for a kustomization that is not YAML.
+    Files that a kustomization references are not plain manifests. A kustomization that another one
+    includes is not listed separately. Raises KschedxError for a kustomization that is not YAML.
     """
     found = [(*_place(document.name), document) for document in documents]
     charts = {folder for folder, file, _ in found if file == _CHART_FILE}
@@ -73,7 +73,7 @@ def split(documents: Iterable[Document]) -> tuple[list[Document], list[Unrendere
 
 
 def _place(name: str) -> tuple[str, str]:
-    """Folder and file, such as ("deploy/web", "a.yaml") or (".", "a.yaml")."""
+    """Split a path into folder and file, such as ("deploy/web", "a.yaml") or (".", "a.yaml")."""
     folder, _, file = normpath(name).rpartition("/")
     return folder or ("/" if name.startswith("/") else "."), file
 
@@ -94,7 +94,7 @@ def _value(document: Document) -> dict[str, Any]:
 
 
 def _texts(value: Any) -> Iterator[str]:
-    """All strings in a value: a kustomization names files in dozens of fields."""
+    """Yield all strings in a kustomization, because dozens of its fields can name files."""
     if isinstance(value, str):
         yield value.rpartition("=")[2]  # a generator names files as "key=path"
     elif isinstance(value, dict | list):

@@ -1,7 +1,7 @@
-"""In a dump of a cluster, a text field takes a YAML scalar as it is written.
+"""Reading of unquoted YAML scalars in a cluster dump as strings, where the field is a string.
 
-The API server had a text there. Other programs leave out quotes that Kubernetes' own reading needs:
-PyYAML writes the label value 455343e38 without them.
+Some programs omit quotes that Kubernetes' YAML parser needs. For example, PyYAML writes the label
+value 455343e38 without quotes.
 """
 
 from __future__ import annotations
@@ -15,30 +15,30 @@ from kschedx.snapshot.files.convert import field_types, type_info
 
 
 class Written(Record):
-    """A number or a boolean whose text cannot be told from its value, such as 1.10 or True."""
+    """A YAML number or boolean with its original spelling, such as 1.10 or True."""
 
     text: str
     value: int | float | bool
 
 
 def usual_text(value: float) -> str:
-    """How a number or a boolean is mostly written."""
+    """Return the usual YAML spelling of a number or a boolean."""
     return str(value).lower()
 
 
 def was_stored(value: dict[str, Any]) -> bool:
-    """Whether an object has passed an API server. Otherwise it may be a manifest."""
+    """Return whether the object has a uid or resourceVersion, so it came from an API server."""
     metadata = value.get("metadata")
     return isinstance(metadata, dict) and any(map(metadata.get, ("uid", "resourceVersion")))
 
 
 def as_kubectl_reads(value: Any) -> Any:
-    """Plain values, in which no number or boolean becomes a text."""
+    """Resolve YAML scalars as kubectl does, where numbers and booleans never become strings."""
     return _resolved(value, None)
 
 
 def with_texts(value: Any, cls: type) -> Any:
-    """Plain values for this type: texts where it has texts, numbers and booleans elsewhere."""
+    """Resolve YAML scalars for `cls`, keeping their original spelling in its string fields."""
     return _resolved(value, type_info(cls))
 
 

@@ -1,4 +1,4 @@
-"""YAML text -> plain values, read the way Kubernetes reads YAML, with the lines of the objects.
+"""Parsing of YAML into plain values the way Kubernetes does, with the line of each object.
 
 Upstream: sigs.k8s.io/yaml (v1.6.0) with go.yaml.in/yaml/v2 (v2.4.3), resolve.go and decode.go: no
 dates, no base 60, octal numbers with a leading 0, merge keys that override the keys above them.
@@ -28,7 +28,7 @@ from kschedx.snapshot.files.written_scalars import Written, usual_text
 
 MAX_DEPTH: Final = 200
 MAX_ALIASED: Final = 1_000_000
-"""Limit for the values that all aliases of a file expand to, against "billion laughs" files."""
+"""Maximum number of values that a file's aliases may expand to ("billion laughs" attack)."""
 
 Scalar = str | int | float | bool | None
 
@@ -52,12 +52,12 @@ _INTEGER: Final = re.compile(
 _BASES: Final = (16, 2, 8, 10)
 _INT64: Final = 2**63
 _MOST_DIGITS: Final = 64
-"""A longer number does not fit into 64 bits in any base."""
+"""Maximum number of digits that a 64-bit integer can have in any base."""
 _LARGEST_PLAIN_FLOAT: Final = 1e21
-"""From here on Go writes a whole float with an exponent, so it stays a float in JSON."""
+"""Smallest whole float that Go writes with an exponent, so that it stays a float in JSON."""
 
 _PLACES_TO_DEPTH: Final = 3
-"""API objects begin at most this deep: a document, its items, or the items of a list in it."""
+"""Nesting depth up to which line numbers are recorded. API objects never start deeper."""
 _TAG: Final = "tag:yaml.org,2002:"
 _TAGGED_TYPES: Final[dict[str, tuple[type, ...]]] = {
     f"{_TAG}bool": (bool,),
@@ -66,12 +66,12 @@ _TAGGED_TYPES: Final[dict[str, tuple[type, ...]]] = {
     f"{_TAG}null": (type(None),),
 }
 _LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-"""The C parser is ten times as fast, but PyYAML may be built without it."""
+"""PyYAML's C parser, which is ten times as fast, or the Python parser if it is missing."""
 
 
 @lru_cache(maxsize=16384)
 def resolve(text: str) -> Scalar:
-    """The value of an unquoted scalar. Infinity and NaN, which JSON does not have, are floats."""
+    """Return the value of an unquoted YAML scalar. Infinity and NaN are returned as floats."""
     if text in _NAMED:
         return _NAMED[text]
     if text[0] not in _NUMERIC_START:
@@ -89,7 +89,7 @@ def resolve(text: str) -> Scalar:
 
 
 def _integer(text: str) -> int | None:
-    """The result of strconv.ParseInt or ParseUint with base 0; None if both fail."""
+    """Parse an integer like Go's ParseInt or ParseUint with base 0. Return None if both fail."""
     match = _INTEGER.fullmatch(text)
     if match is None:
         return None
@@ -106,19 +106,20 @@ def _integer(text: str) -> int | None:
 
 
 class YamlDocument(Record):
-    """One document of a file."""
+    """One document of a YAML file, with the positions of its objects."""
 
     value: Any
     line: int
-    """Where the document begins; the first line is 1."""
+    """Line on which the document begins, counted from 1."""
     places: dict[int, tuple[int, int]]
-    """Line and column of each mapping that may be an object, by its id()."""
+    """Line and column of each mapping that may be an API object, by the mapping's id()."""
 
 
 def read_value(source: str, *, unique_keys: bool = False) -> Any:
-    """The first value in a YAML or JSON file that holds no API object, such as a configuration.
+    """Return the first value in a YAML or JSON file, such as a scheduler configuration.
 
-    `unique_keys`: see `documents`. Raises KschedxError with the place of the problem.
+    With `unique_keys`, a duplicate key is an error. Raises KschedxError with the location of the
+    problem.
     """
     for document in source_documents(source):
         try:
@@ -136,11 +137,11 @@ def read_value(source: str, *, unique_keys: bool = False) -> Any:
 def documents(
     text: str, name: str, *, unique_keys: bool = False, as_written: bool = False
 ) -> Iterator[YamlDocument]:
-    """All documents of a file called `name`.
+    """Yield the YAML documents in `text`. `name` is the file name for error messages.
 
-    `unique_keys`: a duplicate key is an error, as in upstream's strict mode; otherwise the last
-    one wins. `as_written`: keys keep their text, and values may be `Written`.
-    Raises KschedxError with the line of anything that is not valid.
+    With `unique_keys`, a duplicate key is an error, as in upstream's strict mode; otherwise the
+    last one wins. With `as_written`, keys keep their spelling and values may be `Written`. Raises
+    KschedxError with the line of anything that is not valid.
     """
     reader = _Reader(text, name, unique_keys=unique_keys, as_written=as_written)
     try:
@@ -163,9 +164,9 @@ class _Collection:
         self.key: str | None = None
         """The key whose value comes next."""
         self.merging = False
-        """The next value belongs to the merge key "<<"."""
+        """Whether the next value belongs to the merge key "<<"."""
         self.size = 1
-        """The number of values in it, with aliases expanded."""
+        """Number of values in the collection, with aliases expanded."""
 
 
 class _Reader:
@@ -178,14 +179,14 @@ class _Reader:
         self._as_written = as_written
         self._open: list[_Collection] = []
         self._anchors: dict[str, tuple[Any, int] | None] = {}
-        """Value and size; None while the anchored collection is being read."""
+        """Value and size of each YAML anchor; None while its collection is still being read."""
         self._aliased = 0
         self._root: Any = None
         self._line = 1
         self._places: dict[int, tuple[int, int]] = {}
 
     def finished(self) -> YamlDocument:
-        """The document that has just ended."""
+        """Return the document that has just ended, and reset the reader for the next one."""
         document = YamlDocument(self._root, self._line, self._places)
         self._root, self._places, self._anchors = None, {}, {}
         return document
@@ -247,7 +248,7 @@ class _Reader:
             self._put(value, 1, event, event.anchor)
 
     def _tagged(self, event: yaml.ScalarEvent) -> Scalar:
-        """The value of a scalar that has quotes or a tag."""
+        """Return the value of a scalar that has quotes or a tag."""
         text: str = event.value
         tag = event.tag or ""
         types = _TAGGED_TYPES.get(tag)
@@ -333,7 +334,7 @@ class _Reader:
         return KschedxError("not-yaml", f"{self._name}, line {line}: not YAML: {problem}")
 
     def parser_error(self, error: yaml.YAMLError) -> KschedxError:
-        """An error of the parser, with its line."""
+        """Convert an error of the YAML parser to a KschedxError with its line."""
         if isinstance(error, yaml.MarkedYAMLError):
             mark = error.problem_mark or error.context_mark
             problem = error.problem or error.context or "unexpected end"
@@ -343,7 +344,7 @@ class _Reader:
 
 
 def not_rendered(name: str, line: int) -> KschedxError:
-    """The error for a template in place of YAML."""
+    """Return the error for a file that is an unrendered template instead of YAML."""
     return KschedxError(
         "template-not-rendered",
         f"{name}, line {line}: this is a template, not YAML",

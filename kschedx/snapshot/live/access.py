@@ -1,4 +1,4 @@
-"""Which cluster is read, and as whom: that of the kubeconfig, of the options, or of this pod.
+"""Choice of the cluster and credentials, from the kubeconfig, the options or the current pod.
 
 Upstream: client-go tools/clientcmd/merged_client_builder.go (v0.35.4).
 """
@@ -28,17 +28,17 @@ _SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 
 
 class ClusterOptions(Record):
-    """What kubectl's options say; None if an option is not set."""
+    """The kubectl-style connection options. An option that is not set is None."""
 
     context: str | None = None
     kubeconfig: str | None = None
     request_seconds: float | None = None
-    """Infinite for no limit."""
+    """Timeout of each request in seconds. Infinity means no timeout."""
     overrides: Overrides = Overrides()
 
 
 class Access:
-    """One cluster, chosen once, and the login to it. A command may connect many times."""
+    """The chosen cluster and its credentials, reused for all connections of one command."""
 
     def __init__(self, options: ClusterOptions) -> None:
         self._options = options
@@ -50,14 +50,14 @@ class Access:
         return _target(self._options)
 
     def connect(self) -> Cluster:
-        """Raises KschedxError if there is no cluster, or its credentials cannot be used."""
+        """Connect to the cluster. Raises KschedxError without a cluster or usable credentials."""
         if self._login is not None:
             self._follow_kubeconfig()
         self._login = self._login or Login(self.target)
         return Cluster(self.target, self._login, self._options.request_seconds)
 
     def _follow_kubeconfig(self) -> None:
-        """Take over new credentials of the same context, but never another server."""
+        """Reload the context's credentials from the kubeconfig, unless its server has changed."""
         with suppress(KschedxError):
             now = _target(replace(self._options, context=self.target.context or None))
             if now != self.target and now.server.server == self.target.server.server:
@@ -65,7 +65,7 @@ class Access:
 
 
 def context_names(options: ClusterOptions) -> list[str]:
-    """The contexts of the kubeconfig, sorted. Raises KschedxError."""
+    """Return the contexts of the kubeconfig, sorted. Raises KschedxError."""
     kubeconfig = find_kubeconfig(options.kubeconfig)
     return [] if kubeconfig is None else kubeconfig.contexts
 
@@ -82,14 +82,14 @@ def _target(options: ClusterOptions) -> Target:
 
 
 def _own_server() -> str:
-    """The API server of the pod in which this runs; empty outside of one."""
+    """Return the in-cluster URL of the API server, or "" if this does not run in a pod."""
     host = os.environ.get("KUBERNETES_SERVICE_HOST")
     port = os.environ.get("KUBERNETES_SERVICE_PORT")
     return f"https://{f'[{host}]' if ':' in host else host}:{port}" if host and port else ""
 
 
 def _own_cluster() -> Target:
-    """That server and the pod's service account. Raises KschedxError without them."""
+    """Return the in-cluster server and service account. Raises KschedxError without them."""
     if not _own_server():
         raise KschedxError(
             "no-cluster",

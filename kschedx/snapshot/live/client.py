@@ -1,4 +1,4 @@
-"""The connection to a live cluster: TLS, proxies, and errors in words that hold no secret.
+"""The connection to a live cluster: TLS, proxies, and error messages that contain no secrets.
 
 The official client makes the connections; it loads slowly, so it is imported when one is needed.
 Only GET is ever used.
@@ -34,9 +34,9 @@ if TYPE_CHECKING:
 CONNECTIONS: Final = 6
 """The number of lists that are read at the same time."""
 MAX_ANSWER_BYTES: Final = 2**34
-"""Long answers are not held in memory."""
+"""Maximum size of one response. It can be large because long responses are streamed."""
 _PIECE_BYTES: Final = 64 << 10
-"""urllib3 waits for this many compressed bytes before it returns any text."""
+"""Size of each read. urllib3 waits for this many compressed bytes before it returns any."""
 _CONNECT_SECONDS: Final = 10.0
 _READ_SECONDS: Final = 60.0
 _MAX_REDIRECTS: Final = 10
@@ -46,22 +46,25 @@ _UNAUTHORIZED: Final = 401
 
 
 class Answer(Record):
-    """The server's answer to one request."""
+    """The API server's response to one request."""
 
     status: int
     headers: Mapping[str, str]
     body: bytes
     more: Iterable[bytes] = ()
-    """The rest of a long body while it arrives. Raises NoAnswerError if the connection breaks."""
+    """The rest of a long body, streamed.
+
+    Iterating raises NoAnswerError if the connection breaks.
+    """
 
 
 class NoAnswerError(Exception):
-    """The connection failed or timed out; another try may succeed."""
+    """Error for a connection that failed or timed out. A retry may succeed."""
 
     def __init__(self, problem: KschedxError, *, timed_out: bool = False) -> None:
         super().__init__(problem.message)
         self.problem = problem
-        """The error for the user if no other try succeeds."""
+        """The error to show to the user if all retries fail."""
         self.timed_out = timed_out
 
 
@@ -69,9 +72,9 @@ class Cluster:
     """A connection to an API server. It holds credentials: never print its fields."""
 
     def __init__(self, target: Target, login: Login, request_seconds: float | None = None) -> None:
-        """Raises KschedxError if the credentials, the certificates or the proxy cannot be used."""
+        """Set up the connection. Raises KschedxError for bad credentials, certificates or proxy."""
         self.shown = target.shown
-        """The cluster in messages, such as "context prod"."""
+        """Name of the cluster in messages, such as "context prod"."""
         self._target = target
         self._login = login
         address = _address(target.server.url, ("http", "https"))
@@ -95,9 +98,9 @@ class Cluster:
     def get(
         self, path: str, *, accept: str = "application/json", seconds: float | None = None
     ) -> Answer:
-        """One GET request. Of a body longer than PART_BYTES, the rest is in `more`.
+        """Send one GET request. If the body exceeds PART_BYTES, the rest is in `Answer.more`.
 
-        Raises NoAnswerError if another try may succeed, otherwise KschedxError.
+        Raises NoAnswerError if a retry may succeed, otherwise KschedxError.
         """
         import urllib3
 
@@ -126,7 +129,7 @@ class Cluster:
     def _response(
         self, url: str, headers: HTTPHeaderDict, seconds: float | None
     ) -> BaseHTTPResponse:
-        """The answer after all redirects."""
+        """Send a GET request and return the response, following redirects on the same server."""
         limit = seconds or (None if math.inf in self._seconds else self._seconds)
         for _ in range(_MAX_REDIRECTS):
             try:
@@ -149,7 +152,7 @@ class Cluster:
         raise KschedxError("api-failed", f"{self._server} redirects without end")
 
     def _is_same_server(self, url: str) -> bool:
-        """The same host; on another port only if its certificate proves that."""
+        """Return whether the URL has the server's host, and its port unless TLS is verified."""
         own, other = self._address, _address(url, (self._address.scheme,))
         if other is None or other.hostname != own.hostname:
             return False
@@ -157,7 +160,10 @@ class Cluster:
         return proved or _port(other) == _port(own)
 
     def _blocks(self, response: BaseHTTPResponse) -> Generator[bytes, None, None]:
-        """The unpacked body. Raises NoAnswerError, or KschedxError if it never ends."""
+        """Yield the decompressed body in blocks.
+
+        Raises NoAnswerError if the connection breaks, or KschedxError if the body is too large.
+        """
         size = 0
         pieces = iter(partial(response.read, _PIECE_BYTES), b"")  # faster than stream()
         try:
@@ -175,7 +181,10 @@ class Cluster:
             raise self._no_answer(error) from None
 
     def _no_answer(self, error: Exception) -> NoAnswerError:
-        """The one place that puts errors of the connection into words: known ones, never theirs."""
+        """Convert a connection error to one with a safe message. TLS errors are raised at once.
+
+        The original message is never passed on, because it may contain the request's credentials.
+        """
         from urllib3 import exceptions
 
         tls = next((e for e in _chain(error) if isinstance(e, exceptions.SSLError)), None)
@@ -206,14 +215,17 @@ class Cluster:
 
 
 def _chain(error: BaseException | None) -> Iterator[BaseException]:
-    """The error and those that led to it: the client wraps urllib3's, and that wraps others."""
+    """Yield the error and the chain of errors that caused it."""
     while error is not None:
         yield error
         error = error.__cause__ or error.__context__
 
 
 def _address(url: str, schemes: Collection[str]) -> SplitResult | None:
-    """None if it is not valid. No error may quote it: it may hold a password."""
+    """Parse a URL with one of these schemes, or return None if it is invalid.
+
+    Error messages must not quote the URL, because it may contain a password.
+    """
     try:
         address = urlsplit(url)
         valid = address.port != 0 and address.hostname and address.scheme in schemes
@@ -227,7 +239,7 @@ def _port(address: SplitResult) -> int:
 
 
 def _without_user(address: SplitResult) -> str:
-    """Scheme, host and port, without the user and password between them."""
+    """Format a URL as scheme, host and port, without its user and password."""
     return f"{address.scheme}://{address.netloc.rpartition('@')[2]}"
 
 
@@ -251,7 +263,7 @@ def _cause(error: Exception) -> str:
 
 
 def _proxy(target: Target, server: SplitResult) -> SplitResult | None:
-    """The proxy that leads to the server, if any. Raises KschedxError."""
+    """Return the proxy to use for the server, if any. Raises KschedxError if it is invalid."""
     url = target.server.proxy_url or proxy_for(server, os.environ)
     proxy = _address(url, PORTS)
     if url and proxy is None:
@@ -268,7 +280,7 @@ def _invalid_proxy(target: Target) -> KschedxError:
 
 
 def _client(target: Target, login: Login, proxy: SplitResult | None) -> RESTClientObject:
-    """The connections to the server. Raises KschedxError."""
+    """Create the HTTP client for the server. Raises KschedxError."""
     context = _tls(target, login)
     import urllib3
     from kubernetes.client import Configuration
@@ -299,7 +311,7 @@ def _client(target: Target, login: Login, proxy: SplitResult | None) -> RESTClie
 
 
 def _tls(target: Target, login: Login) -> ssl.SSLContext:
-    """Whom to trust and which certificate to show. Raises KschedxError."""
+    """Create the TLS context with the trusted CAs and client certificate. Raises KschedxError."""
     try:
         context = _trusting(target.server)
     except (OSError, ValueError):

@@ -1,4 +1,4 @@
-"""The credentials of a user: a token, the content of a file, a certificate, or what a plugin prints.
+"""A user's credentials, from a token, a token file, a certificate or an exec plugin.
 
 Upstream: client-go transport/token_source.go (v0.35.4).
 Differences: an expired oidc token is not renewed, because the new one would have to be written into
@@ -22,15 +22,15 @@ from kschedx.snapshot.live.kubeconfig import Plugin, Server, Target, User
 from kschedx.snapshot.live.plugin import PluginError, run_plugin
 
 _TOKEN_FILE_SECONDS: Final = 50.0
-"""A file is read again after this time: kubelet replaces the tokens of service accounts."""
+"""Seconds after which a token file is read again, because the kubelet rotates tokens."""
 _RENEW_OIDC: Final = "run any kubectl command, such as kubectl get pods: it renews the oidc token"
 
 
 class Credentials(Record):
-    """What a server is shown. Never print it."""
+    """The credentials that are sent to the API server. Never print them."""
 
     authorization: str = ""
-    """The value of the header; empty if there is none."""
+    """Value of the Authorization header; empty if there is none."""
     certificate: bytes = b""
     """A client certificate and its key as PEM; empty if there is none."""
     expires_at: float = math.inf
@@ -53,14 +53,17 @@ class Login:
         provider = self._user.auth_provider
         renewable = provider is not None and "refresh-token" in provider.config
         self.hint = _RENEW_OIDC if renewable else "log in again, as for kubectl"
-        """What to do if the server rejects the credentials."""
+        """Advice for the user if the server rejects the credentials."""
 
     def forget(self) -> None:
-        """The server has rejected them: they are read again for the next request."""
+        """Discard the cached credentials, so that the next request reads them again."""
         self._current = None
 
     def credentials(self) -> Credentials:
-        """Raises KschedxError if there are none."""
+        """Return the credentials, refreshed if they have expired.
+
+        Raises KschedxError on failure.
+        """
         with self._lock:
             current = self._current
             if current is None or time.time() >= current.expires_at:
@@ -68,7 +71,7 @@ class Login:
             return current
 
     def certificate(self) -> bytes:
-        """A client certificate and its key as PEM; empty if there is none. Raises KschedxError."""
+        """Return the client certificate and its key as PEM, or b"". Raises KschedxError."""
         user = self._user
         if not (user.client_certificate or user.client_certificate_data):
             return self.credentials().certificate
@@ -84,7 +87,7 @@ class Login:
             _refuse(self._shown, "the client certificate or its key cannot be read")
 
     def headers(self) -> list[tuple[str, str]]:
-        """What a request has to say about the user; a name can appear more than once."""
+        """Return the authorization and impersonation headers. A name can appear more than once."""
         user = self._impersonation
         headers = [
             ("Authorization", self.credentials().authorization),
@@ -101,7 +104,7 @@ class Login:
 
 
 def _source(user: User, server: Server, shown: str) -> Callable[[], Credentials]:
-    """How to get credentials; a plugin runs only if there is nothing else."""
+    """Return a function that gets the user's credentials, by a plugin only as a last resort."""
     if user.token_file:
         return _TokenFile(user.token_file, user.token, shown).read
     if user.token:
@@ -126,7 +129,7 @@ def _source(user: User, server: Server, shown: str) -> Callable[[], Credentials]
 
 
 class _TokenFile:
-    """A token in a file; the last one stays valid if the file cannot be read again."""
+    """A bearer token in a file. If the file becomes unreadable, the last token is used."""
 
     def __init__(self, path: str, token: str, shown: str) -> None:
         self._path = path

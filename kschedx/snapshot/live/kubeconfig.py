@@ -1,4 +1,4 @@
-"""Kubeconfigs, merged and resolved as kubectl does. They hold credentials: no error quotes them.
+"""Kubeconfigs, merged and resolved as kubectl does. Errors never quote their credentials.
 
 Upstream: client-go tools/clientcmd/loader.go and client_config.go (v0.35.4).
 Differences: without a current context there is no cluster, not localhost:8080.
@@ -34,11 +34,11 @@ _REPLACES: Final[dict[str, dict[str, Any]]] = {
     "client_key": {"client_key_data": ""},
     "token": {"token_file": ""},
 }
-"""An option -> the other fields of the kubeconfig that it resets."""
+"""For each command-line option, the other kubeconfig fields that it resets."""
 
 
 class EnvironmentVariable(Struct, frozen=True):
-    """A variable that a credentials plugin gets."""
+    """An environment variable for a credentials plugin."""
 
     name: str = ""
     value: str = ""
@@ -57,14 +57,14 @@ class Plugin(Struct, frozen=True):
 
 
 class AuthProvider(Struct, frozen=True):
-    """The old kind of plugin, of which kubectl has kept only oidc."""
+    """A legacy auth-provider plugin in a kubeconfig. kubectl still supports only oidc."""
 
     name: str = ""
     config: dict[str, str] = {}
 
 
 class User(Struct, frozen=True, rename="kebab"):
-    """The credentials of a user. Never print it."""
+    """The `user` entry of a kubeconfig. It holds credentials, so never print it."""
 
     client_certificate: str = ""
     client_certificate_data: str = ""
@@ -86,14 +86,14 @@ class User(Struct, frozen=True, rename="kebab"):
 
 
 class Extension(Struct, frozen=True):
-    """Settings of a cluster for another program."""
+    """An extension in a kubeconfig's cluster entry, with settings for another program."""
 
     name: str = ""
     extension: Any = None
 
 
 class Server(Struct, frozen=True, rename="kebab"):
-    """The `cluster` field: where the API server is, and whom to trust."""
+    """The `cluster` entry of a kubeconfig, with the API server's address and TLS settings."""
 
     server: str = ""
     certificate_authority: str = ""
@@ -106,7 +106,7 @@ class Server(Struct, frozen=True, rename="kebab"):
 
     @property
     def url(self) -> str:
-        """The address with its scheme, which a kubeconfig may leave out."""
+        """The server's URL, with the scheme added if the kubeconfig omits it."""
         address = self.server.rstrip("/")
         if "://" in address:
             return address
@@ -114,7 +114,7 @@ class Server(Struct, frozen=True, rename="kebab"):
         return f"{'https' if trust or self.insecure_skip_tls_verify else 'http'}://{address}"
 
     def __repr__(self) -> str:
-        """Its addresses may hold a password."""
+        """Hide all fields, because the URLs may contain a password."""
         return "Server(...)"
 
 
@@ -147,18 +147,18 @@ class _File(Struct, frozen=True, rename="kebab"):
 
 
 class Target(Record):
-    """What a context names."""
+    """A resolved kubeconfig context: its server, user and namespace."""
 
     context: str
     namespace: str
     server: Server
     user: User
     shown: str
-    """The cluster in messages, such as "context prod"."""
+    """Name of the cluster in messages, such as "context prod"."""
 
 
 class Overrides(Record):
-    """What options such as --server and --token put in place of the kubeconfig's values."""
+    """Values from options such as --server and --token, which override the kubeconfig."""
 
     cluster: str = ""
     user_name: str = ""
@@ -166,7 +166,7 @@ class Overrides(Record):
     user: User = User()
 
     def applied_to(self, target: Target) -> Target:
-        """The target with each field that is set here, and without those that would outrank it."""
+        """Return the target with these overrides set, and conflicting fields cleared."""
         server, user = _set_fields(self.server), _set_fields(self.user)
         for fields in (server, user):
             for name in fields.keys() & _REPLACES:
@@ -192,7 +192,7 @@ T = TypeVar("T", bound=_Named)
 
 
 class Kubeconfig:
-    """One or more files; the first one that has a name or a current context wins."""
+    """Merged kubeconfig files. The first file that defines a name or a current context wins."""
 
     def __init__(self, paths: Sequence[Path]) -> None:
         files = [_read(path) for path in paths]
@@ -208,7 +208,7 @@ class Kubeconfig:
         return sorted(self._contexts)
 
     def target(self, context: str | None, overrides: Overrides = _NO_OVERRIDES) -> Target:
-        """What this context names, or the current one. Raises KschedxError if it names nothing."""
+        """Resolve this context, or the current one. Raises KschedxError if it cannot be used."""
         name = context or self.current
         found = self._context(name, needed=not (overrides.cluster or overrides.server.server))
         cluster, user = overrides.cluster or found.cluster, overrides.user_name or found.user
@@ -251,9 +251,10 @@ class Kubeconfig:
 
 
 def find_kubeconfig(named: str | None) -> Kubeconfig | None:
-    """The file that the user named, or else those of $KUBECONFIG, or else ~/.kube/config.
+    """Load the named kubeconfig, or else those in $KUBECONFIG, or else ~/.kube/config.
 
-    None if there is none. Raises KschedxError if the named one is missing or one is not valid.
+    Returns None if there is none. Raises KschedxError if the named file is missing or a file is not
+    valid.
     """
     if named:
         if not Path(named).expanduser().exists():
@@ -273,7 +274,10 @@ def _first(items: Iterable[T]) -> Mapping[str, T]:
 
 
 def _read(path: Path) -> _File:
-    """Raises KschedxError; the texts of parsers are left out because they may quote a password."""
+    """Read one kubeconfig file.
+
+    Raises KschedxError without the parser's message, which may quote a password.
+    """
     try:
         text = in_utf_8(path.read_bytes(), str(path)).decode()
         parts = [part.value for part in documents(text, str(path))]
@@ -297,7 +301,7 @@ def _invalid(path: Path, problem: str) -> KschedxError:
 
 
 def _resolved(file: _File, folder: Path) -> _File:
-    """The same file; paths in it are relative to its folder."""
+    """Return the kubeconfig with its relative paths resolved against `folder`."""
 
     def paths(item: Any, *fields: str) -> Any:
         named = {field: getattr(item, field) for field in fields}

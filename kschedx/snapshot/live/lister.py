@@ -1,4 +1,4 @@
-"""Complete lists of one kind from an API server, page by page.
+"""Listing of all objects of one kind from an API server, page by page.
 
 Upstream: client-go tools/pager/pager.go and rest/with_retry.go (v0.35.4). A list that expires
 half-way starts again, the last time without pages; 429 and 5xx are retried after the delay that
@@ -36,17 +36,17 @@ from kschedx.snapshot.live.client import Answer, Cluster, NoAnswerError
 from kschedx.snapshot.snapshot import Original
 
 ESSENTIAL: Final[tuple[type[Object], ...]] = (Pod, Node)
-"""Without these kinds there is no replay."""
+"""Kinds without which scheduling cannot be evaluated at all."""
 PAGE_ITEMS: Final = 500
 MAX_PAGE_BYTES: Final = 2**30
 MAX_OBJECTS: Final = 1_000_000
-"""Of one kind; Kubernetes supports 150,000 pods."""
+"""Maximum number of objects of one kind. Kubernetes supports 150,000 pods."""
 MAX_TRIES: Final = 8
-"""Requests for one page before the server counts as unavailable."""
+"""Maximum number of attempts to get one page before the server counts as unavailable."""
 MAX_FIRST_TRIES: Final = 3
-"""The same before the first answer: the server may not exist at all."""
+"""Maximum number of attempts while the server has never responded, as it may not exist."""
 MAX_CUSTOM_TRIES: Final = 3
-"""The same for custom kinds: their conversion webhook may be broken for good."""
+"""Maximum number of attempts for custom kinds, whose conversion webhook may stay broken."""
 MAX_TIMEOUTS: Final = 3
 MAX_DELAY_SECONDS: Final = 60.0
 
@@ -64,7 +64,7 @@ _VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "storage.k8s.io": ("v1", "v1beta1"),
     "resource.k8s.io": ("v1", "v1beta2", "v1beta1", "v1alpha3"),
 }
-"""The versions of an API group, newest first; other groups only have one."""
+"""Versions to try for each API group, newest first. Other groups have only one version."""
 
 FORBIDDEN: Final = "forbidden"
 _NOT_SERVED: Final = "not served"
@@ -79,25 +79,25 @@ Names = Sequence[tuple[str, str]]
 
 
 class Transport(Protocol):
-    """One API server."""
+    """A connection that sends GET requests to one API server."""
 
     shown: str
-    """The cluster in messages, without secrets."""
+    """Name of the cluster in messages. It contains no secrets."""
 
     def get(self, path: str) -> Answer:
-        """One GET request. Raises NoAnswerError if another try may succeed, else KschedxError."""
+        """Send one GET request. Raises NoAnswerError if a retry may succeed, else KschedxError."""
 
 
 class Listed(Record):
-    """All objects of one kind."""
+    """The result of listing one kind: its objects, or the reason why they were not read."""
 
     kind: Kind
     objects: Mapping[str, Object] | None
-    """None if they could not be read."""
+    """The objects by key, or None if they could not be read."""
     reason: str = ""
-    """Why they could not be read, such as "forbidden" or "not served"."""
+    """Reason why the objects could not be read, such as "forbidden" or "not served"."""
     namespace: str = ""
-    """The objects are those of this namespace; empty for all."""
+    """Namespace that was listed; empty for all namespaces."""
 
 
 class _ListMeta(msgspec.Struct, frozen=True, rename="camel"):
@@ -131,19 +131,20 @@ class _Status(msgspec.Struct):
 
 
 class _UnreadableError(Exception):
-    """The list is forbidden or not served."""
+    """Error for a list that is forbidden or not served."""
 
 
 class _ExpiredError(Exception):
-    """The server no longer knows the state at which the list began, or broke off in a long answer."""
+    """Signal to restart a list, because it has expired or a long response was cut off."""
 
 
 def read_names(
     cluster: Cluster, kind: Kind, seconds: float, *, pending: bool = False, namespace: str = ""
 ) -> Names:
-    """The names of all objects of a kind, without the objects themselves.
+    """List the namespaces and names of all objects of a kind, fetching only their metadata.
 
-    `seconds`: limit for each request. `pending`: only Pending pods. Empty if the server refuses.
+    `seconds` is the timeout of each request, and `pending` selects only Pending pods. The result is
+    empty if the server refuses.
     """
     query: dict[str, Any] = {"limit": PAGE_ITEMS}
     if pending:
@@ -175,10 +176,10 @@ class Lister:
         self._progress = progress
         self._reached = False
         self.originals: dict[tuple[type[Object], str], Original] = {}
-        """See Snapshot.originals."""
+        """The listed workloads with all their fields, for `Snapshot.originals`."""
 
     def version(self) -> tuple[str | None, str]:
-        """The server's Kubernetes version and its time."""
+        """Return the server's Kubernetes version and its current time."""
 
         def decode(answer: Answer) -> tuple[str | None, str]:
             info = msgspec.json.decode(answer.body, type=_VersionInfo)
@@ -195,7 +196,7 @@ class Lister:
             return None, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
     def read(self, kind: Kind, name: str = "", *, namespace: str = "") -> Listed:
-        """All objects of a kind, or those with this name or in this namespace.
+        """List all objects of a kind, or only those with this name or in this namespace.
 
         Raises KschedxError if the server cannot be used.
         """
@@ -219,7 +220,10 @@ class Lister:
         return Listed(kind, None, reason)
 
     def _without_list(self, kind: Kind, reason: str) -> Listed:
-        """A custom kind may not exist here: a server forbids lists of unknown kinds as well."""
+        """Return the result for a custom kind whose list failed: empty if it is not installed.
+
+        API discovery decides this, because a server also answers "forbidden" for unknown kinds.
+        """
         try:
             group = self._get(
                 f"/apis/{kind.groups[0]}", lambda got: msgspec.json.decode(got.body, type=_Group)
@@ -281,7 +285,7 @@ class Lister:
     def _whole(
         self, answer: Answer, kind: Kind, *, old: bool
     ) -> tuple[_ListMeta, Mapping[str, Object]]:
-        """As `_page`, for a list of any length: it is decoded while it arrives."""
+        """Decode a list response of any length, streaming it while it arrives."""
         if len(answer.body) < PART_BYTES:
             return self._page(answer, kind, old=old)
         objects: dict[str, Object] = {}
@@ -305,9 +309,10 @@ class Lister:
     def _decoded(
         self, body: bytes, kind: Kind, *, old: bool
     ) -> tuple[_ListMeta, Mapping[str, Object]]:
-        """The objects of one page by key. Raises DecodeError if it is not JSON.
+        """Decode one page into its metadata and its objects by key.
 
-        `old`: they may have the shape of an old version.
+        `old` means that the objects may need conversion from an old API version. Raises DecodeError
+        if the page is not JSON.
         """
         try:
             page = None if old else _decoder(kind.type)(body)
@@ -327,7 +332,7 @@ class Lister:
         return page.metadata, dict(zip(keys, page.items, strict=True))
 
     def _get(self, path: str, decode: Callable[[Answer], T], tries: int = MAX_TRIES) -> T:
-        """One decoded answer, after as many tries as it takes.
+        """Send a GET request and decode the response, making up to `tries` attempts.
 
         Raises _UnreadableError, _ExpiredError, or KschedxError if the server cannot be used.
         """
@@ -366,7 +371,7 @@ class Lister:
 
 
 def _in_one_piece(answer: Answer, shown: str) -> bytes:
-    """The whole body. Raises NoAnswerError, or KschedxError if it could fill the memory."""
+    """Read the whole response body. Raises NoAnswerError, or KschedxError if it is too large."""
     blocks, size = [answer.body], len(answer.body)
     for block in answer.more:
         size += len(block)
@@ -399,7 +404,7 @@ def _refused(shown: str, path: str, answer: Answer) -> KschedxError:
 
 
 def _delay(headers: Mapping[str, str], attempt: int) -> float:
-    """Seconds until the next try: what the server names, otherwise twice as long each time."""
+    """Return the seconds to wait before a retry, from Retry-After or by exponential backoff."""
     stated = next((v for k, v in headers.items() if k.lower() == "retry-after"), "").strip()
     if stated.isdecimal():
         return min(float(stated), MAX_DELAY_SECONDS)

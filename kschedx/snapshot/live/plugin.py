@@ -29,15 +29,15 @@ from kschedx.snapshot.live.plugin_errors import plain_words
 
 PLUGIN_SECONDS: Final = 60.0
 LOGIN_SECONDS: Final = 300.0
-"""The limit at a terminal, where the plugin may wait for the user to log in."""
+"""Timeout for a plugin at a terminal, where it may wait for the user to log in."""
 _MAX_OUTPUT: Final = 2**20
 _ERRORS_SECONDS: Final = 1.0
-"""What the plugin has started, such as a browser, may keep its standard error open."""
+"""Seconds to wait for a failed plugin's standard error, which a child process may keep open."""
 _EXTENSION: Final = "client.authentication.k8s.io/exec"
 
 
 class PluginError(Exception):
-    """Why a plugin gave no credentials, in words that follow its name."""
+    """Error for a failed credentials plugin. The message is a phrase that follows its name."""
 
     def __init__(self, problem: str, hint: str = "") -> None:
         super().__init__(problem)
@@ -45,7 +45,7 @@ class PluginError(Exception):
 
 
 class Status(Struct, frozen=True):
-    """What a plugin prints. Never print it."""
+    """The credentials that an exec plugin returns. Never print them."""
 
     token: str | None = None
     client_certificate_data: str | None = None
@@ -60,7 +60,7 @@ class _ExecCredential(Struct, frozen=True):
 
 
 def run_plugin(plugin: Plugin, server: Server) -> Status:
-    """A token, a certificate with its key, or both. Raises PluginError."""
+    """Run a credentials plugin and return its token or certificate. Raises PluginError."""
     try:
         answer = _decoded(_output(plugin, _request(plugin, server)))
     except (OSError, ValueError) as error:  # ValueError: an argument with a null character
@@ -76,7 +76,7 @@ def run_plugin(plugin: Plugin, server: Server) -> Status:
 
 
 def _decoded(output: bytes) -> _ExecCredential:
-    """JSON or YAML; an empty answer for anything else."""
+    """Parse a plugin's output as JSON or YAML. Return an empty ExecCredential on failure."""
     problems = (msgspec.MsgspecError, ValueError, RecursionError, KschedxError, StopIteration)
     with suppress(*problems):
         return msgspec.json.decode(output, type=_ExecCredential)
@@ -86,7 +86,7 @@ def _decoded(output: bytes) -> _ExecCredential:
 
 
 def _request(plugin: Plugin, server: Server) -> str:
-    """The value of $KUBERNETES_EXEC_INFO."""
+    """Return the value of $KUBERNETES_EXEC_INFO for the plugin."""
     spec: dict[str, object] = {"interactive": _interactive(plugin)}
     if plugin.provide_cluster_info:
         cluster: dict[str, Any] = msgspec.to_builtins(server)
@@ -102,12 +102,15 @@ def _request(plugin: Plugin, server: Server) -> str:
 
 
 def _interactive(plugin: Plugin) -> bool:
-    """Whether it may read standard input, which otherwise may hold manifests."""
+    """Return whether the plugin may read standard input.
+
+    Never for a pipe, which may carry manifests.
+    """
     return plugin.interactive_mode != "Never" and os.isatty(0)
 
 
 def _has_terminal() -> bool:
-    """A plugin can ask at the terminal even if standard input is a pipe."""
+    """Return whether there is a terminal to prompt on, even if standard input is a pipe."""
     try:
         os.close(os.open("CONIN$" if sys.platform == "win32" else "/dev/tty", os.O_RDONLY))
     except OSError:
@@ -116,7 +119,7 @@ def _has_terminal() -> bool:
 
 
 def _output(plugin: Plugin, request: str) -> bytes:
-    """What the plugin prints. Raises PluginError, or OSError if it cannot be started."""
+    """Run the plugin and return its output. Raises PluginError, or OSError if it cannot start."""
     may_ask = _interactive(plugin) or _has_terminal()
     seconds = LOGIN_SECONDS if may_ask else PLUGIN_SECONDS
     variables = {variable.name: variable.value for variable in plugin.env}
@@ -158,7 +161,10 @@ def _end(process: subprocess.Popen[bytes], *, with_children: bool) -> None:
 
 
 class _Pipe(threading.Thread):
-    """Reads the start or the end of a pipe. On Windows, only a thread can wait for one with a time limit."""
+    """A thread that reads a pipe and keeps the start or the end of its data.
+
+    On Windows, only a thread can wait for a pipe with a timeout.
+    """
 
     def __init__(self, stream: IO[bytes] | None, *, keep_end: bool = False) -> None:
         super().__init__(daemon=True)

@@ -1,6 +1,7 @@
-"""What a credentials plugin says when it fails, without what may be a secret.
+"""Removal of possible secrets from the error output of a credentials plugin.
 
-A log or an agent keeps this text. No pattern finds every secret, so only ordinary words stay.
+The text may end up in a log or with an AI agent. No pattern can find every secret, so only ordinary
+words are kept.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ _BEFORE_A_SECRET: Final = re.compile(
     r"|\S*(?:password|passphrase|secret|pin)(?:[\"']?[:=]| is| was)?)",
     re.IGNORECASE,
 )
-"""Matches the two words before one that may be a secret."""
+"""Pattern for the one or two words that typically come before a secret, such as "--token"."""
 _ABOUT_A_SECRET: Final = frozenset(
     [
         "and",
@@ -52,7 +53,7 @@ _ABOUT_A_SECRET: Final = frozenset(
 
 
 def plain_words(errors: bytes, plugin: Plugin) -> str:
-    """The last lines of its errors as one line; empty if nothing of them can be shown."""
+    """Return the end of a plugin's error output as one line, with possible secrets hidden."""
     text = errors.decode(errors="replace")
     for secret in sorted(_known_secrets(plugin), key=len, reverse=True):
         text = text.replace(secret, "\0")
@@ -69,13 +70,13 @@ def plain_words(errors: bytes, plugin: Plugin) -> str:
 
 
 def _follows_a_name(word: str, before: list[str]) -> bool:
-    """Whether it stands where a secret would, as in "--password X" or "the secret is X"."""
+    """Return whether the word follows a phrase like "--password", and so may be a secret."""
     is_named = _BEFORE_A_SECRET.fullmatch(" ".join(before)) is not None
     return is_named and word.strip(_PUNCTUATION).lower() not in _ABOUT_A_SECRET
 
 
 def _known_secrets(plugin: Plugin) -> set[str]:
-    """The values of its variables and options whose names sound secret."""
+    """Return the values of environment variables and plugin options with secret-like names."""
     named = [
         *os.environ.items(),
         *((variable.name, variable.value) for variable in plugin.env),

@@ -1,4 +1,4 @@
-"""Which proxy leads to an API server, chosen as Go programs such as kubectl choose it.
+"""Choice of the proxy for an API server, by the rules of Go programs such as kubectl.
 
 Upstream: golang.org/x/net/http/httpproxy/proxy.go. Python's own rules differ: they prefer lower
 case, read ALL_PROXY, and know neither "*.domain" nor default ports.
@@ -19,7 +19,7 @@ _HOST_AND_PORT: Final = re.compile(r"\[([^\[\]]*)\]:([^:]*)|([^:\[\]]*):([^:]*)"
 
 
 def proxy_for(server: SplitResult, environment: Mapping[str, str]) -> str:
-    """The address of the proxy that these variables name for the server; empty for none."""
+    """Return the proxy URL that the environment variables set for the server, or ""."""
 
     def variable(name: str) -> str:
         return environment.get(name.upper()) or environment.get(name, "")
@@ -36,7 +36,7 @@ def proxy_for(server: SplitResult, environment: Mapping[str, str]) -> str:
 
 
 def _excludes(entry: str, host: str, port: str) -> bool:
-    """Whether one entry of NO_PROXY names the server."""
+    """Return whether one entry of NO_PROXY names the server."""
     address = _ip(host)
     if entry == "*":
         return True

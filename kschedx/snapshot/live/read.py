@@ -1,4 +1,4 @@
-"""A live cluster -> Snapshot: several kinds at the same time, as far as the rights allow."""
+"""Reading of a live cluster into a Snapshot, several kinds in parallel, as far as RBAC allows."""
 
 from __future__ import annotations
 
@@ -34,11 +34,11 @@ def read_cluster(
     namespaces: Sequence[str] = (),
     progress: OnProgress | None = None,
 ) -> Snapshot:
-    """Every object that affects scheduling, as the server stores it: without defaults.
+    """Read every object that affects scheduling, without applying kschedx's defaults.
 
-    Kinds that cannot be read are `unread`. If the rights allow no replay, what is forbidden is read
-    in `namespaces`. Raises KschedxError if the server cannot be used or
-    an essential kind cannot be read.
+    Kinds that cannot be read are listed in `Snapshot.unread`. If listing all pods or nodes is
+    forbidden, the forbidden kinds are read in `namespaces` instead. Raises KschedxError if the
+    server cannot be used or an essential kind cannot be read.
     """
     lister = Lister(cluster, progress=progress)
     version, taken_at = lister.version()
@@ -65,7 +65,7 @@ def _read_all(lister: Lister, wanted: Iterable[kinds.Kind], namespace: str = "")
 
 
 def _config_maps(listed: _ByType) -> Iterator[str]:
-    """The names of those that a cluster with these objects may have."""
+    """Yield the names of the ConfigMaps to read: Volcano's settings and the autoscaler's status."""
     if listed[Queue].objects:
         yield CONFIG_MAP
     if listed[Node].objects:
@@ -73,7 +73,7 @@ def _config_maps(listed: _ByType) -> Iterator[str]:
 
 
 def _read_in(namespaces: Sequence[str], lister: Lister, whole: _ByType) -> Iterator[Listed]:
-    """The forbidden kinds in each of these namespaces that allows them, and pods."""
+    """List the forbidden kinds in each of these namespaces whose pods can be read."""
     forbidden = [one.kind for one in whole.values() if one.reason == FORBIDDEN]
     for namespace in namespaces:
         found = _read_all(lister, (kind for kind in forbidden if kind.namespaced), namespace)
@@ -82,7 +82,7 @@ def _read_in(namespaces: Sequence[str], lister: Lister, whole: _ByType) -> Itera
 
 
 def _refusal(shown: str, listed: Listed, tried: Sequence[str]) -> KschedxError:
-    """`tried`: the namespaces in which it was asked for, too."""
+    """Return the error for a list that was denied cluster-wide and in the namespaces `tried`."""
     plural, reason = listed.kind.plural, listed.reason
     if tried:
         return KschedxError(
@@ -98,7 +98,7 @@ def _refusal(shown: str, listed: Listed, tried: Sequence[str]) -> KschedxError:
 
 
 def _filled(snapshot: Snapshot, listed: Sequence[Listed]) -> Snapshot:
-    """With the objects of these lists, and a note for each reason why others were not read."""
+    """Return the snapshot with the listed objects, and notes on kinds that were not read."""
     objects: dict[type[Object], Mapping[str, Object]] = {}
     missing: dict[str, set[str]] = {}
     for one in sorted(listed, key=lambda one: kinds.ALL.index(one.kind)):
@@ -118,7 +118,7 @@ def _filled(snapshot: Snapshot, listed: Sequence[Listed]) -> Snapshot:
 
 
 def _of_namespaces(snapshot: Snapshot, partly: Sequence[Listed]) -> Snapshot:
-    """The snapshot of somebody who may read some kinds in single namespaces only."""
+    """Mark the snapshot as partial, for a user who may read some kinds in some namespaces only."""
     known = snapshot.read_in or {}
     asked = {one.namespace for one in partly}
     read_in = {

@@ -1,1 +1,1 @@
-"""Redaction: pseudonyms for names, with the same scheduling results."""
+"""Redaction, which replaces names with pseudonyms without changing scheduling results."""

@@ -1,7 +1,7 @@
-"""Pseudonyms for texts. Each text has one, whatever it names, and they sort like the originals.
+"""Pseudonyms for strings. Equal strings get the same pseudonym, and sort order is kept.
 
-So equal texts stay equal, such as the name of a node and its hostname label, and ties are broken
-as before. Integers become integers in the same order, because selectors compare them (Gt, Lt).
+So a node's name still equals its hostname label, and ties are broken as before. Integers become
+other integers in the same order, because selectors compare them (Gt, Lt).
 """
 
 from __future__ import annotations
@@ -16,44 +16,48 @@ from kschedx.api.numbers import parse_integer
 from kschedx.snapshot.redact import public_words
 
 VALUE: Final = "value"
-"""The role of label values."""
+"""The role, and so the pseudonym prefix, of label values."""
 
 _GCE_ZONE: Final = re.compile(r"([a-z]+-[a-z]+\d+)-([a-z])")
-"""The scheduler derives the region of a GCE volume from the name of its zone."""
+"""Pattern that splits a GCE zone name. The scheduler derives a volume's region from it."""
 _NUMBERS_FROM: Final = 1_000_000
 _MAX_VALUE: Final = 63
 
 
 class Names(Protocol):
-    """Called with each text of an object; returns the new text."""
+    """A visitor that gets each string of an object and returns its replacement."""
 
     def keeps(self, text: str) -> bool:
-        """Whether this text stays wherever it occurs."""
+        """Return whether this string is never replaced, wherever it occurs."""
 
     def text(self, text: str, role: str) -> str:
-        """A name or a label value. The role only makes the pseudonym readable."""
+        """Return the replacement for a name or label value. `role` only makes it readable."""
 
     def key(self, key: str) -> str:
-        """The key of a label or a taint."""
+        """Return the replacement for the key of a label or a taint."""
 
     def word(self, word: str) -> str:
-        """The name of an attribute, as an expression can use it."""
+        """Return the replacement for a device attribute's name, as a valid CEL identifier."""
 
     def image(self, image: str) -> str:
-        """A container image."""
+        """Return the replacement for the name of a container image."""
 
 
 class Collector:
-    """Collects all texts and changes none of them."""
+    """A visitor that collects all strings of an object and changes none of them."""
 
     def __init__(self, roles: Iterable[str], kept: Collection[str] = ()) -> None:
-        """`roles`: the most specific first. `kept`: texts that stay besides public words."""
+        """Start with no strings.
+
+        `roles` are ordered from most to least specific. `kept` are strings to keep in addition to
+        the public words.
+        """
         self.kept = public_words.TEXTS | frozenset(kept)
         self._ranks = {role: rank for rank, role in enumerate(roles)}
         self.texts: dict[str, str] = {}
-        """Text -> its most specific role."""
+        """The most specific role of each collected string, such as "node" or "name"."""
         self.values: set[str] = set()
-        """The texts that are label values."""
+        """The collected strings that are used as label values."""
         self.keys: set[str] = set()
         self.words: set[str] = set()
         self.images: set[str] = set()
@@ -91,10 +95,14 @@ class Collector:
 
 
 class Pseudonyms:
-    """Gives every collected text its pseudonym."""
+    """A visitor that replaces each collected string with its pseudonym."""
 
     def __init__(self, collected: Collector, composed: Mapping[str, tuple[str, ...]]) -> None:
-        """`composed`: texts that consist of others joined by dashes; ordinals stay."""
+        """Assign a pseudonym to every collected string.
+
+        `composed` has the parts of names that are joined by dashes, such as db-0. Each part is
+        replaced separately, and ordinals are kept.
+        """
         self._collected = collected
         taken = {*collected.texts, *collected.keys, *collected.words, *collected.images}
         self._texts = _numbers(collected.texts)
@@ -147,7 +155,7 @@ class Pseudonyms:
         return self._collected.keeps(text)
 
     def text(self, text: str, role: str) -> str:
-        """The pseudonym. Raises KeyError for a text that was not collected."""
+        """Return the pseudonym of a string. Raises KeyError if it was not collected."""
         return text if text in self._collected.kept else self._texts[text]
 
     def key(self, key: str) -> str:
@@ -160,7 +168,7 @@ class Pseudonyms:
         return self._images[image]
 
     def all(self) -> Iterator[str]:
-        """Every pseudonym that was given, and every text that is kept."""
+        """Yield every assigned pseudonym and every string that is kept unchanged."""
         yield from self._collected.kept
         yield from self._texts.values()
         yield from self._keys.values()
@@ -169,7 +177,7 @@ class Pseudonyms:
 
 
 def _numbered(role: str, texts: Iterable[str], taken: set[str]) -> dict[str, str]:
-    """ "role-001" and so on, in the order of the texts; none of them is in `taken`."""
+    """Map the sorted strings to "role-001", "role-002" and so on, avoiding names in `taken`."""
     ordered = sorted(texts)
     width = len(str(len(ordered)))
     mark = ""
@@ -181,7 +189,10 @@ def _numbered(role: str, texts: Iterable[str], taken: set[str]) -> dict[str, str
 
 
 def _numbers(texts: Iterable[str]) -> dict[str, str]:
-    """Integers for integers, in the same order; "07" and "7" stay two texts for one number."""
+    """Map integer strings to other integers in the same order.
+
+    Spellings of one number, such as "07" and "7", get different spellings of one new number.
+    """
     by_value: dict[int, list[str]] = {}
     for text in texts:
         value = parse_integer(text)
@@ -200,7 +211,7 @@ def _numbers(texts: Iterable[str]) -> dict[str, str]:
 
 
 def _as_invalid(value: str, pseudonym: str) -> str:
-    """An invalid label value gets a pseudonym that is invalid for the same reason."""
+    """Make the pseudonym invalid in the same way as the label value, if that is invalid."""
     complaint = value_complaint(value)
     if not complaint or parse_integer(value) is not None:
         return pseudonym
@@ -210,7 +221,7 @@ def _as_invalid(value: str, pseudonym: str) -> str:
 
 
 def split_image(image: str) -> tuple[str, str, str]:
-    """(repository, ":tag" or "", "@digest" or "")."""
+    """Split an image name into (repository, ":tag" or "", "@digest" or "")."""
     rest, at, digest = image.partition("@")
     repository, colon, tag = rest.rpartition(":")
     if not colon or "/" in tag:  # a port, not a tag

@@ -1,4 +1,4 @@
-"""Public words: the texts that a redacted snapshot keeps, since they say nothing about a cluster."""
+"""Public words: the strings that redaction keeps, because they reveal nothing about a cluster."""
 
 from __future__ import annotations
 
@@ -111,7 +111,10 @@ KEY_DOMAINS: Final = frozenset(
         "topology.kubernetes.io",
     }
 )
-"""Domains of such keys. The scheduler treats all taints of node.kubernetes.io alike."""
+"""Domains that are kept in label and taint keys.
+
+The scheduler treats all taints in node.kubernetes.io alike.
+"""
 
 DRIVERS: Final = frozenset(
     {
@@ -172,7 +175,7 @@ RESOURCES: Final = frozenset(
         ),
     }
 )
-"""Resources of nodes and quotas, without prefixes such as "requests."."""
+"""Well-known resource names of nodes and quotas, without prefixes such as "requests."."""
 
 KINDS: Final = frozenset({"CronJob", "VolumeSnapshot", *(k.name for k in kinds.ALL)})
 GROUPS: Final = frozenset(
@@ -186,7 +189,7 @@ _COMPARING_FUNCTIONS: Final = """
     isQuantity isSemver major minor orValue patch quantity semver sign sub
 """
 COMPARING_FUNCTIONS: Final = frozenset(_COMPARING_FUNCTIONS.split())
-"""Functions of device selectors that do not look into texts."""
+"""CEL functions in device selectors that do not inspect the content of strings."""
 _DEVICE_WORDS: Final = """
     allowMultipleAllocations architecture attributes brand capacity cel cores cudaComputeCapability
     cudaDriverVersion device driver driverVersion false healthy in index invalid memory model
@@ -194,7 +197,7 @@ _DEVICE_WORDS: Final = """
     type uuid
 """
 DEVICE_WORDS: Final = COMPARING_FUNCTIONS | frozenset(_DEVICE_WORDS.split())
-"""Other words of device selectors, and what drivers commonly call attributes and capacities."""
+"""CEL keywords and functions of device selectors, and common attribute and capacity names."""
 
 _WORDS: Final = """
     * AMINotFound AMIsReady Aborted Aborting All Always AlwaysAllow Available BestEffort Block Bound
@@ -236,21 +239,21 @@ WORDS: Final = (
 VOLUME_PATHS: Final = frozenset(
     {"UNSPECIFIED", "aws:", "disks", "projects", "regions", "subscriptions", "zones"}
 )
-"""Parts of volume IDs."""
+"""Fixed path segments of cloud volume IDs."""
 
 TEXTS: Final = NAMES | DRIVERS | KINDS | GROUPS | ADDRESSES | WORDS | VOLUME_PATHS
-"""What stays wherever it occurs, so that equal texts stay equal."""
+"""Strings that redaction keeps in every field, so that equal strings stay equal."""
 
 TIME: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII)
 VERSION: Final = re.compile(r"v?\d{1,9}\.\d{1,9}(\.\d{1,9})?", re.ASCII)
 API_VERSION: Final = re.compile(r"v\d{1,3}((alpha|beta)\d{1,3})?", re.ASCII)
 DURATION: Final = re.compile(r"(\d+(\.\d+)?(ns|us|ms|s|m|h))+", re.ASCII)
 NUMBER: Final = re.compile(r"[+-]?\d+%?", re.ASCII)
-"""A whole number or a percentage."""
+"""Pattern for a whole number or a percentage."""
 
 
 def is_public(text: str) -> bool:
-    """Whether this text may be in a redacted file: a public word, a number, a time or a version."""
+    """Return whether the string is safe to keep: a public word, number, time or version."""
     return (
         text in TEXTS
         or text in DEVICE_WORDS

@@ -1,4 +1,4 @@
-"""Redaction: a snapshot with pseudonyms for all texts but public words, and with the same relations."""
+"""Redaction of a snapshot, which replaces all strings except public words with pseudonyms."""
 
 from __future__ import annotations
 
@@ -46,16 +46,16 @@ _NATIVE: Final = "kubernetes.io/"
 _HUGEPAGES: Final = "hugepages-"
 _PREFIXES: Final = ("requests.", "limits.", "count/", _HUGEPAGES, "attachable-volumes-")
 _INVALID: Final = "!/"
-"""Makes the name of a resource invalid."""
+"""Marker that keeps the pseudonym of an invalid resource name invalid."""
 _KUBERNETES: Final = ".k8s.io"
 _OTHER_DOMAIN: Final = ".example"
 _JOINTS: Final = (_STORAGE_QUOTA, _DEVICE_CLASS, *_PREFIXES, _INVALID, "__", "/", ",")
 _BETWEEN: Final = re.compile("|".join(map(re.escape, _JOINTS)) + "|-$")
-"""What joins pseudonyms."""
+"""Pattern for the separators between the pseudonyms in a compound string."""
 
 
 def _resource(names: Names, text: str) -> str:
-    """A resource that is not public, still of the same sort: the scheduler counts only some."""
+    """Redact a resource name, keeping its category, which decides if the scheduler counts it."""
     if text in public_words.RESOURCES or names.keeps(text):
         return text
     before, storage, after = text.partition(_STORAGE_QUOTA)
@@ -74,18 +74,21 @@ def _resource(names: Names, text: str) -> str:
 
 
 def _generated_name(names: Names, text: str) -> str:
-    """The part before the dash is usually the name of the owner."""
+    """Redact a generateName, keeping its trailing dash. The rest is usually the owner's name."""
     start, dash = (text[:-1], "-") if text.endswith("-") else (text, "")
     return names.text(start, "name") + dash
 
 
 def _value(names: Names, text: str) -> str:
-    """A volume in several zones has them joined with "__"."""
+    """Redact a label value. Zones that are joined with "__" are redacted one by one."""
     return "__".join(names.text(part, VALUE) for part in text.split("__"))
 
 
 def _group(names: Names, text: str) -> str:
-    """With a domain if it had one: such a group may use the names of built-in kinds."""
+    """Redact an API group, with its version if it has one.
+
+    A group with a domain keeps one, because that tells its kinds from built-in kinds.
+    """
     group, slash, version = text.partition("/")
     if public_words.API_VERSION.fullmatch(group):
         return group
@@ -112,14 +115,14 @@ def _number(names: Names, number: str | int) -> str | int:
 
 
 def _literal(names: Names, text: str) -> str:
-    """A text in an expression: a quantity, a version, a name or the value of an attribute."""
+    """Redact a string literal in a CEL expression. Quantities and versions are kept."""
     if (is_quantity(text) and not text.isdecimal()) or public_words.VERSION.fullmatch(text):
         return text
     return names.text(text, Text.STRING.value)
 
 
 def _attribute(names: Names, text: str) -> str:
-    """The domain is often the name of a driver."""
+    """Redact a device attribute's name. Its domain, often a driver name, is redacted separately."""
     domain, slash, name = text.rpartition("/")
     return names.text(domain, "domain") + slash + names.word(name)
 
@@ -173,7 +176,7 @@ _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
     Text.VALUE: _value,
     Text.VERSION: _version,
 }
-"""How a text is redacted. The others are names of some sort."""
+"""The redaction function for each category of string. Other categories are treated as names."""
 
 
 def _changed(names: Names, text: Text, value: Any) -> Any:
@@ -191,7 +194,7 @@ class Redaction:
     """A redacted snapshot and the pseudonyms in it."""
 
     def __init__(self, snapshot: Snapshot, kept: Collection[str] = ()) -> None:
-        """`kept`: texts that stay, such as labels that a scheduler configuration contains."""
+        """Redact the snapshot, except strings in `kept`, such as a scheduler config's labels."""
         plain = selectors.answered(_with_group_labels(trimmed(snapshot)))
         roles = {kind.type: _role(kind) for kind in kinds.ALL}
         collected = Collector((*roles.values(), "container", "name", "region", VALUE), kept)
@@ -221,28 +224,34 @@ class Redaction:
             taken_at=plain.taken_at,
             redacted=True,
         )
-        """With the objects in their original order."""
+        """The redacted snapshot, with the objects in their original order."""
 
     def with_messages(self, messages: Mapping[str, str]) -> Snapshot:
-        """The snapshot with these messages of the scheduler, by the key of the pod."""
+        """Return the redacted snapshot with these PodScheduled messages set, by pod key."""
         pods = self.snapshot.all(Pod)
         return self.snapshot.with_objects(
             _with_message(pods[key], message) for key, message in messages.items()
         )
 
     def name(self, name: str) -> str:
-        """The pseudonym of a name. Raises KeyError for a name that is not in the snapshot."""
+        """Return the pseudonym of a name.
+
+        Raises KeyError for a name that is not in the snapshot.
+        """
         return self._names.text(name, "name")
 
     def key(self, key: str) -> str:
-        """The redacted key of a pod. Raises KeyError for a pod that is not in the snapshot."""
+        """Return the redacted key of a pod.
+
+        Raises KeyError for a pod that is not in the snapshot.
+        """
         return self._pods[key]
 
     def checked(self, parts: Iterable[bytes], messages: Collection[str]) -> Iterator[bytes]:
-        """The parts of the file, each as soon as it is clear that it has no text of the original.
+        """Yield each chunk of the output file after checking that it leaks no original string.
 
-        `messages`: those of the scheduler. Raises KschedxError for any text besides these that is
-        neither a pseudonym nor public.
+        Raises KschedxError for any string that is not a pseudonym, a public word or one of the
+        scheduler's `messages`.
         """
         known = {msgspec.json.encode(text)[1:-1] for text in chain(self._names.all(), messages)}
         known |= _words_of_the_format()
@@ -268,14 +277,14 @@ class Redaction:
 
 @cache
 def _words_of_the_format() -> frozenset[bytes]:
-    """What a snapshot file contains besides values."""
+    """Return the field names and annotation keys that a snapshot file can contain."""
     fields = {field.encode_name for fields in fields_of_types().values() for field in fields}
     about = {VERSION, TAKEN_AT, COMPLETE, UNREAD, REDACTED, "apiVersion", "items", "kind", "List"}
     return frozenset(word.encode() for word in fields | about | ANNOTATIONS.keys())
 
 
 def _pieces(text: str) -> Iterator[str]:
-    """The parts of a text that are not public."""
+    """Split a string at its separators, and yield the parts that are not public words."""
     if "device." in text:
         yield from filterfalse(public_words.is_public, selectors.names_and_texts(text))
         return
@@ -299,7 +308,7 @@ def _with_message(pod: Pod, message: str) -> Pod:
 
 
 def _composed_names(snapshot: Snapshot) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """Names that controllers build from others, with their parts: db-0, data-db-0, job-worker-0."""
+    """Yield the names that controllers build from others, such as data-db-0, with their parts."""
     for pod in snapshot.all(Pod).values():
         owner = pod.metadata.controller
         parts: tuple[str, ...] = (pod.name,)
@@ -328,7 +337,7 @@ def _composed_names(snapshot: Snapshot) -> Iterator[tuple[str, tuple[str, ...]]]
 
 
 def _with_group_labels(snapshot: Snapshot) -> Snapshot:
-    """Labels for what the names of nodes say about node groups: pseudonyms will say nothing."""
+    """Label the nodes with their node groups, which their redacted names will not reveal."""
     nodes = dict(snapshot.all(Node))
     for item in snapshot.all(ConfigMap).values():
         status = read_status(item.data)

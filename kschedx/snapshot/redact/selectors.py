@@ -1,8 +1,8 @@
-"""Device selectors without names: the same answers for the devices with their pseudonyms.
+"""Redaction of CEL device selectors, so that they still match the same devices.
 
-Names and texts in an expression get their pseudonyms. That is enough while texts are only compared
-as a whole. An expression that looks into them, such as with startsWith, is asked about every
-device first; then an attribute with the answer takes its place.
+Identifiers and string literals get their pseudonyms. That is enough if strings are only compared as
+a whole. An expression that inspects strings, such as with startsWith, is first evaluated for every
+device, and then replaced by an attribute that holds the result.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ from kschedx.snapshot.redact import public_words
 from kschedx.snapshot.snapshot import Snapshot
 
 INVALID: Final = "invalid"
-"""Takes the place of an expression that no scheduler can compile."""
+"""Replacement for a CEL expression that does not compile."""
 ANSWERS: Final = "selector.kschedx.io"
-"""The domain of the attributes with answers."""
+"""Domain of the device attributes that hold the precomputed results of selectors."""
 _TOKEN: Final = re.compile(
     r"""(?P<text>'[^'\\\n]*'|"[^"\\\n]*")|(?P<name>[A-Za-z_][A-Za-z_0-9]*)(?![A-Za-z_0-9'"])"""
     r"""|(?P<other>[0-9][0-9A-Za-z_.]*|[^A-Za-z_'"\\`+])"""
@@ -42,7 +42,7 @@ _CALL: Final = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
 
 
 def redacted(expression: str, name: Callable[[str], str], text: Callable[[str], str]) -> str:
-    """The expression with these changes of its names and of its texts."""
+    """Rewrite a CEL expression's identifiers with `name` and its string literals with `text`."""
     if expression == INVALID:
         return expression
 
@@ -55,7 +55,7 @@ def redacted(expression: str, name: Callable[[str], str], text: Callable[[str], 
 
 
 def names_and_texts(expression: str) -> Iterator[str]:
-    """The names and texts of an expression."""
+    """Yield the identifiers and string literals of a CEL expression."""
     for token in _TOKEN.finditer(expression):
         if token["text"]:
             yield token["text"][1:-1]
@@ -64,7 +64,7 @@ def names_and_texts(expression: str) -> Iterator[str]:
 
 
 def answered(snapshot: Snapshot) -> Snapshot:
-    """The snapshot with attributes in place of all selectors that look into texts."""
+    """Replace each device selector that inspects strings with a precomputed device attribute."""
     minor = parse_release(snapshot.version or f"1.{DEFAULT}").minor
     asked: dict[str, Selector] = {}
 
@@ -92,7 +92,7 @@ def answered(snapshot: Snapshot) -> Snapshot:
 
 
 def _only_compares(expression: str) -> bool:
-    """Whether equal texts are all that matters."""
+    """Return whether the expression only compares whole strings, without inspecting them."""
     rest = _TOKEN.sub("", expression)
     return not rest and public_words.COMPARING_FUNCTIONS.issuperset(_CALL.findall(expression))
 
@@ -108,7 +108,7 @@ def _with_answers(item: ResourceSlice, asked: Mapping[str, Selector]) -> Resourc
 def _answers(
     item: ResourceSlice, device: Device, asked: Mapping[str, Selector]
 ) -> Iterator[tuple[str, DeviceAttribute]]:
-    """None for a selector that fails: then the attribute that takes its place is missing."""
+    """Yield each selector's result for the device as an attribute, skipping those that fail."""
     seen = selectable(item.spec.driver, device)
     for attribute, selector in asked.items():
         with suppress(CelError):

@@ -1,1 +1,1 @@
-"""Nodes drained and replaced: do they get empty, and what becomes of the pods?"""
+"""Simulation of node drains and upgrades, and of their effect on pods."""

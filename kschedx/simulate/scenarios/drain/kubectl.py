@@ -1,4 +1,4 @@
-"""kubectl drain: which pods it refuses to touch, and how it evicts the others.
+"""Simulation of kubectl drain, which skips or refuses some pods and evicts the others.
 
 Upstream: kubectl pkg/cmd/drain/drain.go RunDrain, pkg/drain/filters.go, pkg/drain/drain.go evictPods,
 waitForDelete (v0.35.4).
@@ -32,7 +32,7 @@ from kschedx.simulate.world import World
 
 RETRY_SECONDS: Final = 5
 _POLL_SECONDS: Final = 1
-"""How often it looks whether an evicted pod is gone."""
+"""Interval at which kubectl checks whether an evicted pod is gone."""
 
 
 class DrainOptions(Record):
@@ -43,14 +43,14 @@ class DrainOptions(Record):
     force: bool = False
     disable_eviction: bool = False
     grace_period_seconds: int | None = None
-    """None: each pod's own."""
+    """The value of --grace-period; None to use each pod's own grace period."""
     timeout_seconds: int = 0
-    """For each node; 0: for ever."""
+    """The value of --timeout, which applies to each node; 0 waits forever."""
     pod_selector: Selector = EVERYTHING
 
 
 class Why(enum.Enum):
-    """What keeps a pod on its node."""
+    """The reason why a drain cannot remove a pod from its node."""
 
     NO_CONTROLLER = "no-controller"
     LOCAL_DATA = "local-data"
@@ -62,11 +62,11 @@ class Why(enum.Enum):
 
 
 REFUSED_BY_KUBECTL: Final = frozenset({Why.NO_CONTROLLER, Why.LOCAL_DATA, Why.DAEMON_SET})
-"""One such pod keeps all pods of its node from being evicted."""
+"""Reasons for which kubectl refuses to drain a node, and so evicts none of its pods."""
 
 
 class Blocked(Record):
-    """A pod that did not leave."""
+    """A pod that a drain could not remove, and the reason."""
 
     pod: LivePod
     why: Why
@@ -74,16 +74,16 @@ class Blocked(Record):
 
 
 class DrainedNode(Record):
-    """How the drain of one node went."""
+    """The result of draining one node."""
 
     node: str
     began: Seconds
     ended: Seconds
     evicted: int
-    """Pods that left."""
+    """Number of pods that left the node."""
     blocked: tuple[Blocked, ...] = ()
     for_ever: bool = False
-    """Without a timeout kubectl would try for ever."""
+    """Whether kubectl would retry forever, because the drain is stuck and has no timeout."""
 
     @property
     def drained(self) -> bool:
@@ -91,7 +91,7 @@ class DrainedNode(Record):
 
     @property
     def ending(self) -> str:
-        """drained, refused (by kubectl), waits (for ever), or not-drained (in time)."""
+        """The outcome: drained, refused (by kubectl), waits (forever) or not-drained (timeout)."""
         if self.drained:
             return "drained"
         if any(each.why in REFUSED_BY_KUBECTL for each in self.blocked):
@@ -100,7 +100,7 @@ class DrainedNode(Record):
 
 
 def stays(world: World, live: LivePod, options: DrainOptions) -> bool:
-    """Whether kubectl leaves the pod alone, and drains the node all the same."""
+    """Whether kubectl skips the pod, which then does not block the drain of its node."""
     if not options.pod_selector.matches(live.pod.labels) or MIRROR in live.pod.metadata.annotations:
         return True
     return options.ignore_daemonsets and _of_daemon_set(world, live)
@@ -119,7 +119,7 @@ def _of_daemon_set(world: World, live: LivePod) -> bool:
 
 
 def refusal(world: World, live: LivePod, options: DrainOptions) -> Why | None:
-    """Why kubectl refuses to evict the pod, and with it every other pod of its node."""
+    """Return why kubectl refuses to drain the node because of this pod; None if it does not."""
     if live.terminal or stays(world, live, options):
         return None
     if _daemon_set_of(live) is not None:
@@ -135,20 +135,20 @@ def refusal(world: World, live: LivePod, options: DrainOptions) -> Why | None:
 
 @dataclass
 class _Leaving:
-    """A pod that is to leave."""
+    """The progress of one pod's eviction during a drain."""
 
     live: LivePod
     evicted_at: Seconds | None = None
     gone_at: Seconds | None = None
-    """When kubectl has seen that it is gone."""
+    """The time at which kubectl notices that the pod is gone."""
     refused: Eviction | None = None
-    """The last answer, if it was no."""
+    """The last response of the eviction API, if it was a refusal."""
     refused_at: Seconds = 0
     failed: Why | None = None
 
 
 class _NodeDrain:
-    """One node being drained."""
+    """The drain of one node, which evicts its pods and waits until they are gone."""
 
     def __init__(self, world: World, api: EvictionApi, node: str, options: DrainOptions) -> None:
         self._world = world
@@ -172,7 +172,7 @@ class _NodeDrain:
             world.event_queue.add(self._deadline, CLIENT, lambda: None)
 
     def _evict(self, each: _Leaving) -> None:
-        """Ask once, and again later if the answer is "not now"."""
+        """Request the pod's eviction, and plan a retry if it is refused for now."""
         world, now = self._world, self._world.now
         if each.failed is not None:
             return
@@ -206,7 +206,7 @@ class _NodeDrain:
                 world.event_queue.add(now + late + RETRY_SECONDS, CLIENT, lambda: self._evict(each))
 
     def _look(self, each: _Leaving) -> None:
-        """Look after an evicted pod: kubectl notices a little later that it is gone."""
+        """Check whether an evicted pod is gone, which kubectl notices at its next poll."""
         world = self._world
         if each.evicted_at is None or each.gone_at is not None or each.failed is not None:
             return
@@ -223,24 +223,24 @@ class _NodeDrain:
         return gone or each.failed is not None
 
     def _hopeless(self, each: _Leaving) -> bool:
-        """Nothing will change for this pod if nothing else happens in the cluster."""
+        """Whether the pod's eviction stays stuck unless something else changes in the cluster."""
         if each.evicted_at is not None:
             return each.gone_at is None
         return each.refused is not None and each.refused_at > self._world.last_change
 
     def advance(self) -> bool:
-        """Look after its pods; whether the drain has ended."""
+        """Check on the evicted pods, and return whether the drain has ended."""
         for each in self._leaving.values():
             self._look(each)
         return all(map(self._over, self._leaving.values()))
 
     @property
     def hopeless(self) -> bool:
-        """It waits for something that will not happen."""
+        """Whether every unfinished eviction is stuck unless something else changes."""
         return all(self._over(each) or self._hopeless(each) for each in self._leaving.values())
 
     def give_up(self) -> None:
-        """The same answers until the timeout, or for ever."""
+        """Mark all unfinished evictions as failed, and advance the clock to the timeout, if any."""
         self.for_ever = self._deadline is None
         if self._deadline is not None:
             self._world.now = max(self._world.now, self._deadline)
@@ -275,7 +275,7 @@ def _why(each: _Leaving) -> Why:
 
 
 class Kubectl:
-    """One call of kubectl drain: all its nodes are cordoned, then drained one after the other."""
+    """One call of kubectl drain, which cordons all its nodes and then drains them one by one."""
 
     def __init__(
         self, world: World, api: EvictionApi, names: Sequence[str], options: DrainOptions
@@ -295,7 +295,7 @@ class Kubectl:
         return _NodeDrain(self._world, self._api, self._left.pop(0), self._options)
 
     def advance(self) -> bool:
-        """Begin with the next node if one is done; whether the call has ended."""
+        """Move on to the next node if the current one is done, and return whether all are done."""
         while self._current is not None and self._current.advance():
             self.results.append(self._current.result())
             self._current = None if self._current.for_ever else self._next()

@@ -1,4 +1,4 @@
-"""Maintenance: nodes drained, and replaced if they are upgraded, simulated to the end."""
+"""Maintenance: the simulation of draining nodes and, in an upgrade, of replacing them."""
 
 from __future__ import annotations
 
@@ -29,39 +29,39 @@ from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot
 
 AWAY_SECONDS: Final = 120
-"""How long a node is away while it is upgraded or replaced."""
+"""Time for which a node is unavailable while it is upgraded or replaced."""
 
 
 class ComesBack(enum.Enum):
-    """What takes the place of a drained node."""
+    """The kind of node that takes the place of a drained node."""
 
     UNCORDONED = "uncordoned"
-    """The same node, with its name and its disks."""
+    """The drained node itself is uncordoned, and keeps its name and disks."""
     SAME_NAME = "same-name"
-    """A new, empty machine of the same name."""
+    """A new, empty node with the name of the drained node."""
     NEW_NAME = "new-name"
-    """A new, empty machine with a name of its own."""
+    """A new, empty node with a new name."""
 
 
 class Replacement(Record):
-    """How an upgrade replaces nodes."""
+    """The strategy with which an upgrade replaces nodes."""
 
     surge: int = 0
-    """So many new nodes come before the first old one goes."""
+    """Number of new nodes that are added before the first old node is drained."""
     at_once: int = 1
-    """So many nodes are drained at the same time."""
+    """Number of nodes that are drained at the same time."""
     cordon_first: bool = False
-    """Every old node is cordoned before the first one is drained."""
+    """Whether all old nodes are cordoned before the first one is drained."""
     comes_back: ComesBack = ComesBack.UNCORDONED
     by_force: bool = False
-    """A node that does not get empty in time is replaced all the same."""
+    """Whether a node is replaced even if its drain does not finish in time."""
     allocatable: tuple[tuple[str, int], ...] = ()
-    """How much more or less an upgraded node offers, by resource."""
+    """The change in an upgraded node's allocatable amount, by resource."""
     by_zone: bool = False
-    """Every zone gets a new node before any gets a second one."""
+    """Whether every zone gets one new node before any zone gets a second."""
 
     def upgraded(self, node: Node) -> Node:
-        """The node with what its new version leaves for pods."""
+        """Return the node with the allocatable resources that it has after the upgrade."""
         for resource, more in self.allocatable:
             had = amount(resource, node.status.allocatable.get(resource, "0"))
             node = node.with_allocatable(resource, exact(resource, max(had + more, 0)))
@@ -69,18 +69,20 @@ class Replacement(Record):
 
 
 class Maintenance(Record):
-    """Nodes to drain, in this order, and the conditions."""
+    """A planned drain or upgrade: the nodes in the order of draining, and the options."""
 
     control_plane: ControlPlane
     snapshot: Snapshot
     nodes: tuple[str, ...]
     options: DrainOptions = field(default_factory=DrainOptions)
     replacement: Replacement | None = None
-    """None: one kubectl drain of all these nodes, and nothing more."""
+    """The strategy for replacing the nodes; None for a single kubectl drain of all of them."""
     timing: Timing = field(default_factory=Timing)
     first: tuple[Workload, ...] = ()
-    """Workloads that are changed before the first drain; for a plain drain the nodes are cordoned
-    by then."""
+    """Workloads that are changed before the first drain.
+
+    In a drain without an upgrade, the nodes are cordoned before this change.
+    """
 
     def simulate(
         self, choices: Choices | None = None, on_progress: OnProgress = lambda *_: None
@@ -101,41 +103,41 @@ class Maintenance(Record):
 
 
 class NodeStep(Record):
-    """What was done to a node."""
+    """One action on a node during a maintenance, such as cordoning it."""
 
     at: Seconds
     what: str
-    """cordoned, removed, added, uncordoned, or how its drain ended."""
+    """The action: cordoned, removed, added, uncordoned, or a value of `DrainedNode.ending`."""
     node: str
     events: int
-    """How many events of pods came before."""
+    """Number of pod events that happened before this step."""
 
 
 class SimulatedMaintenance(Record):
-    """How it ends in one order of events."""
+    """The final state of a drain or upgrade that was simulated in one order of events."""
 
     maintenance: Maintenance
     choices: Choices
     world: World
-    """Must not change any more."""
+    """The final state of the cluster, which must not be changed any more."""
     drained: tuple[DrainedNode, ...]
-    """In the order in which they ended."""
+    """The result of each node's drain, in the order in which the drains ended."""
     steps: tuple[NodeStep, ...]
     broken: frozenset[tuple[Owner, str]]
-    """Controllers and revisions whose pods run without being Ready; new ones are not Ready either."""
+    """The (controller, revision) pairs whose pods run but are not Ready, and never will be."""
     settled: bool
-    """False if events would repeat without end."""
+    """Whether the simulation came to an end; False if events would repeat forever."""
 
     @property
     def stopped_at(self) -> str:
-        """The first node that was not drained, if that ended it."""
+        """The name of the node whose failed drain ended the maintenance; empty if none did."""
         replacement = self.maintenance.replacement
         if replacement is not None and replacement.by_force:
             return ""
         return next((each.node for each in self.drained if not each.drained), "")
 
     def is_new(self, live: LivePod) -> bool:
-        """Whether a pod was created meanwhile."""
+        """Whether the pod was created during the simulation."""
         first = self.world.initial.store.pods.get(live.key)
         return first is None or first.uid != live.uid
 
@@ -146,7 +148,7 @@ class SimulatedMaintenance(Record):
 
 
 class _Run:
-    """One simulated maintenance."""
+    """The mutable state and the steps of one simulated drain or upgrade."""
 
     def __init__(self, maintenance: Maintenance, choices: Choices, on_progress: OnProgress) -> None:
         self._plan = maintenance
@@ -162,7 +164,10 @@ class _Run:
         self.broken = self._broken()
 
     def _broken(self) -> frozenset[tuple[Owner, str]]:
-        """Revisions whose pods run without being Ready: their successors will not be either."""
+        """Return the revisions with running pods of which none is Ready.
+
+        Their replacement pods are assumed not to become Ready either.
+        """
         ready: dict[tuple[Owner, str], bool] = {}
         for live in self.world.store.pods.values():
             if live.owner is not None and live.active and live.pod.status.phase == "Running":
@@ -171,7 +176,7 @@ class _Run:
         return frozenset(revision for revision, any_ready in ready.items() if not any_ready)
 
     def play(self) -> None:
-        """Drain, replace, next."""
+        """Drain the nodes, replace them in an upgrade, and run until the cluster is idle."""
         self.world.never_ready = lambda live: (live.owner, live.revision) in self.broken
         names = set(self._plan.nodes)
         for live in self.world.store.pods.values():
@@ -239,7 +244,7 @@ class _Run:
             self._add_fresh()
 
     def _remove_fresh(self) -> None:
-        """The old nodes are back: those that stood in for them go."""
+        """Drain and remove the temporary surge nodes after the old nodes have returned."""
         names = [f"new-{number + 1}" for number in range(self._fresh)]
         self._drain([(name,) for name in names])
         for name in names:
@@ -249,7 +254,7 @@ class _Run:
 
     @cached_property
     def _models(self) -> tuple[str, ...]:
-        """The old nodes, in the order in which new ones like them come."""
+        """Names of the old nodes, in the order in which they serve as templates for new nodes."""
         names, old = self._plan.nodes, self._plan.snapshot.all(Node)
         if self._plan.replacement is None or not self._plan.replacement.by_zone:
             return names
@@ -257,7 +262,7 @@ class _Run:
         return tuple(sorted(names, key=lambda name: name not in first))
 
     def _add_fresh(self) -> None:
-        """The next new node, like the old one whose turn it is; as many as there are old ones."""
+        """Add a new node modelled on the next old one, unless each old node already has one."""
         if self._fresh < len(self._plan.nodes):
             like = self._models[self._fresh]
             self._fresh += 1
@@ -270,7 +275,7 @@ class _Run:
         nodes.add(self.world, how.upgraded(twin(old, name)), old)
 
     def _drain(self, calls: Sequence[tuple[str, ...]]) -> bool:
-        """Drain with one kubectl for each of these groups; whether all nodes got empty."""
+        """Run one kubectl drain for each group of nodes, and return whether all were drained."""
         for name in (name for names in calls for name in names):
             if not self.world.cluster.nodes[name].node.spec.unschedulable:
                 self._note("cordoned", name)
@@ -295,15 +300,15 @@ class _Run:
         return all(result.drained for result in results)
 
     def _wait_for_machines(self) -> None:
-        """Let the time pass that it takes to upgrade or replace a machine."""
+        """Advance the clock by the time that it takes to upgrade or replace a node."""
         self._let_pass(AWAY_SECONDS)
 
     def _rest(self) -> None:
-        """A step follows the one before it almost at once."""
+        """Advance the clock by the short pause between two steps of an upgrade."""
         self._let_pass(1)
 
     def _let_pass(self, seconds: int) -> None:
-        """Recordings wait instead until nothing happens any more."""
+        """Advance the clock, or run until idle if `Timing.still_seconds` is set (in recordings)."""
         if self._plan.timing.still_seconds is not None:
             self.simulation.run()
             self.simulation.wait()

@@ -1,4 +1,4 @@
-"""A node is lost with all its pods, and controllers and scheduler react."""
+"""Simulation of the loss of a node with all its pods."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def lose(control_plane: ControlPlane, snapshot: Snapshot, node: str) -> World:
-    """The cluster once nothing changes any more."""
+    """Simulate the loss of a node, and return the final state of the cluster."""
     world = World(control_plane, snapshot, Timing())
     simulation = Simulation(world)
     simulation.start()

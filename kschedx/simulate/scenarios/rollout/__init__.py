@@ -1,1 +1,1 @@
-"""A workload's rollout: does it complete, and what helps if it does not."""
+"""Simulation of a workload's rollout, and fixes for a rollout that gets stuck."""

@@ -1,4 +1,4 @@
-"""Ways to say what changes of a workload, and the difference in words."""
+"""Functions that change a workload's image, requests or replicas, and describe the difference."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ ROLLABLE_KINDS: Final = listed([kind.__name__ for kind in ROLLED_OUT], "or")
 
 
 def rollables(snapshot: Snapshot, namespace: str | None = None) -> list[Rollable]:
-    """All workloads that can be rolled out, by kind."""
+    """Return all workloads that can be rolled out, ordered by kind."""
     items = (item for kind in ROLLED_OUT for item in snapshot.all(kind).values())
     return [item for item in items if namespace in (None, item.namespace)]
 
 
 def touched(item: Rollable) -> Rollable:
-    """As if the template changed and nothing else."""
+    """Return the workload with a template annotation that triggers a rollout and nothing else."""
     template = item.template
     notes = {**template.metadata.annotations, TOUCHED: "true"}
     return item.with_template(
@@ -37,7 +37,7 @@ def touched(item: Rollable) -> Rollable:
 
 
 def _with_container(item: Rollable, name: str, **changes: Any) -> Rollable:
-    """One container of the template changed; an empty name means the only one."""
+    """Return the workload with one container changed. An empty name selects the only container."""
     spec = item.template.spec
     known = [c.name for c in (*spec.containers, *spec.init_containers)]
     if not name and len(spec.containers) == 1:
@@ -61,14 +61,14 @@ def _with_container(item: Rollable, name: str, **changes: Any) -> Rollable:
 
 
 def with_image(item: Rollable, container: str, image: str) -> Rollable:
-    """Raises KschedxError for a container that the template lacks."""
+    """Return the workload with a new image. Raises KschedxError if the container does not exist."""
     return _with_container(item, container, image=image)
 
 
 def with_requests(item: Rollable, container: str, requests: Mapping[str, str]) -> Rollable:
-    """Some requests of a container changed; the others stay.
+    """Return the workload with these requests set on a container, keeping its other requests.
 
-    Raises KschedxError for a container that the template lacks.
+    Raises KschedxError if the container does not exist.
     """
     spec = item.template.spec
     for own in (*spec.containers, *spec.init_containers):
@@ -80,7 +80,7 @@ def with_requests(item: Rollable, container: str, requests: Mapping[str, str]) -
 
 
 def with_replicas(item: Rollable, replicas: int) -> Rollable:
-    """Return the workload with another size. Raises KschedxError for a kind without replicas."""
+    """Return the workload scaled to `replicas`. Raises KschedxError for a kind without replicas."""
     if not isinstance(item, Scalable):
         raise UsageError(
             "no-replicas",

@@ -1,4 +1,4 @@
-"""Describes a simulated rollout: how it ends and why, who took its room, and what happened when."""
+"""The report of a simulated rollout: its outcome, the cause, competing pods and the timeline."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def describe(rollout: SimulatedRollout) -> RolloutRun:
 
 
 def outcome_of(rollout: SimulatedRollout) -> RolloutOutcome:
-    """How this order of events ends."""
+    """Return the outcome of a rollout that was simulated in one order of events."""
     if rollout.world.not_checked or not rollout.settled or rollout.only_counted:
         return RolloutOutcome.NOT_CHECKED
     if rollout.complete:
@@ -63,19 +63,19 @@ def outcome_of(rollout: SimulatedRollout) -> RolloutOutcome:
 
 
 def amounts(requests: Amounts) -> str:
-    """Such as "3 cpu, 2Gi memory"; "no resources" for a pod that requests none."""
+    """Format requests, such as "3 cpu, 2Gi memory", or "no resources" if there are none."""
     names = [name for name in (CPU, MEMORY) if requests.get(name)]
     names += sorted(name for name in requests if name not in (CPU, MEMORY) and requests[name])
     return ", ".join(f"{show(name, requests[name])} {name}" for name in names) or "no resources"
 
 
 def short(key: str, namespace: str) -> str:
-    """A pod's name; with its namespace if that is another one."""
+    """Return a "namespace/name" key without its namespace if that is the given one."""
     return key.removeprefix(f"{namespace}/")
 
 
 def _duration(seconds: Seconds) -> str:
-    """Such as "30s", "4h" or "2d"."""
+    """Format a duration in its largest whole unit, such as "30s", "4h" or "2d"."""
     whole = int(seconds)
     for unit, size in (("d", 86400), ("h", 3600), ("m", 60)):
         if whole >= size:
@@ -133,7 +133,7 @@ class _Description:
     # Other pods
 
     def _thieves(self) -> Iterator[Thief]:
-        """Pods of others that were bound to a node from which the rollout had removed a pod."""
+        """Yield other workloads' pods that were bound to a node which the rollout had freed."""
         freed = set()
         for event in self.events:
             if event.code == "stopped" and self._is_own(event):
@@ -149,13 +149,13 @@ class _Description:
                 )
 
     def _waited(self, bound: Event) -> Seconds | None:
-        """How long a pod had waited for its node, at least; None if the snapshot does not show it."""
+        """Return the minimum time that a pod was pending before it was bound; None if unknown."""
         if bound.pod.created == 0 and not self.world.initial.calendar.known:
             return None
         return max(bound.at - bound.pod.created, 0)
 
     def _holders(self, live: LivePod) -> tuple[str, ...]:
-        """Thieves that still hold room that the pod could use."""
+        """Return the competing pods that still hold freed capacity which this pod could use."""
         holders = {
             thief.pod: thief.node
             for thief in self.thieves
@@ -176,7 +176,7 @@ class _Description:
         )
 
     def _displaced(self) -> tuple[str, ...]:
-        """Pods of other workloads that wait at the end: they were evicted, or changed as well."""
+        """Return other workloads' pods that end up pending after being preempted or updated."""
         victims = victims_of(self.events)
         evicted = {event.pod.owner for event in self.events if event.pod.key in victims}
         changed = set(map(Owner.of, self.rollout.rollout.first_changes))
@@ -218,11 +218,11 @@ class _Description:
         return "a pod is missing and is not created" if missing else "nothing happens any more"
 
     def _blocked(self) -> str:
-        """Why the workload's next pod or ReplicaSet cannot be created."""
+        """Return the quota error that blocks the workload's next pod or ReplicaSet, if any."""
         return next((refusal.message for refusal in self.rollout.refusals), "")
 
     def _waits(self) -> Iterator[Wait]:
-        """The wait cycle, one link after the other."""
+        """Yield the chain of dependencies that keeps the rollout stuck."""
         blocked = self._blocked()
         if blocked:
             new = "the next pod"
@@ -252,7 +252,7 @@ class _Description:
             yield Wait(("a rollback",), f"{first} too (OrderedReady)")
 
     def _deadline(self) -> str:
-        """What the Deployment reports if it makes no progress for too long."""
+        """Return a note about ProgressDeadlineExceeded; empty if the deadline is not missed."""
         missed = self.rollout.missed_deadline
         if missed is None:
             return ""
@@ -266,7 +266,7 @@ class _Description:
     # Timeline
 
     def _timeline(self) -> Iterator[TimelineEntry]:
-        """What happened to the workload's pods, and what others did to them."""
+        """Yield the events of the workload's pods, and those of other pods that affect them."""
         woken = {(e.at, e.pod.key): e.facts["pods"] for e in self.events if e.code == "woken"}
         stopped = {e.pod.uid: e.at for e in self.events if e.code == "stopped"}
         pending = set()
@@ -286,7 +286,10 @@ class _Description:
             yield TimelineEntry(event.at, code, key, event.node, message, detail, until)
 
     def _words(self, event: Event, woken: int) -> tuple[str, str]:
-        """(message, detail). `woken`: how many waiting pods the scheduler retries because of it."""
+        """Return the message and detail of an event.
+
+        `woken` is the number of pending pods that the scheduler retries because of the event.
+        """
         name, node, facts = self._name(event.pod.key), event.node, event.facts
         match event.code:
             case "deleted":
@@ -316,7 +319,7 @@ class _Description:
                 return _SENTENCES[code].format(name=name, node=node), str(facts.get("sentence", ""))
 
     def _about(self, bound: Event) -> str:
-        """Who takes the node."""
+        """Describe the requests, priority and waiting time of a pod that was just bound."""
         pod, waited = bound.pod, self._waited(bound)
         waiting = f", waiting for {_duration(waited)}" if waited else ""
         if waiting and pod.created < 0 and not self.world.initial.calendar.known:
@@ -325,5 +328,5 @@ class _Description:
 
 
 def victims_of(events: Iterable[Event]) -> tuple[str, ...]:
-    """The evicted pods, in that order."""
+    """Return the keys of the pods that these events preempt, in the order of eviction."""
     return tuple(dict.fromkeys(key for e in events for key in e.facts.get("victims", ())))

@@ -1,8 +1,8 @@
-"""New pods: whether a pod that is created during a rollout could stop it.
+"""The search for a pod that would block a rollout if it were created during that rollout.
 
-Any pod may be created at any time, so the search is bounded. One new pod at a time is created at the
-moment in which a pod of the rollout stops. It is one more pod of an existing workload, and no node
-has room for it before the rollout: all that it could get is the room that the rollout frees.
+Any pod may be created at any time, so the search is bounded. One new pod at a time is created at
+the moment when a pod of the rollout stops. It is one more pod of an existing workload and fits no
+node before the rollout, so it can only get the capacity that the rollout frees.
 """
 
 from __future__ import annotations
@@ -30,18 +30,21 @@ from kschedx.simulate.world import MOST_FREED
 from kschedx.snapshot.snapshot import Snapshot
 
 MOST_SIMULATED: Final = 4
-"""New pods that are simulated for one rollout."""
+"""Maximum number of new pods that are simulated for one rollout."""
 
 ExtraPods = Mapping[Owner, PodView]
-"""Workload -> one more pod of it, which has no room in the cluster."""
+"""One hypothetical extra pod for each workload whose next pod would fit no node."""
 _SAMPLE: Final = 32
-"""About this many nodes are tried first: in most clusters one of them has room."""
+"""Approximate number of nodes that are tried first. In most clusters the pod fits one of them."""
 _known: Final = WeakKeyDictionary[ClusterView, ExtraPods]()
-"""All rollouts that begin with one cluster have the same extra pods."""
+"""Cache of the extra pods by initial cluster, which all rollouts in that cluster share."""
 
 
 def extra_pods(control_plane: ControlPlane, snapshot: Snapshot) -> ExtraPods:
-    """Those of the highest priority first: preemption helps least against them."""
+    """Return one extra pod for each workload whose next pod would fit no node.
+
+    The highest priority comes first, because preemption helps least against such a pod.
+    """
     state = control_plane.initial_state(snapshot)
     if state.cluster not in _known:
         _known[state.cluster] = _extra_pods(control_plane, state)
@@ -63,7 +66,7 @@ def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
 
 
 def _workload_of(owner: Owner, state: InitialState) -> Owner:
-    """The Deployment rather than its ReplicaSet."""
+    """Return the owner's own controller, such as a ReplicaSet's Deployment, or else the owner."""
     item = state.store.workloads.get(owner)
     return (owner_of(item.metadata) if item is not None else None) or owner
 
@@ -81,7 +84,7 @@ def _waiting(pod: Pod) -> Pod:
 
 
 def _has_room(pod: PodView, control_plane: ControlPlane, cluster: ClusterView) -> bool:
-    """Whether it gets a node, or at least may."""
+    """Whether the pod gets a node or might get one. Also True if the scheduler does not try it."""
     if control_plane.scheduler.held(pod, cluster) is not None:
         return True
     rules = control_plane.scheduler.rules_if_tried(pod, cluster)
@@ -96,9 +99,9 @@ def _has_room(pod: PodView, control_plane: ControlPlane, cluster: ClusterView) -
 def search(
     simulated: SimulatedRollout, extra: ExtraPods
 ) -> tuple[ArrivalSearch, NewPod | None, SimulatedRollout]:
-    """Simulate the most harmful new pods until one stops the rollout.
+    """Simulate the rollout with one new pod at a time, most harmful first, until it gets stuck.
 
-    `simulated`: the rollout without new pods, which is returned if none stops it.
+    `simulated` is the rollout without new pods, and is returned if no new pod blocks it.
     """
     extra = {owner: pod for owner, pod in extra.items() if owner != simulated.owner}
     harmful, complete = _Harm(simulated).search(extra) if extra else ([], True)
@@ -117,7 +120,7 @@ def search(
 
 
 class _Harm:
-    """Finds the new pods that fit where the replacements of old pods go, or evict pods there."""
+    """Finds the new pods that fit on, or can preempt on, the nodes that replacement pods need."""
 
     def __init__(self, simulated: SimulatedRollout) -> None:
         self._world = world = simulated.world
@@ -132,9 +135,10 @@ class _Harm:
         self._looks = 0
 
     def search(self, extra: ExtraPods) -> tuple[list[tuple[Owner, str]], bool]:
-        """New pods as (workload, the pod that stops at that moment), and whether these are all.
+        """Return the harmful cases, and whether the list is complete.
 
-        Those that leave no room for the replacement of that pod come first.
+        A case is the workload of the new pod and the key of the pod that stops at that moment.
+        Cases that leave no capacity for the stopped pod's replacement come first.
         """
         blocking: list[tuple[Owner, str]] = []
         others: list[tuple[Owner, str]] = []
@@ -150,7 +154,10 @@ class _Harm:
         return [*blocking, *others], len(self._world.freed) < MOST_FREED
 
     def _blocks(self, pod: PodView, old: LivePod, cluster: ClusterView) -> bool | None:
-        """Whether it leaves no room for the replacement on some node; None: it fits nowhere."""
+        """Whether the new pod crowds out the replacement of `old` on some node.
+
+        Return None if the new pod fits none of the relevant nodes.
+        """
         rules = self._rules(pod, cluster)
         names = (old.node, *(name for name in self._moved_to if name != old.node))
         nodes = [cluster.nodes[name] for name in names if name in cluster.nodes]
@@ -166,19 +173,19 @@ class _Harm:
         return replacement is None or not all(replacement.fits(n, added=(pod,)) for n in fitting)
 
     def _replacement(self, old: LivePod, cluster: ClusterView) -> PodView:
-        """The pod of the same name, or any of the new ones if names change."""
+        """Return the replacement of `old`: the pod of the same name, or else any new pod."""
         named = [live for live in self._pods if live.key == old.key] or [*self._pods, old]
         return cluster.view(_waiting(named[0].pod))
 
     def _rules(self, pod: PodView, cluster: ClusterView) -> Rules | None:
-        """None if the scheduler would look at no node."""
+        """Return the pod's scheduling rules; None if the scheduler would evaluate no node."""
         if self._world.scheduler.looks_elsewhere(pod, cluster):
             self._looks += len(cluster.nodes)
         return self._world.scheduler.rules_if_tried(pod, cluster)
 
 
 def _lower(pod: PodView, node: NodeView) -> tuple[PodView, ...]:
-    """The pods that it may evict."""
+    """Return the pods on the node that this pod may preempt."""
     if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
         return ()
     return tuple(other for other in node.pods if other.priority < pod.priority)

@@ -1,4 +1,4 @@
-"""The rollout of a set with the strategy OnDelete, as its operator or its administrator does it."""
+"""The rollout of an OnDelete workload, whose pods an operator or administrator deletes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def waits_for_deletion(item: Object, before: Object | None) -> TypeGuard[Rollabl
 
 
 def change_and_delete(simulation: Simulation, items: Iterable[Workload]) -> None:
-    """Write the workloads, and delete the pods of those with the strategy OnDelete.
+    """Apply the workloads, and delete the old pods of those that have the strategy OnDelete.
 
     Pods that are not Ready are deleted at once, and the others one at a time.
     """

@@ -1,8 +1,8 @@
-"""Two proposed changes to the scheduler against deadlocks of StatefulSet rollouts.
+"""Two proposed scheduler changes against deadlocks of StatefulSet rollouts.
 
-`hold`: a pod that is deleted by an upgrade wakes no waiting pod, and pods of an upgrade are scheduled
-before all others. `reserve`: the place of a pod that is deleted by an upgrade stays reserved until
-its replacement has a node.
+With `hold`, a pod that is deleted by an upgrade triggers no retry of pending pods, and pods of an
+upgrade are scheduled before all others. With `reserve`, the capacity of a pod that is deleted by an
+upgrade stays reserved until its replacement has a node.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from kschedx.simulate.world import SchedulingPolicy, World
 
 
 def _is_upgraded(world: World, live: LivePod) -> bool:
-    """The pod is of an old revision."""
+    """Whether the pod belongs to an old revision of a StatefulSet."""
     revisions = stateful_set_revisions(world, live.owner)
     return revisions is not None and live.revision != revisions.update
 
 
 class Hold(SchedulingPolicy):
-    """The first proposal."""
+    """A policy that schedules upgraded pods first, and retries no pod when an old one leaves."""
 
     name: ClassVar[str] = "hold"
 
@@ -40,7 +40,7 @@ class Hold(SchedulingPolicy):
 
 
 class Reserve(SchedulingPolicy):
-    """The second proposal."""
+    """A policy that reserves an old pod's capacity until its replacement has a node."""
 
     name: ClassVar[str] = "reserve"
 

@@ -1,4 +1,4 @@
-"""What a simulated rollout shows, as plain values."""
+"""The result types of a simulated rollout."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from kschedx.cluster.clock import Seconds
 
 
 class RolloutOutcome(StrEnum):
-    """How a rollout ends, the worst outcome first."""
+    """The outcome of a rollout. The values are listed from worst to best."""
 
     DEADLOCK = "deadlock"
-    """It stops in every order of events."""
+    """The rollout gets stuck in every order of events."""
     AT_RISK = "at-risk"
-    """It stops in some orders of events, and not in others."""
+    """The rollout gets stuck in some orders of events, but not in others."""
     NOT_CHECKED = "not-checked"
-    """Something that decides it is missing from the snapshot, or not modelled."""
+    """The outcome depends on something that is missing from the snapshot or not modelled."""
     HELD = "held"
-    """It goes as far as the workload's strategy allows: a partition or a pause."""
+    """The rollout stops on purpose, for example at a partition or because it is paused."""
     COMPLETES = "completes"
 
     @property
@@ -30,41 +30,44 @@ class RolloutOutcome(StrEnum):
 
     @property
     def stops(self) -> bool:
-        """It does not get as far as the workload's strategy allows, or that is unknown."""
+        """Whether the rollout gets stuck, may get stuck, or could not be checked."""
         return self not in (RolloutOutcome.HELD, RolloutOutcome.COMPLETES)
 
 
 class TimelineEntry(Record):
-    """Something that happened during a rollout."""
+    """One event in the timeline of a rollout."""
 
     at_seconds: Seconds
     event: str
-    """deleted, stopped, created, arrived, bound, ready, not-ready, unschedulable, preempts,
-    refused, volume-in-use, quota, backoff, reserved, not-woken."""
+    """The type of the event.
+
+    One of deleted, stopped, created, arrived, bound, ready, not-ready, unschedulable, preempts,
+    refused, volume-in-use, quota, backoff, reserved, not-woken, node-added.
+    """
     pod: str
     node: str
     message: str
     detail: str = ""
     until: Hidden[Seconds | None] = None
-    """When a deleted pod has stopped; None: never, or it is not deleted."""
+    """The time at which a deleted pod stops; None for other events, or if it never stops."""
 
 
 class Thief(Record):
-    """A pod that took the room that the rollout had freed."""
+    """A pod of another workload that took capacity which the rollout had freed."""
 
     pod: str
     owner: str
-    """Its controller, if any."""
+    """The pod's controller; empty if it has none."""
     node: str
     priority: int
     takes: str
-    """What it needs, such as "3 cpu"."""
+    """The pod's resource requests, such as "3 cpu"."""
     waiting_seconds: Seconds | None = None
-    """How long it had been waiting; null if the snapshot does not show it."""
+    """Time that the pod had been pending; null if the snapshot does not show it."""
 
 
 class Wait(Record):
-    """Who waits for what, and which pods hold it."""
+    """A dependency in a stuck rollout: the waiting pods, what they need, and who holds it."""
 
     who: tuple[str, ...]
     waits_for: str
@@ -72,33 +75,36 @@ class Wait(Record):
 
     @published
     def message(self) -> str:
-        """Such as "db-2 waits for room held by report-x"."""
+        """The dependency as a sentence, such as "db-2 waits for room held by report-x"."""
         held = f" held by {listed(self.held_by)}" if self.held_by else ""
         verb = "waits" if len(self.who) == 1 else "wait"
         return f"{listed(self.who)} {verb} for {self.waits_for}{held}"
 
 
 class Undo(Record):
-    """What restoring the old template does once the rollout has stopped."""
+    """The result of restoring the old template after the rollout got stuck."""
 
     helps: bool
     message: str
 
 
 class RolloutRun(Record):
-    """How the rollout goes in one order of events."""
+    """The result of a rollout in one order of events."""
 
     outcome: RolloutOutcome
     wanted: int
     updated: int
-    """New pods that are available at the end."""
+    """Number of pods of the new revision that are available at the end."""
     old: int
     seconds: Seconds
-    """Until the last event of the workload's pods; if it does not complete, of all pods."""
+    """Time until the last event of the workload's pods.
+
+    If the rollout does not complete, the events of all pods count.
+    """
     stuck: tuple[str, ...] = ()
-    """Pods that are not Ready at the end."""
+    """The workload's pods that are not Ready at the end."""
     reason: str = ""
-    """Why it stops or is held."""
+    """The reason why the rollout is stuck or held."""
     thieves: tuple[Thief, ...] = ()
     waits: tuple[Wait, ...] = ()
     evicted: tuple[str, ...] = ()
@@ -107,30 +113,30 @@ class RolloutRun(Record):
     """Pods of other workloads that ran before and are Pending at the end."""
     timeline: tuple[TimelineEntry, ...] = ()
     remaining: Mapping[str, str] = field(default_factory=dict)
-    """Pods of the old revision that are left at the end -> the node of each."""
+    """The node of each pod of the old revision that is left at the end."""
     undo: Undo | None = None
     notes: tuple[str, ...] = ()
-    """What the workload reports meanwhile."""
+    """Further remarks, such as a missed progress deadline or why the autoscaler adds no node."""
     not_checked: tuple[str, ...] = ()
 
     @published
     def step(self) -> int:
-        """The step that cannot finish, counted from 1."""
+        """The number of the first pod update that cannot finish, counted from 1."""
         return min(self.updated + 1, self.wanted)
 
 
 class PolicyOutcome(Record):
-    """How the rollout ends if the scheduler's queue works differently."""
+    """The outcome of the rollout under one policy of the scheduling queue."""
 
     policy: str
-    """today, hold or reserve."""
+    """The name of the policy: today (the real scheduler), hold or reserve."""
     outcome: RolloutOutcome | None
-    """Null if the policy does not apply to this workload."""
+    """The rollout's outcome; null if the policy does not apply to this workload."""
     reason: str = ""
 
 
 class FailedEdits(Record):
-    """Edits that were replayed and do not help."""
+    """A candidate fix that was simulated and does not help."""
 
     codes: tuple[str, ...]
     message: str
@@ -138,13 +144,13 @@ class FailedEdits(Record):
 
 
 class Search(Record):
-    """How many orders of events were simulated."""
+    """The extent of the search through the possible orders of events."""
 
     runs: int
     complete: bool
-    """Whether these are all orders."""
+    """Whether all possible orders of events were simulated."""
     bound: int
-    """At most so many are simulated."""
+    """Maximum number of orders of events that are simulated."""
 
     @property
     def orders(self) -> str:
@@ -152,7 +158,7 @@ class Search(Record):
 
     @published
     def message(self) -> str:
-        """How thorough the search was."""
+        """The extent of the search in words, such as "all 3 possible orders of events"."""
         if not self.complete:
             return f"{self.orders}; more are possible"
         if self.runs == 1:
@@ -161,38 +167,38 @@ class Search(Record):
 
 
 class NewPod(Record):
-    """One more pod of an existing workload, created at the moment in which another pod stops."""
+    """A hypothetical extra pod of an existing workload, created when a pod of the rollout stops."""
 
     pod: str
-    """An invented name, as "namespace/name"."""
+    """An invented name for the extra pod, as "namespace/name"."""
     like: str
-    """The workload, such as "Deployment prod/web"."""
+    """The workload that gets the extra pod, such as "Deployment prod/web"."""
     at_end_of: str
-    """The pod of the rollout that stops at that moment."""
+    """The pod of the rollout that stops at the moment when the extra pod is created."""
     priority: int
     needs: str
 
     def condition(self, namespace: str) -> str:
-        """The condition under which the rollout stops, for a reader in this namespace."""
+        """Return the "if ..." clause that describes this pod, omitting the given namespace."""
         kind, _, key = self.like.partition(" ")
         like, ended = (k.removeprefix(f"{namespace}/") for k in (key, self.at_end_of))
         return f"if {kind} {like} gets one more pod when {ended} stops"
 
 
 class ArrivalSearch(Record):
-    """Which new pods were simulated, one at a time, to find one that stops the rollout."""
+    """The extent of the search for one newly created pod that would block the rollout."""
 
     workloads: int
-    """Workloads that have no room for one more pod before the rollout."""
+    """Number of workloads for which one more pod fits no node before the rollout."""
     runs: int
     complete: bool
-    """Whether these are all new pods that could stop it."""
+    """Whether all new pods that could block the rollout were simulated."""
     bound: int
-    """At most so many are simulated."""
+    """Maximum number of new pods that are simulated."""
 
     @published
     def message(self) -> str:
-        """Which new pods are taken into account."""
+        """A sentence that says which new pods were taken into account."""
         if not self.workloads:
             return "no other workload would create a pod that needs the freed room"
         pods = f"new pods of {counted(self.workloads, 'workload')} would need the freed room"

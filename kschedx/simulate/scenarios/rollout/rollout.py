@@ -1,4 +1,4 @@
-"""Rollout: a change of a workload, simulated to its end, and how far it gets."""
+"""Rollout: the simulation of a workload change, and the state in which it ends."""
 
 from __future__ import annotations
 
@@ -33,18 +33,20 @@ class Rollout(Record):
     control_plane: ControlPlane
     snapshot: Snapshot
     steps: Sequence[Rollable]
-    """The changed workload. Each further version is written once nothing happens any more."""
+    """Successive versions of the workload. Each further one is applied once the cluster is idle."""
     timing: Timing = field(default_factory=Timing)
     policy: SchedulingPolicy = TODAY
     never_ready: bool = False
-    """Pods of the first step's template never become Ready."""
+    """Whether pods with the first step's template never become Ready."""
     also: tuple[Workload, ...] = ()
-    """Other workloads that change together with the first step, in this order. The workload itself
-    can be among them; otherwise it is the first."""
+    """Other workloads that are applied together with the first step, in this order.
+
+    The rollout's own workload is applied first unless it is listed here.
+    """
     arrivals: Mapping[str, Pod] = field(default_factory=dict)
-    """New pods without a controller, by the key of the pod that stops at the same moment."""
+    """Pods without a controller to create, each by the key of the pod whose stop triggers it."""
     deletes_old_pods: bool = False
-    """Somebody deletes the pods of a changed set with the strategy OnDelete, one by one."""
+    """Whether the old pods of a changed OnDelete workload are deleted one by one."""
 
     @property
     def owner(self) -> Owner:
@@ -52,7 +54,7 @@ class Rollout(Record):
 
     @property
     def first_changes(self) -> tuple[Workload, ...]:
-        """The first step and the others, in the order in which they are written."""
+        """The first step and the workloads in `also`, in the order in which they are applied."""
         first = self.steps[0]
         if not any(Owner.of(item) == self.owner for item in self.also):
             return (first, *self.also)
@@ -85,7 +87,7 @@ class Rollout(Record):
         return simulated
 
     def _never_ready(self, world: World) -> Callable[[LivePod], bool]:
-        """Whether a pod is made from the first step's template, however late it gets a node."""
+        """Return a test for whether a pod was created from the first step's template."""
         template = without_hash(self.steps[0].template)
 
         def never_ready(live: LivePod) -> bool:
@@ -97,16 +99,16 @@ class Rollout(Record):
 
 
 class SimulatedRollout(Record, dict=True):
-    """The end of one simulated rollout."""
+    """The final state of one simulated rollout."""
 
     rollout: Rollout
     choices: Choices
     world: World
-    """Must not change any more."""
+    """The final state of the cluster, which must not be changed any more."""
     settled: bool
-    """False if events would repeat without end."""
+    """Whether the simulation came to an end; False if events would repeat forever."""
     resized: bool = False
-    """The last step changes the size of a workload whose rollout was complete."""
+    """Whether the last step only scales a workload whose rollout was already complete."""
 
     @property
     def owner(self) -> Owner:
@@ -118,7 +120,7 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def item(self) -> Rollable:
-        """The last version of the workload that was written."""
+        """The last applied version of the workload."""
         return self.rollout.steps[-1]
 
     @property
@@ -133,7 +135,7 @@ class SimulatedRollout(Record, dict=True):
 
     @cached_property
     def new(self) -> tuple[LivePod, ...]:
-        """Its pods of the newest revision."""
+        """The workload's pods of the newest revision."""
         return tuple(self.controller.updated_pods(self.pods))
 
     @cached_property
@@ -145,22 +147,22 @@ class SimulatedRollout(Record, dict=True):
 
     @cached_property
     def not_ready(self) -> tuple[LivePod, ...]:
-        """Pods that are being deleted, not Ready, or not for long enough."""
+        """The workload's pods that are terminating or not yet Ready for minReadySeconds."""
         return tuple(p for p in self.pods if p.terminating or not self._available(p))
 
     @cached_property
     def wanted(self) -> int:
-        """How many pods the workload should have."""
+        """The desired number of pods of the workload."""
         return self.controller.desired_pods()
 
     @cached_property
     def updated(self) -> int:
-        """How many new pods are available."""
+        """The number of available pods of the newest revision."""
         return sum(live.active and self._available(live) for live in self.new)
 
     @property
     def only_counted(self) -> int:
-        """How many more pods it wants than are simulated, if all of these have a node."""
+        """The number of desired pods that were not simulated; 0 if a simulated pod is pending."""
         waits = any(not live.node for live in self.pods)
         return 0 if waits else self.world.not_simulated(self.owner)
 
@@ -170,12 +172,12 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def succeeds(self) -> bool:
-        """It completes, or goes as far as the workload's own strategy lets it."""
+        """Whether the rollout completes, or goes as far as its update strategy allows."""
         return self.complete or bool(self.held_by)
 
     @cached_property
     def held_by(self) -> str:
-        """The setting of the workload that keeps old pods, if that is all that does."""
+        """The workload setting that keeps old pods on purpose, such as a partition; else empty."""
         if self.complete:
             return ""
         healthy = not self.not_ready and len(self.pods) == self.wanted
@@ -183,18 +185,18 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def refusals(self) -> Iterator[QuotaRefusal]:
-        """What quotas refuse to the workload."""
+        """The quota errors that block the workload or its ReplicaSets."""
         reasons = self.world.blocked.reasons
         own = self.world.store.with_replica_sets(self.owner)
         return (reasons[owner] for owner in sorted(own) if owner in reasons)
 
     def waits_for(self, live: LivePod) -> tuple[AttachedElsewhere, ...]:
-        """The volumes that keep a pod from starting on its node."""
+        """Return the pod's volumes that are attached to another node and so block its start."""
         return self.world.attachments.elsewhere(live.pod, self.world.snapshot) if live.node else ()
 
     @cached_property
     def missed_deadline(self) -> MissedDeadline | None:
-        """The moment at which the workload reports that its rollout makes no progress, if any."""
+        """The missed progress deadline that the workload reports during the rollout, if any."""
         if self.resized:
             return None
         changes = len(self.rollout.steps)

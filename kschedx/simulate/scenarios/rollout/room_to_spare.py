@@ -36,15 +36,15 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class _Rival(Record):
-    """A pod that might take the freed room."""
+    """A pending or new pod that might take the capacity that a rollout frees."""
 
     workload: Owner | None
-    """For a new pod: its workload."""
+    """The workload of a hypothetical new pod; None for a pod that is already pending."""
     rules: Rules
     looks_elsewhere: bool
 
     def is_rejected(self, node: NodeView) -> bool:
-        """Whether the node certainly rejects it."""
+        """Whether the node certainly rejects this pod."""
         if not self.rules.looks_at(node.name):
             return True
         if self.looks_elsewhere:
@@ -56,18 +56,18 @@ class _Rival(Record):
 
 
 class RoomToSpare:
-    """What the proofs for all workloads of a snapshot have in common."""
+    """Proves that rollouts in one snapshot have enough capacity, without simulating them."""
 
     def __init__(
         self, control_plane: ControlPlane, snapshot: Snapshot, extra: ExtraPods | None = None
     ) -> None:
-        """`extra`: new pods that may be created during a rollout."""
+        """Prepare the proofs. `extra` holds new pods that may be created during a rollout."""
         self._scheduler = control_plane.scheduler
         self._state = control_plane.initial_state(snapshot)
         self._cluster = cluster = self._state.cluster
         pods = [pod for node in cluster.nodes.values() for pod in node.pods]
         self._lowest = min((pod.priority for pod in pods), default=0)
-        """A pod with a higher priority may evict others."""
+        """The lowest priority of any scheduled pod. A pod with a higher one may preempt."""
         uncertain = cluster.nominated or snapshot.all(ResourceQuota)
         self._certain = not uncertain and not cluster.terminating
         self._rivals: list[_Rival] = []
@@ -91,7 +91,7 @@ class RoomToSpare:
             self._rivals.append(_Rival(workload, rules, looks_elsewhere))
 
     def proves(self, item: Rollable) -> bool:
-        """Whether the rollout certainly completes, if the change leaves the pods' needs alone."""
+        """Whether the rollout certainly completes, given that the pods' requirements stay equal."""
         pods = self._pods_of(item)
         if not self._certain or not pods or not item.has_simple_rollout or why_not_simulated(item):
             return False
@@ -110,12 +110,15 @@ class RoomToSpare:
         )
 
     def _pods_of(self, item: Rollable) -> list[LivePod]:
-        """The workload's pods that have not ended."""
+        """Return the workload's pods that have not ended."""
         pods = self._state.store.pods_of_workload(Owner.of(item))
         return [live for live in pods if not live.terminal]
 
     def _keeps_room(self, name: str, pods: Sequence[PodView], rivals: Sequence[_Rival]) -> bool:
-        """Whether the node takes each pod's replacement and no rival, whoever has left it."""
+        """Whether each pod's replacement fits the node and no competing pod does.
+
+        Competing pods must not fit even after all of these pods have left.
+        """
         node = self._cluster.nodes[name]
         lowest = min(other.priority for other in node.pods)
         emptied = node.without(pods)
@@ -125,7 +128,7 @@ class RoomToSpare:
         return all(own is not None and own.fits(node, removed=(pod,)) for pod, own in rules)
 
     def _replacement(self, pod: PodView) -> Rules | None:
-        """The rules of the pod that replaces this one; None if they may change meanwhile."""
+        """Return the scheduling rules of the pod's replacement; None if they are not certain."""
         new = self._cluster.view(pod.pod.with_spec(node_name=""))
         if (
             self._scheduler.looks_elsewhere(new, self._cluster)
@@ -137,7 +140,7 @@ class RoomToSpare:
         return None if rules is None or rules.not_checked else rules
 
     def _keeps_away(self, rival: _Rival, pod: PodView) -> bool:
-        """Whether a rival that gets another node might keep the pod from its own."""
+        """Whether a competing pod on another node might keep this pod off its own node."""
         other = rival.rules.pod
         evicts = other.priority > self._lowest
         if pod.pod.spec.preemption_policy == PREEMPT_NEVER and evicts:
@@ -148,7 +151,7 @@ class RoomToSpare:
         return evicts or not all(map(rival.is_rejected, self._cluster.nodes.values()))
 
     def _has_room_to_surge(self, surge: int, pod: PodView) -> bool:
-        """Whether the additional pods have nodes now."""
+        """Whether the nodes have free capacity for `surge` more copies of the pod now."""
         rules = self._replacement(pod) if surge else None
         if rules is None:
             return surge == 0

@@ -1,4 +1,4 @@
-"""StuckRollout: a rollout that stops, and what happens to it with edits."""
+"""StuckRollout: a rollout that gets stuck, and its simulation with candidate fixes."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ from kschedx.simulate.world import SchedulingPolicy
 
 
 class StuckRollout(Record, dict=True):
-    """A rollout and the order of events that stops it."""
+    """A simulated rollout in the order of events in which it gets stuck."""
 
     worst: SimulatedRollout
     new_pod: NewPod | None = None
-    """The new pod without which it would not stop."""
+    """The additional pod that makes the rollout get stuck, if it takes one."""
 
     @cached_property
     def run(self) -> RolloutRun:
-        """How it ends without edits."""
+        """The result of the rollout without any fix."""
         return describe(self.worst)
 
     @property
@@ -42,7 +42,7 @@ class StuckRollout(Record, dict=True):
 
     @property
     def pod(self) -> Pod:
-        """A new pod of the workload."""
+        """A pod made from the workload's new template."""
         item = self.worst.rollout.steps[-1]
         return pod_from_template(item.template, item, item.name, {}, "")
 
@@ -53,7 +53,11 @@ class StuckRollout(Record, dict=True):
     def replay(
         self, edits: Sequence[Edit] = (), policy: SchedulingPolicy | None = None
     ) -> RolloutRun:
-        """How it ends with something changed: in the order that stops it, and in the worst one."""
+        """Simulate the rollout again with these edits or this policy, and return the result.
+
+        It tries the order of events that got stuck and then the least favourable one. A result that
+        is stuck takes precedence.
+        """
         rollout, cluster, choices = self.worst.rollout, self.cluster, self.worst.choices
         for edit in edits:
             _, cluster = edit.apply(self.pod, cluster)
@@ -68,10 +72,11 @@ class StuckRollout(Record, dict=True):
         return other if other.outcome.stops else run
 
     def undo(self, old: Rollable) -> Undo | None:
-        """Whether restoring the old template helps once the rollout has stopped.
+        """Simulate restoring the old template after the rollout got stuck.
 
-        With OrderedReady it usually does not: the set waits for the stuck pod before it looks at
-        revisions (kubernetes#67250). None if the template did not change, or if it is not known.
+        With OrderedReady that usually does not help, because the StatefulSet waits for the stuck
+        pod before it looks at revisions (kubernetes#67250). Return None if the template did not
+        change or the result is unknown.
         """
         rollout = self.worst.rollout
         last = rollout.steps[-1]
