@@ -17,7 +17,7 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import FilterPlugin, ScorePlugin
-from kschedx.schedulers.kube.configuration import Configuration
+from kschedx.schedulers.kube.configuration import KubeConfiguration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.snapshot.snapshot import Snapshot
@@ -143,7 +143,7 @@ def scores(rule: ScorePlugin, waiting: Pod, view: ClusterView) -> dict[str, int]
     return dict(rule.normalize(state, {host.name: rule.score(state, host) for host in hosts}))
 
 
-def setup(release: Release = RELEASE, configuration: Configuration | None = None) -> Setup:
+def setup(release: Release = RELEASE, configuration: KubeConfiguration | None = None) -> Setup:
     """kube-scheduler beside an API server of the same release."""
     return Setup(release, KubeScheduler(release, configuration))
 

@@ -8,7 +8,13 @@ from kschedx.api.release import Release
 from kschedx.snapshot.admission.defaults import with_defaults
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.decode import read_document
-from kschedx.snapshot.files.load import ObjectName, ServerFor, changed, read_files, settled
+from kschedx.snapshot.files.load import (
+    ObjectName,
+    ServerFor,
+    apply_server_defaults,
+    apply_what_if,
+    read_files,
+)
 from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -23,7 +29,7 @@ def load(
 ) -> Snapshot:
     """Files with defaults and admission, as a command reads them."""
     base = read_files(sources, complete=complete)
-    return settled(changed(base, with_sources, without), release)
+    return apply_server_defaults(apply_what_if(base, with_sources, without), release)
 
 
 def read_text(content: bytes, name: str = "objects", *, complete: bool = False) -> Snapshot:

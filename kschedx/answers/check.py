@@ -8,17 +8,17 @@ from functools import partial
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.api.node import Node
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.base import compare_with_base
 from kschedx.gate.check import Simulators, merge_both_cases, run_rules
-from kschedx.gate.delivery import ManifestChange, deliver, doubt_about
+from kschedx.gate.delivery import ManifestChange, find_unknown_removals, plan_delivery
 from kschedx.gate.findings import Checked, Finding, worse_than
 from kschedx.gate.rules.cannot_lose_a_node import CannotLoseANode
 from kschedx.gate.rules.table import RULE
-from kschedx.gate.settings import Settings
+from kschedx.gate.settings import CheckSettings
 from kschedx.gate.targets import NEW
 from kschedx.gate.unchecked import UncheckedInput
 from kschedx.gate.volcano_jobs import new_jobs
@@ -31,7 +31,7 @@ def check(
     snapshot: Snapshot,
     change: ManifestChange,
     setup: Setup,
-    settings: Settings | None = None,
+    settings: CheckSettings | None = None,
     accepted: Sequence[Finding] = (),
 ) -> CheckReport:
     """Check a change against a cluster, leaving out findings that the base or the baseline has.
@@ -48,16 +48,16 @@ def check(
         )
         return simulate_upgrade(cluster, steps, setup, options, control_plane)
 
-    settings = settings or Settings()
+    settings = settings or CheckSettings()
     simulators = Simulators(control_plane, simulate)
     node_loss = settings.node_loss and CannotLoseANode.code not in settings.disabled
     find = partial(run_rules, simulators=simulators, with_node_loss=node_loss)
-    delivery = deliver(change, snapshot, control_plane.server)
+    delivery = plan_delivery(change, snapshot, control_plane.server)
     manifests = delivery.manifests
     findings, applied = find(delivery, unchecked_input=UncheckedInput.of(change))
     about_input = [finding for finding in findings if finding.about_input]
     findings = [finding for finding in findings if not finding.about_input]
-    if (removals := doubt_about(delivery, change)) is not None:
+    if (removals := find_unknown_removals(delivery, change)) is not None:
         findings = merge_both_cases(
             findings, find(removals.removing, with_fixes=False)[0], removals
         )
@@ -99,7 +99,7 @@ def _batch_scheduler_notes(applied: Applied) -> Iterator[str]:
         names = {str(applied.by_pod[p.key].shown) for p in pods if scheduler.serves(p.view)}
         if names:
             yield (
-                f"{scheduler.name} decides about {listed(sorted(names))}: once a second, after "
+                f"{scheduler.name} decides about {join_names(sorted(names))}: once a second, after "
                 f"kube-scheduler; it takes the first of several equal nodes"
             )
 

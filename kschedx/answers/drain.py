@@ -6,20 +6,20 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.answers.upgrade import timing_words
+from kschedx.answers.upgrade import describe_timing
 from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import EVERYTHING, Selector
-from kschedx.api.words import OnProgress, counted, listed
-from kschedx.cluster.clock import Timing, duration
+from kschedx.api.words import OnProgress, format_count, join_names
+from kschedx.cluster.clock import Timing, format_duration
 from kschedx.reports.drain import DrainReport
-from kschedx.simulate.orders import MOST_RUNS, explore
+from kschedx.simulate.orders import MAX_RUNS, explore
 from kschedx.simulate.scenarios.drain.description import describe
 from kschedx.simulate.scenarios.drain.fixes import drain_fixes
 from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
 from kschedx.simulate.scenarios.drain.maintenance import (
-    AWAY_SECONDS,
+    NODE_DOWNTIME_SECONDS,
     Maintenance,
     Replacement,
     SimulatedMaintenance,
@@ -28,7 +28,7 @@ from kschedx.simulate.scenarios.drain.report import DrainOutcome
 from kschedx.simulate.scenarios.rollout.report import Search
 from kschedx.snapshot.snapshot import Snapshot
 
-_MANY: Final = 10
+_MAX_NODES_FOR_ORDER_SEARCH: Final = 10
 """Maximum number of nodes for which more than one order of events is simulated."""
 
 
@@ -53,13 +53,13 @@ def simulate_drain(
 
     Raises KschedxError for a node that is not in the snapshot.
     """
-    known = snapshot.all(Node)
+    all_nodes = snapshot.all(Node)
     for name in nodes:
-        if name not in known:
+        if name not in all_nodes:
             raise KschedxError(
                 "no-such-node",
                 f"no node {name} in the snapshot",
-                hint=f"nodes: {listed(sorted(known))}",
+                hint=f"nodes: {join_names(sorted(all_nodes))}",
             )
     control_plane = control_plane_of(setup, snapshot)
     maintenance = Maintenance(
@@ -70,29 +70,29 @@ def simulate_drain(
         plan.replacement,
         plan.timing,
     )
-    order = "worst" if len(nodes) > _MANY else "both"
+    order = "worst" if len(nodes) > _MAX_NODES_FOR_ORDER_SEARCH else "both"
     explored = explore(
         lambda choices: maintenance.simulate(choices, on_progress), control_plane.decisions, order
     )
-    played, best = explored.worst, None
-    worst = describe(played)
+    simulated, best = explored.worst, None
+    worst = describe(simulated)
     outcome = worst.outcome
-    if played.succeeds != explored.best.succeeds:
+    if simulated.succeeds != explored.best.succeeds:
         outcome, best = DrainOutcome.AT_RISK, describe(explored.best)
     report = DrainReport(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         nodes=tuple(nodes),
-        upgrade=replacement_words(plan.replacement) if plan.replacement is not None else "",
+        upgrade=describe_replacement(plan.replacement) if plan.replacement is not None else "",
         outcome=outcome,
         worst=worst,
         best=best,
-        search=Search(explored.runs, explored.complete, MOST_RUNS),
-        assumptions=tuple(_assumptions(plan, played)),
+        search=Search(explored.runs, explored.complete, MAX_RUNS),
+        assumptions=tuple(_assumptions(plan, simulated)),
     )
     if not plan.fixes or not outcome.finding:
         return report
-    fixes, avoid = drain_fixes(played, kubectl_flags)
+    fixes, avoid = drain_fixes(simulated, kubectl_flags)
     return replace(report, fixes=fixes, avoid=avoid)
 
 
@@ -124,28 +124,30 @@ def kubectl_flags(options: DrainOptions) -> tuple[str, ...]:
     return tuple(flag for flag, given in flags.items() if given)
 
 
-def replacement_words(how: Replacement) -> str:
+def describe_replacement(replacement: Replacement) -> str:
     """Describe a node replacement strategy, such as "1 new node first, 1 at a time"."""
-    words = [f"{counted(how.surge, 'new node')} first"] if how.surge else []
-    words.append(f"{how.at_once} at a time")
-    if how.cordon_first:
+    words = [f"{format_count(replacement.surge, 'new node')} first"] if replacement.surge else []
+    words.append(f"{replacement.at_once} at a time")
+    if replacement.cordon_first:
         words.append("all old nodes cordoned at once")
     return ", ".join(words)
 
 
-def _assumptions(plan: DrainPlan, played: SimulatedMaintenance) -> Iterator[str]:
+def _assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[str]:
     """Yield a sentence for each assumption that the simulation of this drain has made."""
-    yield timing_words(plan.timing)
+    yield describe_timing(plan.timing)
     if plan.replacement is not None:
-        yield f"a node is away for {duration(AWAY_SECONDS)} while it is upgraded or replaced"
+        yield f"a node is away for {format_duration(NODE_DOWNTIME_SECONDS)} while it is upgraded or replaced"
         if plan.options.timeout_seconds:
             then = "it is removed by force" if plan.replacement.by_force else "the upgrade ends"
-            yield f"if a node is not empty after {duration(plan.options.timeout_seconds)}, {then}"
-    broken = {str(played.world.store.top_owner(owner)) for owner, _ in played.broken}
+            yield f"if a node is not empty after {format_duration(plan.options.timeout_seconds)}, {then}"
+    broken = {
+        str(simulated.world.store.top_owner(owner)) for owner, _ in simulated.never_ready_revisions
+    }
     if broken:
-        yield f"new pods of {listed(sorted(broken))} do not become Ready, as those of today"
-    if played.world.autoscaling is None:
+        yield f"new pods of {join_names(sorted(broken))} do not become Ready, as those of today"
+    if simulated.world.autoscaling is None:
         yield "nothing else creates pods, and no autoscaler adds nodes"
     else:
-        ready = duration(played.world.autoscaling.node_start_seconds)
+        ready = format_duration(simulated.world.autoscaling.node_start_seconds)
         yield f"nothing else creates pods; the autoscaler's new nodes are ready after {ready}"

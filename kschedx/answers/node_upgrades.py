@@ -16,7 +16,7 @@ from kschedx.api.record import Record, replace
 from kschedx.cluster.placement import ZONE
 from kschedx.ecosystem.node_upgrades import SERVICES
 from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
-from kschedx.simulate.scenarios.drain.maintenance import ComesBack, Replacement
+from kschedx.simulate.scenarios.drain.maintenance import NodeReturn, Replacement
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -42,16 +42,16 @@ def upgrade_plan(
     surge, max_unavailable = settings.surge, settings.max_unavailable
     service = SERVICES.get(settings.like)
     if service is None:
-        new = _of_nodes(surge or 0, nodes)
-        missing = max_unavailable if max_unavailable is not None else int(not new)
-        comes_back = ComesBack.NEW_NAME if new else ComesBack.UNCORDONED
+        new = _node_count(surge or 0, nodes)
+        unavailable = max_unavailable if max_unavailable is not None else int(not new)
+        comes_back = NodeReturn.NEW_NAME if new else NodeReturn.UNCORDONED
         # By hand somebody waits as long as it takes, and a pod without a controller is refused.
         options = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True)
     else:
         zones = {snapshot.all(Node)[name].labels.get(ZONE, "") for name in nodes}
-        new = _of_nodes(surge if surge is not None else service.surge or len(zones), nodes)
-        missing = max_unavailable if max_unavailable is not None else service.max_unavailable
-        comes_back = ComesBack.SAME_NAME if service.keeps_names else ComesBack.NEW_NAME
+        new = _node_count(surge if surge is not None else service.surge or len(zones), nodes)
+        unavailable = max_unavailable if max_unavailable is not None else service.max_unavailable
+        comes_back = NodeReturn.SAME_NAME if service.keeps_names else NodeReturn.NEW_NAME
         options = DrainOptions(  # a managed service refuses no pod
             ignore_daemonsets=True,
             delete_emptydir_data=True,
@@ -59,7 +59,7 @@ def upgrade_plan(
             timeout_seconds=service.timeout_seconds,
         )
     # EKS adds nodes for room only; elsewhere each new node lets one more old node go.
-    at_once = missing if service is not None and service.cordon_first else new + missing
+    at_once = unavailable if service is not None and service.cordon_first else new + unavailable
     if at_once <= 0:
         raise UsageError(
             "no-node-may-go",
@@ -78,6 +78,6 @@ def upgrade_plan(
     return replace(plan, options=options, replacement=replacement)
 
 
-def _of_nodes(amount: int | str, nodes: Sequence[str]) -> int:
+def _node_count(amount: int | str, nodes: Sequence[str]) -> int:
     """Convert a number or a percentage of the nodes into a node count, rounding up."""
     return amount if isinstance(amount, int) else -(-int(amount[:-1]) * len(nodes) // 100)

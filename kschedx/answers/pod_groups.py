@@ -14,7 +14,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup, Queue, VolcanoJob
-from kschedx.api.words import OnProgress, listed, no_progress
+from kschedx.api.words import OnProgress, join_names, no_progress
 from kschedx.cluster.pod_groups import unread_kinds
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.volcano_jobs import group_of_job
@@ -28,7 +28,7 @@ from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _KINDS: Final = (PodGroup, Queue, VolcanoJob)
 """The kinds for which `why` explains a pod group or a queue instead of single pods."""
-_MOST_FIXES: Final = 3
+_MAX_FIXES: Final = 3
 
 
 def why_group_or_queue(
@@ -51,7 +51,7 @@ def why_group_or_queue(
     if not isinstance(pod, Pod) or Ability.BATCH not in setup.scheduler_for(pod).abilities:
         return None
     group = _group_of_pod(pod, snapshot)
-    if group is None or _unread(snapshot):
+    if group is None or _missing_kinds(snapshot):
         return None
     return _why_group(_Session.of(snapshot, setup, on_progress), group, question, f"Pod {pod.key}")
 
@@ -67,7 +67,7 @@ class _Session(Record):
     @classmethod
     def of(cls, snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> _Session:
         scheduler = setup.batch_scheduler
-        refuse_without_queues(snapshot)
+        require_batch_kinds(snapshot)
         cluster = ClusterView.of(snapshot, scheduler.accounting)
         return cls(setup, scheduler, cluster, scheduler.batch(cluster, on_progress))
 
@@ -113,7 +113,7 @@ def _why_group(
     if question.with_fixes and explanation.state.finding:
         fixes = fixes_for_group(key, batch, cluster, scheduler, session.setup.server)
         if not question.all_fixes:
-            fixes = replace(fixes, items=fixes.items[:_MOST_FIXES])
+            fixes = replace(fixes, items=fixes.items[:_MAX_FIXES])
     queue = batch.queues.get(explanation.queue)
     return PodGroupReport(
         scheduler=scheduler.name,
@@ -127,8 +127,8 @@ def _why_group(
 def _why_queue(session: _Session, queue: Queue) -> QueueReport:
     """Return the report of a queue and of the groups that wait in it."""
     batch = session.batch
-    own = (group for group in batch.groups.values() if group.queue == queue.name)
-    groups = (explain_group(group, batch, ()) for group in own)
+    queued = (group for group in batch.groups.values() if group.queue == queue.name)
+    groups = (explain_group(group, batch, ()) for group in queued)
     return QueueReport(
         scheduler=session.scheduler.name,
         queue=QueueRow.of(batch.queues[queue.name]),
@@ -137,19 +137,19 @@ def _why_queue(session: _Session, queue: Queue) -> QueueReport:
     )
 
 
-def _unread(snapshot: Snapshot) -> tuple[str, ...]:
+def _missing_kinds(snapshot: Snapshot) -> tuple[str, ...]:
     """Return the kinds that a batch session needs but that were not read into the snapshot."""
     no_nodes = not snapshot.all(Node) and not snapshot.read(Node)
     return (*([Node.__name__] if no_nodes else ()), *unread_kinds(snapshot))
 
 
-def refuse_without_queues(snapshot: Snapshot) -> None:
+def require_batch_kinds(snapshot: Snapshot) -> None:
     """Raise KschedxError if nodes, PodGroups or queues were not read into the snapshot."""
-    unread = _unread(snapshot)
+    unread = _missing_kinds(snapshot)
     if unread:
         raise KschedxError(
             "no-queues",
-            f"the snapshot contains no {listed(unread)} objects",
+            f"the snapshot contains no {join_names(unread)} objects",
             hint="save them too: kubectl get nodes,pods,podgroups.scheduling.volcano.sh,"
             "queues.scheduling.volcano.sh -A -o json > FILE",
         )
@@ -162,6 +162,6 @@ def notes_of(batch: Batch) -> Iterator[str]:
     if batch.not_modelled:
         yield f"not replayed: {', '.join(batch.not_modelled)}"
     if batch.may_evict:
-        yield f"{listed(batch.may_evict)} may evict pods, so a group that waits here may start"
+        yield f"{join_names(batch.may_evict)} may evict pods, so a group that waits here may start"
     if batch.by_chance:
         yield "Volcano chooses at random among equal nodes and pods: another session may end otherwise"

@@ -25,36 +25,38 @@ def preempt(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup
     pod = find_pod_named(snapshot, target, namespace)
     scheduler = setup.scheduler_for(pod)
     scheduler.require(Ability.PREEMPT)
-    view, cluster = Replay(snapshot, scheduler, setup.server).unplaced(pod)
+    view, cluster = Replay(snapshot, scheduler, setup.server).as_new_pod(pod)
     attempt = scheduler.attempt(view, cluster)
     report = preempt_report(
         attempt,
         version_assumed=setup.version_assumed,
         not_modelled=scheduler.not_modelled(view),
-        evicted=tuple(_evicted(attempt, cluster, setup)),
+        evicted=tuple(_reschedule_victims(attempt, cluster, setup)),
         budgets_read=snapshot.read(PodDisruptionBudget),
     )
     return replace(report, on_node=pod.spec.node_name)
 
 
-def _evicted(attempt: Attempt, cluster: ClusterView, setup: Setup) -> Iterator[EvictedPod]:
+def _reschedule_victims(
+    attempt: Attempt, cluster: ClusterView, setup: Setup
+) -> Iterator[EvictedPod]:
     """Yield each victim with the nodes that its replacement would get, highest priority first."""
     preemption = attempt.preemption
     if preemption is None or not preemption.best:
         return
     chosen = preemption.candidates[preemption.best[0]]
     world = cluster.without_pods(victim.key for victim in chosen.victims)
-    world = setup.scheduler_for(attempt.pod.pod).bound(attempt.pod, world, chosen.node)
+    world = setup.scheduler_for(attempt.pod.pod).bind(attempt.pod, world, chosen.node)
     for victim in chosen.victims:
         reference = PodReference.of(victim.pod)
         if victim.pod.metadata.controller is None:
             yield EvictedPod(reference, recreated=False)
             continue
-        replacement, world = world.with_successor(victim.pod)
+        replacement, world = world.with_replacement(victim.pod)
         scheduler = setup.scheduler_for(replacement.pod)
         placed = scheduler.attempt(replacement, world, every_rule=False)
         if placed.winners:
-            world = scheduler.bound(replacement, world, placed.winners[0])
+            world = scheduler.bind(replacement, world, placed.winners[0])
         yield EvictedPod(
             reference, recreated=True, nodes=placed.winners, scheduler_message=placed.message
         )

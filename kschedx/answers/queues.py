@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kschedx.answers.pod_groups import notes_of, refuse_without_queues
+from kschedx.answers.pod_groups import notes_of, require_batch_kinds
 from kschedx.answers.setup import Setup
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.views import ClusterView
@@ -13,7 +13,7 @@ from kschedx.snapshot.snapshot import Snapshot
 def queues(snapshot: Snapshot, setup: Setup, on_progress: OnProgress = no_progress) -> QueuesReport:
     """Return the report of all queues. Raises KschedxError if the scheduler has no queues."""
     scheduler = setup.batch_scheduler
-    refuse_without_queues(snapshot)
+    require_batch_kinds(snapshot)
     batch = scheduler.batch(ClusterView.of(snapshot, scheduler.accounting), on_progress)
     return QueuesReport(
         scheduler=scheduler.name,

@@ -18,8 +18,8 @@ from kschedx.autoscalers.factory import autoscaler_of
 from kschedx.cluster.attachments import (
     Attached,
     AttachedElsewhere,
-    attached,
     attached_elsewhere,
+    find_attachments,
 )
 from kschedx.cluster.device_claims import with_claims
 from kschedx.cluster.ownership import rollable_owner
@@ -36,7 +36,7 @@ from kschedx.explain.explanation import Explanation, FurtherReplays, explain, ex
 from kschedx.explain.node_report import PodOnNode, evictions_on, node_report
 from kschedx.explain.placement import Nomination, Placement, kubelet_waits, terminating_victims
 from kschedx.explain.what_if import NOTHING, Outdated, WhatIf, by_hand, what_if
-from kschedx.fixes.candidates import fixable
+from kschedx.fixes.candidates import is_fixable
 from kschedx.fixes.edits.edit import Edits, PodEdit
 from kschedx.fixes.fix import Fixes
 from kschedx.fixes.pods import fixes_for_pod
@@ -71,14 +71,14 @@ class Replay:
         self._settings = autoscaler or AutoscalerSettings()
         self._on_progress = on_progress
         self.cluster = ClusterView.of(snapshot, scheduler.accounting)
-        self.together = Ability.BATCH in scheduler.abilities
+        self.is_batch = Ability.BATCH in scheduler.abilities
         """Whether the scheduler is a batch scheduler.
 
         Per-pod what-ifs are then skipped, because each would rerun the whole batch. The answer
         about the pod's group has them instead.
         """
 
-    def unplaced(self, pod: Pod) -> tuple[PodView, ClusterView]:
+    def as_new_pod(self, pod: Pod) -> tuple[PodView, ClusterView]:
         """Return the pod without its node, and the cluster without the pod."""
         if not pod.spec.node_name:
             return self.cluster.view(pod), self.cluster
@@ -96,26 +96,26 @@ class Replay:
         view = self.cluster.view(pod)
         if pod.terminal or pod.spec.node_name:
             return self._explain_placed(view, with_fixes=with_fixes)
-        tried = not pod.terminating and self.scheduler.held(view, self.cluster) is None
+        tried = not pod.terminating and self.scheduler.hold_verdict(view, self.cluster) is None
         if tried and not self.cluster.nodes and not self.snapshot.read(Node):
             forbidden = Node.__name__ in self.snapshot.unread
             recorded = explain_recorded(pod, self.scheduler.name, forbidden=forbidden)
             return Explained(Replayed(), recorded)
         attempt = self.scheduler.attempt(view, self.cluster)
         fixes, alternatives = None, NOTHING
-        if not self.together:
+        if not self.is_batch:
             fixes = self._fixes(attempt, thorough=all_fixes) if with_fixes else None
             alternatives = replace(
                 what_if(attempt, self.cluster, self._winners),
                 by_hand=by_hand(attempt, self.cluster, fixes),
-                outdated=self._outdated(attempt),
+                outdated=self._simulate_recreation(attempt),
             )
         explanation = explain(
             attempt,
             self.cluster,
             FurtherReplays(
                 nomination=self._nomination(view),
-                otherwise=self._otherwise(attempt, with_nodes=with_nodes),
+                otherwise=self._explain_if_tried(attempt, with_nodes=with_nodes),
                 also_blocked=self._also_blocked(attempt, with_nodes=with_nodes),
                 fixes=self._with_rollout(fixes, alternatives, pod) if fixes is not None else None,
                 what_if=alternatives,
@@ -123,9 +123,11 @@ class Replay:
             with_nodes=with_nodes,
         )
         # Where only a session over all pods decides, a new node does not help a pod without its turn.
-        if attempt.prefilter is None or Ability.JUDGE_NODES in self.scheduler.abilities:
+        if attempt.prefilter is None or Ability.FILTER_NODE in self.scheduler.abilities:
             explanation = with_scale_up(explanation, pod, self._autoscaler)
-        return Explained(Replayed.of(attempt, supposed=self.snapshot.supposed), explanation)
+        return Explained(
+            Replayed.of(attempt, has_what_if_changes=self.snapshot.has_what_if_changes), explanation
+        )
 
     @cached_property
     def _autoscaler(self) -> Autoscaler | None:
@@ -141,7 +143,7 @@ class Replay:
 
     def _fixes(self, attempt: Attempt, *, thorough: bool) -> Fixes | None:
         """Search for fixes if every node rejects the pod, or if it has no usable claim."""
-        if not fixable(attempt):
+        if not is_fixable(attempt):
             return None
         pod = attempt.pod.pod
         rolls_out = partial(self._rolls_out, pod)
@@ -150,13 +152,13 @@ class Replay:
     def _rolls_out(self, pod: Pod, edits: Edits) -> bool | None:
         """Whether the pod's workload can roll out these edits; None if that is unknown."""
         workload = rollable_owner(pod, self.snapshot)
-        if workload is None or Ability.PLAY not in self.scheduler.abilities:
+        if workload is None or Ability.SIMULATE not in self.scheduler.abilities:
             return True
         from kschedx.simulate.scenarios.stopped_rollout import rolls_out
 
         return rolls_out(edits, pod, workload, self.cluster, self._control_plane)
 
-    def _outdated(self, attempt: Attempt) -> Outdated | None:
+    def _simulate_recreation(self, attempt: Attempt) -> Outdated | None:
         """Return the result of recreating an unschedulable StatefulSet pod, if that helps."""
         pod = attempt.pod.pod
         owner = pod.metadata.controller
@@ -164,29 +166,29 @@ class Replay:
             return None
         if attempt.winners or attempt.held is not None or pod.terminating:
             return None
-        if Ability.PLAY not in self.scheduler.abilities:
+        if Ability.SIMULATE not in self.scheduler.abilities:
             return None
-        from kschedx.simulate.scenarios.stopped_rollout import outdated
+        from kschedx.simulate.scenarios.stopped_rollout import simulate_recreation
 
-        return outdated(pod, owner.name, self.snapshot, self._control_plane)
+        return simulate_recreation(pod, owner.name, self.snapshot, self._control_plane)
 
     def _with_rollout(self, fixes: Fixes, alternatives: WhatIf, pod: Pod) -> Fixes:
         """Return the fixes, preceded by a fix for the pod's whole rollout if that is stuck."""
         items, first = fixes.items, None
         if alternatives.outdated is not None:
-            from kschedx.simulate.scenarios.stopped_rollout import recreation
+            from kschedx.simulate.scenarios.stopped_rollout import recreation_fix
 
-            first = recreation(alternatives.outdated, pod, self.cluster)
+            first = recreation_fix(alternatives.outdated, pod, self.cluster)
             # The pod has an older revision, so that changes of the template do not reach it.
             items = tuple(f for f in items if not any(isinstance(e, PodEdit) for e in f.edits))
         elif (
             alternatives.after_terminating is None
             and alternatives.deadlock is not None
-            and Ability.PLAY in self.scheduler.abilities
+            and Ability.SIMULATE in self.scheduler.abilities
         ):
-            from kschedx.simulate.scenarios.stopped_rollout import another_strategy
+            from kschedx.simulate.scenarios.stopped_rollout import strategy_fix
 
-            first = another_strategy(alternatives.deadlock, pod, self.cluster, self._control_plane)
+            first = strategy_fix(alternatives.deadlock, pod, self.cluster, self._control_plane)
         return replace(fixes, items=(first, *items) if first is not None else items)
 
     def volumes_elsewhere(self, pod: Pod) -> tuple[AttachedElsewhere, ...]:
@@ -197,7 +199,7 @@ class Replay:
 
     @cached_property
     def _attached(self) -> Mapping[str, Attached]:
-        return attached(self.snapshot, self.snapshot.all(Pod).values())
+        return find_attachments(self.snapshot, self.snapshot.all(Pod).values())
 
     def _explain_placed(self, view: PodView, *, with_fixes: bool) -> Explained:
         pod = view.pod
@@ -208,13 +210,15 @@ class Replay:
         if not pod.terminal and placement.node_known and not placement.volumes:
             placement = self._with_drift(placement, view)
         fixes = None
-        if placement.volumes and with_fixes and Ability.PLAY in self.scheduler.abilities:
-            from kschedx.simulate.scenarios.stopped_rollout import of_whole_rollout
+        if placement.volumes and with_fixes and Ability.SIMULATE in self.scheduler.abilities:
+            from kschedx.simulate.scenarios.stopped_rollout import fixes_for_whole_rollout
 
-            fixes = of_whole_rollout(pod, self.snapshot, self._control_plane)
+            fixes = fixes_for_whole_rollout(pod, self.snapshot, self._control_plane)
         further = FurtherReplays(placement=placement, fixes=fixes)
         explanation = explain(attempt, self.cluster, further)
-        return Explained(Replayed.of(attempt, supposed=self.snapshot.supposed), explanation)
+        return Explained(
+            Replayed.of(attempt, has_what_if_changes=self.snapshot.has_what_if_changes), explanation
+        )
 
     def _with_drift(self, placement: Placement, view: PodView) -> Placement:
         """Return the placement with the reasons, if any, why the pod no longer fits its node."""
@@ -222,7 +226,7 @@ class Replay:
         fresh = without.view(view.pod.with_spec(node_name=""))
         if not self.scheduler.serves(fresh):
             return replace(placement, drift_unknown="another scheduler placed it")
-        if Ability.JUDGE_NODES not in self.scheduler.abilities:
+        if Ability.FILTER_NODE not in self.scheduler.abilities:
             unknown = f"the replay of {self.scheduler.name} does not check single nodes"
             return replace(placement, drift_unknown=unknown)
         try:
@@ -248,8 +252,12 @@ class Replay:
             node_known=True,
             victims=tuple(TerminatingPod.of(v.pod, self.snapshot.taken_at) for v in victims),
         )
-        checks_nodes = Ability.JUDGE_NODES in self.scheduler.abilities
-        if not victims or not checks_nodes or self.scheduler.held(view, self.cluster) is not None:
+        checks_nodes = Ability.FILTER_NODE in self.scheduler.abilities
+        if (
+            not victims
+            or not checks_nodes
+            or self.scheduler.hold_verdict(view, self.cluster) is not None
+        ):
             return nomination
         after = self.cluster.without_pods(victim.key for victim in victims)
         try:
@@ -258,23 +266,25 @@ class Replay:
             return nomination
         return replace(nomination, fits_after=not verdicts, then=causes_of(verdicts))
 
-    def _otherwise(self, attempt: Attempt, *, with_nodes: bool) -> Explanation | None:
+    def _explain_if_tried(self, attempt: Attempt, *, with_nodes: bool) -> Explanation | None:
         """Explain what would happen to a gated or unserved pod if the scheduler tried it."""
         pod = attempt.pod.pod
-        if attempt.held is None or pod.terminating or self.together:
+        if attempt.held is None or pod.terminating or self.is_batch:
             return None
         if not self.cluster.nodes and not self.snapshot.read(Node):
             return None
-        tried, claims = with_claims(self._tried(pod), self.snapshot)
+        tried, claims = with_claims(self._as_schedulable(pod), self.snapshot)
         cluster = self.cluster.with_objects(claims) if claims else self.cluster
-        supposed = self.scheduler.attempt(cluster.view(tried), cluster)
-        if supposed.held is not None:
+        hypothetical = self.scheduler.attempt(cluster.view(tried), cluster)
+        if hypothetical.held is not None:
             return None
-        further = FurtherReplays(also_blocked=self._also_blocked(supposed, with_nodes=with_nodes))
-        explanation = explain(supposed, cluster, further, with_nodes=with_nodes)
+        further = FurtherReplays(
+            also_blocked=self._also_blocked(hypothetical, with_nodes=with_nodes)
+        )
+        explanation = explain(hypothetical, cluster, further, with_nodes=with_nodes)
         return replace(explanation, state="if it were tried", agreement=None, retry="")
 
-    def _tried(self, pod: Pod) -> Pod:
+    def _as_schedulable(self, pod: Pod) -> Pod:
         """Return the pod without scheduling gates and with a schedulerName that is served."""
         name, served = pod.spec.scheduler_name, self.scheduler.scheduler_names
         if name not in served:
@@ -285,18 +295,18 @@ class Replay:
         """Return the node-level causes that would also block a pod which PreFilter rejects."""
         if attempt.prefilter is None or attempt.pod.pod.terminating:
             return None
-        if Ability.JUDGE_NODES not in self.scheduler.abilities:
+        if Ability.FILTER_NODE not in self.scheduler.abilities:
             return None
-        supposition = self.scheduler.suppose_resolved(attempt.pod, self.cluster)
+        supposition = self.scheduler.hypothetical_rules(attempt.pod, self.cluster)
         return also_blocked(supposition, attempt.pod, self.cluster, with_nodes=with_nodes)
 
     def node_report(self, pod: Pod, node: NodeView) -> PodOnNode:
         """Evaluate each rule for one pod on one node. A pod that has a node is treated as new."""
-        self.scheduler.require(Ability.JUDGE_NODES)
-        view, cluster = self.unplaced(self._tried(pod))
-        supposition = self.scheduler.suppose_resolved(view, cluster)
+        self.scheduler.require(Ability.FILTER_NODE)
+        view, cluster = self.as_new_pod(self._as_schedulable(pod))
+        supposition = self.scheduler.hypothetical_rules(view, cluster)
         report = node_report(view, cluster.nodes[node.name], cluster, supposition)
-        if self.scheduler.held(self.cluster.view(pod), self.cluster) is not None:
+        if self.scheduler.hold_verdict(self.cluster.view(pod), self.cluster) is not None:
             report = replace(report, supposes=("the scheduler tries the pod", *report.supposes))
         if report.error:
             return report
@@ -315,28 +325,30 @@ class AllReplays:
         self.snapshot = snapshot
         self.setup = setup
         self.on_progress = on_progress
-        self._known: dict[int, Replay] = {}
+        self._cache: dict[int, Replay] = {}
 
     def of(self, pod: Pod) -> Replay:
         """Return the Replay for the pod's scheduler, creating it on first use."""
         scheduler = self.setup.scheduler_for(pod)
-        replay = self._known.get(id(scheduler))
+        replay = self._cache.get(id(scheduler))
         if replay is None:
             setup = self.setup
             replay = Replay(
                 self.snapshot, scheduler, setup.server, setup.autoscaler, self.on_progress
             )
-            self._known[id(scheduler)] = replay
+            self._cache[id(scheduler)] = replay
         return replay
 
     @property
     def version_assumed(self) -> bool:
         """Whether the answer uses the main scheduler and that scheduler's version is a guess."""
-        own = [replay.scheduler is self.setup.scheduler for replay in self._known.values()]
-        return self.setup.version_assumed and (any(own) or not own)
+        uses_main_scheduler = [
+            replay.scheduler is self.setup.scheduler for replay in self._cache.values()
+        ]
+        return self.setup.version_assumed and (any(uses_main_scheduler) or not uses_main_scheduler)
 
     @property
     def schedulers(self) -> str:
         """The names of the schedulers that were replayed."""
-        names = [replay.scheduler.name for replay in self._known.values()]
+        names = [replay.scheduler.name for replay in self._cache.values()]
         return ", ".join(names or [self.setup.scheduler.name])

@@ -35,8 +35,10 @@ def with_scale_up(explanation: Explanation, pod: Pod, autoscaler: Autoscaler | N
         return explanation  # nodes are not what the pod lacks
     if fixes is not None:
         items = fixes.items
-        more = tuple(own.fix for own in scale_up.answers if own.fix is not None)
-        if scale_up.adds or scale_up.retries or more:  # then nobody adds nodes by hand
+        autoscaler_fixes = tuple(
+            answer.fix for answer in scale_up.answers if answer.fix is not None
+        )
+        if scale_up.adds or scale_up.retries or autoscaler_fixes:  # then nobody adds nodes by hand
             items = tuple(f for f in items if not any(isinstance(e, AddNode) for e in f.edits))
-        fixes = replace(fixes, items=(*more, *items))
+        fixes = replace(fixes, items=(*autoscaler_fixes, *items))
     return replace(explanation, scale_up=scale_up, fixes=fixes)

@@ -7,11 +7,11 @@ from collections.abc import Iterator, Sequence
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.ecosystem.schedulers import BY_DOMAIN, SCHEDULERS, UNLISTED, KubeBased
-from kschedx.schedulers.kube.configuration import DEFAULT_SCHEDULER, OtherName
+from kschedx.schedulers.kube.configuration import DEFAULT_SCHEDULER, KubeBasedName
 from kschedx.snapshot.snapshot import Snapshot
 
 
-def other_names(snapshot: Snapshot) -> Iterator[OtherName]:
+def other_names(snapshot: Snapshot) -> Iterator[KubeBasedName]:
     """Yield the cluster's other scheduler names that are based on kube-scheduler.
 
     They are recognized from a list of known schedulers, or by the messages that they have recorded
@@ -20,19 +20,19 @@ def other_names(snapshot: Snapshot) -> Iterator[OtherName]:
     labels = {label for node in snapshot.all(Node).values() for label in node.labels}
     by_name: dict[str, list[Pod]] = {
         name: []  # a manifest may name it before any pod does
-        for name, known in SCHEDULERS.items()
-        if isinstance(known, KubeBased) and known.node_label in labels
+        for name, product in SCHEDULERS.items()
+        if isinstance(product, KubeBased) and product.node_label in labels
     }
     for pod in snapshot.all(Pod).values():
         if pod.spec.scheduler_name != DEFAULT_SCHEDULER:
             by_name.setdefault(pod.spec.scheduler_name, []).append(pod)
     for name, pods in sorted(by_name.items()):
-        known = SCHEDULERS.get(name) or BY_DOMAIN.get(name.rpartition("/")[0])
-        if known is None and _writes_as_kube_scheduler(pods):
-            known = UNLISTED
-        if isinstance(known, KubeBased):
-            built_in = known.node_label in labels
-            yield OtherName(name, known, runs=built_in or any(map(_was_tried, pods)))
+        product = SCHEDULERS.get(name) or BY_DOMAIN.get(name.rpartition("/")[0])
+        if product is None and _writes_as_kube_scheduler(pods):
+            product = UNLISTED
+        if isinstance(product, KubeBased):
+            built_in = product.node_label in labels
+            yield KubeBasedName(name, product, runs=built_in or any(map(_was_tried, pods)))
 
 
 def _was_tried(pod: Pod) -> bool:

@@ -12,7 +12,7 @@ from kschedx.api.release import Release
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.autoscalers.factory import autoscaler_of
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.schedulers.factory import Request, engine_of, make_schedulers, release_of
+from kschedx.schedulers.factory import SchedulerChoice, engine_of, make_schedulers, release_of
 from kschedx.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:  # few answers need the simulation: it is loaded for them alone
@@ -31,11 +31,13 @@ class Setup(Record):
     version_assumed: bool = False
     """Whether the scheduler's version is a guess because neither user nor snapshot named one."""
     autoscaler: AutoscalerSettings = AutoscalerSettings()
-    request: Request = Request()
+    request: SchedulerChoice = SchedulerChoice()
 
-    def renamed(self, name_of: Callable[[str], str]) -> Setup:
+    def with_pseudonyms(self, name_of: Callable[[str], str]) -> Setup:
         """Return the setup for a redacted snapshot, in which scheduler names have pseudonyms."""
-        names = tuple(replace(own, name=name_of(own.name)) for own in self.request.other_names)
+        names = tuple(
+            replace(other, name=name_of(other.name)) for other in self.request.other_names
+        )
         if names == self.request.other_names:
             return self
         return set_up(replace(self.request, other_names=names), self.server.version)
@@ -54,15 +56,17 @@ class Setup(Record):
     def batch_scheduler(self) -> Scheduler:
         """The scheduler that handles queues and pod groups. Raises KschedxError without one."""
         schedulers = (self.scheduler, *self.others.values())
-        found = next((one for one in schedulers if Ability.BATCH in one.abilities), None)
-        if found is None:
+        scheduler = next(
+            (candidate for candidate in schedulers if Ability.BATCH in candidate.abilities), None
+        )
+        if scheduler is None:
             self.scheduler.require(Ability.BATCH)
             raise AssertionError("require raises")
-        return found
+        return scheduler
 
 
 def set_up(
-    request: Request = Request(),  # noqa: B008 - immutable
+    request: SchedulerChoice = SchedulerChoice(),  # noqa: B008 - immutable
     stated: str | None = None,
 ) -> Setup:
     """Create the requested schedulers. `stated` is the Kubernetes version in the snapshot.

@@ -19,7 +19,12 @@ from kschedx.explain.agreement import AgreementStatus, Replayed, compare
 from kschedx.reports.snapshot import SnapshotReport
 from kschedx.snapshot import kinds
 from kschedx.snapshot.admission.field_owners import with_field_owners
-from kschedx.snapshot.files.save import LARGE_PODS, encoded, trimmed, with_short_digests
+from kschedx.snapshot.files.save import (
+    LARGE_PODS,
+    encode_snapshot,
+    trim_snapshot,
+    with_short_digests,
+)
 from kschedx.snapshot.redact.redact import Redaction
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -58,16 +63,18 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
     with_tables = not plain and len(snapshot.all(Pod)) > LARGE_PODS
     if redact:
         redaction = Redaction(snapshot, setup.configured_texts)
-        messages, replayed, dropped = _replayed(snapshot, redaction, setup, on_pod)
+        messages, replayed, dropped = _check_redaction(snapshot, redaction, setup, on_pod)
         taken = redaction.with_messages(messages)
-        content = redaction.checked(encoded(taken, redacted=True), messages.values())
+        content = redaction.check_for_leaks(
+            encode_snapshot(taken, redacted=True), messages.values()
+        )
         if with_tables:  # they have the same texts as the objects, which are easier to search
             deque(content, maxlen=0)
-            content = encoded(taken, redacted=True, with_tables=True)
+            content = encode_snapshot(taken, redacted=True, with_tables=True)
     else:
-        taken = with_field_owners(trimmed(snapshot), snapshot)
+        taken = with_field_owners(trim_snapshot(snapshot), snapshot)
         taken = with_short_digests(taken) if with_tables else taken
-        content = encoded(taken, with_tables=with_tables)
+        content = encode_snapshot(taken, with_tables=with_tables)
     report = SnapshotReport(
         file=file,
         size_bytes=0,
@@ -89,7 +96,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
     return TakenSnapshot(taken, content, report)
 
 
-def _replayed(
+def _check_redaction(
     snapshot: Snapshot,
     redaction: Redaction,
     setup: Setup,
@@ -102,10 +109,10 @@ def _replayed(
     """
     before = ClusterView.of(snapshot, setup.scheduler.accounting)
     after = ClusterView.of(redaction.snapshot, setup.scheduler.accounting)
-    renamed = setup.renamed(redaction.name)
-    old_sessions, new_sessions = _sessions(before, setup), _sessions(after, renamed)
+    renamed = setup.with_pseudonyms(redaction.name)
+    old_sessions, new_sessions = _run_session(before, setup), _run_session(after, renamed)
     if old_sessions.groups != new_sessions.groups:
-        raise _changes_verdict("a PodGroup")
+        raise _verdict_changed_error("a PodGroup")
     messages: dict[str, str] = {}
     dropped = 0
     for done, (key, pod) in enumerate(before.waiting.items(), 1):
@@ -116,7 +123,7 @@ def _replayed(
         )
         difference = next(_differences(old, new, redaction, before), None)
         if difference is not None:
-            raise _changes_verdict(f"pod {key} ({difference})")
+            raise _verdict_changed_error(f"pod {key} ({difference})")
         agreement = compare(pod.pod, Replayed.of(old))
         if agreement.status is AgreementStatus.AGREES and agreement.recorded:
             messages[twin.key] = GATED if agreement.recorded == GATED else new.message
@@ -127,7 +134,7 @@ def _replayed(
     return messages, len(before.waiting), dropped
 
 
-def _changes_verdict(on: str) -> KschedxError:
+def _verdict_changed_error(on: str) -> KschedxError:
     return KschedxError(
         "redaction-changes-verdict",
         f"redaction would change the verdict on {on}; nothing was written",
@@ -145,18 +152,22 @@ class _Session(Record):
     """The outcome of each PodGroup, without any names, in the snapshot's order."""
 
 
-def _sessions(cluster: ClusterView, setup: Setup) -> _Session:
+def _run_session(cluster: ClusterView, setup: Setup) -> _Session:
     """Run one session of the batch scheduler.
 
     The result is empty without PodGroups or without such a scheduler.
     """
     schedulers = (setup.scheduler, *setup.others.values())
-    scheduler = next((one for one in schedulers if Ability.BATCH in one.abilities), None)
+    scheduler = next(
+        (candidate for candidate in schedulers if Ability.BATCH in candidate.abilities), None
+    )
     keys = cluster.snapshot.all(PodGroup)
     if scheduler is None or not keys:
         return _Session({}, ())
-    own = [pod for pod in cluster.waiting.values() if setup.scheduler_for(pod.pod) is scheduler]
-    attempts = scheduler.session(own, cluster)
+    served_pods = [
+        pod for pod in cluster.waiting.values() if setup.scheduler_for(pod.pod) is scheduler
+    ]
+    attempts = scheduler.session(served_pods, cluster)
     try:
         batch = scheduler.batch(cluster)
     except KschedxError:  # the scheduler itself fails, which the attempts show
@@ -164,7 +175,7 @@ def _sessions(cluster: ClusterView, setup: Setup) -> _Session:
     groups = [batch.groups[key] for key in keys]
     return _Session(
         attempts,
-        [(each.phase, each.placed, [c.code for c in each.not_admitted]) for each in groups],
+        [(group.phase, group.placed, [c.code for c in group.not_admitted]) for group in groups],
     )
 
 
@@ -174,22 +185,26 @@ def _differences(
     """Yield how a pod's attempts before and after redaction differ, apart from names."""
     if bool(old.error) != bool(new.error):
         yield "error"
-    if _shown(old.held) != _shown(new.held):
+    if _comparable_verdict(old.held) != _comparable_verdict(new.held):
         yield "scheduling gates"
-    if _shown(old.prefilter) != _shown(new.prefilter):
+    if _comparable_verdict(old.prefilter) != _comparable_verdict(new.prefilter):
         yield "the rejection before nodes are checked"
     yield from _differences_by_node(old, new, redaction)
     if set(map(redaction.name, old.winners)) != set(new.winners):
         yield "the chosen node"
     nodes = old.preemption.candidates if old.preemption is not None else ()
-    tied = {redaction.name(name) for name in nodes if _swaps_equals(before.nodes[name], redaction)}
-    if _preempting(old.preemption, tied, redaction.name, redaction.key) != _preempting(
-        new.preemption, tied, str, str
-    ):
+    tied = {
+        redaction.name(name)
+        for name in nodes
+        if _reorders_equal_pods(before.nodes[name], redaction)
+    }
+    if _comparable_preemption(
+        old.preemption, tied, redaction.name, redaction.key
+    ) != _comparable_preemption(new.preemption, tied, str, str):
         yield "preemption"
 
 
-def _swaps_equals(node: NodeView, redaction: Redaction) -> bool:
+def _reorders_equal_pods(node: NodeView, redaction: Redaction) -> bool:
     """Whether redaction changes the name order of pods with equal priority and start time.
 
     The replay evicts such pods in name order, the real scheduler in any order. Redaction cannot
@@ -210,14 +225,16 @@ def _differences_by_node(old: Attempt, new: Attempt, redaction: Redaction) -> It
         yield "the checked nodes"
     for node, trace in traces.items():
         twin = new.traces.get(node)
-        if twin is None or list(map(_shown, trace.verdicts)) != list(map(_shown, twin.verdicts)):
+        if twin is None or list(map(_comparable_verdict, trace.verdicts)) != list(
+            map(_comparable_verdict, twin.verdicts)
+        ):
             yield f"node {node}"
     totals = {redaction.name(node): dict(score.weighted) for node, score in old.scores.items()}
     if totals != {node: dict(score.weighted) for node, score in new.scores.items()}:
         yield "scores"
 
 
-def _shown(verdict: Verdict | None) -> object:
+def _comparable_verdict(verdict: Verdict | None) -> object:
     """Return the parts of a verdict that redaction must keep: plugin, causes, outcomes, numbers."""
     if verdict is None:
         return None
@@ -237,7 +254,7 @@ def _numbers(value: Any) -> Iterator[int | float]:
             yield from _numbers(part)
 
 
-def _preempting(
+def _comparable_preemption(
     preemption: Preemption | None,
     tied: Collection[str],
     node: Callable[[str], str],
@@ -253,8 +270,8 @@ def _preempting(
     victims = {
         node(name): None
         if node(name) in tied
-        else ([pod(v.key) for v in own.victims], own.violations)
-        for name, own in preemption.candidates.items()
+        else ([pod(v.key) for v in candidate.victims], candidate.violations)
+        for name, candidate in preemption.candidates.items()
     }
     choice = None if tied else (set(map(node, preemption.best)), preemption.decided_by)
     return preemption.eligible, victims, choice

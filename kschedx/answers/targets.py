@@ -11,14 +11,14 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.volcano import PodGroup, Queue, VolcanoJob
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.fixes.commands import kschedx
 from kschedx.snapshot.kinds import WORKLOAD_WORDS, WORKLOADS, Kind, find_kind, parse_kind
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
-_MOST_SIMILAR: Final = 3
-_FETCH: Final = "kubectl get pods,nodes -A -o json > FILE"
+_MAX_SUGGESTED_NAMES: Final = 3
+_FETCH_COMMAND: Final = "kubectl get pods,nodes -A -o json > FILE"
 
 _TARGETS: Final = (Pod, *WORKLOADS, PodGroup, Queue, VolcanoJob)
 
@@ -115,13 +115,19 @@ def find_node(snapshot: Snapshot, name: str) -> Node:
 
 def _find_pod(snapshot: Snapshot, name: str, namespace: str | None) -> Pod:
     pods = list(snapshot.all(Pod).values())
-    pod = _only("ambiguous-pod", "pods", preferred(snapshot, pods, name, namespace), name)
+    pod = _only_match(
+        "ambiguous-pod", "pods", matches_by_name(snapshot, pods, name, namespace), name
+    )
     if pod is not None:
         return pod
     keys = {pod.name: pod.key for pod in pods if namespace in (None, pod.namespace)}
     elsewhere = [pod.key for pod in pods if pod.name == name]
     similar = elsewhere or _similar_pods(name, keys or {pod.name: pod.key for pod in pods})
-    hint = f"the snapshot contains {counted(len(pods), 'pod')}" if pods else _nothing("pods")
+    hint = (
+        f"the snapshot contains {format_count(len(pods), 'pod')}"
+        if pods
+        else _empty_snapshot_hint("pods")
+    )
     namespace = namespace or snapshot.only_namespace
     if snapshot.redacted:
         hint = "the snapshot is redacted; kschedx why without a name lists its Pending pods"
@@ -131,9 +137,9 @@ def _find_pod(snapshot: Snapshot, name: str, namespace: str | None) -> Pod:
 
 def _similar_pods(name: str, keys: Mapping[str, str]) -> list[str]:
     """Return the keys of pods with similar names, then of pods whose names start with `name`."""
-    similar = difflib.get_close_matches(name, keys, n=_MOST_SIMILAR)
+    similar = difflib.get_close_matches(name, keys, n=_MAX_SUGGESTED_NAMES)
     similar += [other for other in keys if other.startswith(name) and other not in similar]
-    return [keys[other] for other in similar[:_MOST_SIMILAR]]
+    return [keys[other] for other in similar[:_MAX_SUGGESTED_NAMES]]
 
 
 def find_of_kind(
@@ -158,13 +164,16 @@ def find_named(snapshot: Snapshot, kind: Kind, name: str, namespace: str | None)
     """Find an object by kind and name. Raises KschedxError unless exactly one matches."""
     items = list(snapshot.all(kind.type).values())
     namespace = namespace if kind.namespaced else None
-    item = _only(
-        "ambiguous-workload", f"{kind.name}s", preferred(snapshot, items, name, namespace), name
+    item = _only_match(
+        "ambiguous-workload",
+        f"{kind.name}s",
+        matches_by_name(snapshot, items, name, namespace),
+        name,
     )
     if item is not None:
         return item
     keys = {item.name: key_of(item) for item in items}
-    similar = [keys[key] for key in difflib.get_close_matches(name, keys, n=_MOST_SIMILAR)]
+    similar = [keys[key] for key in difflib.get_close_matches(name, keys, n=_MAX_SUGGESTED_NAMES)]
     place = f"{namespace}/" if namespace is not None else ""
     if kind.name in snapshot.unread:
         problem = (
@@ -176,11 +185,11 @@ def find_named(snapshot: Snapshot, kind: Kind, name: str, namespace: str | None)
     raise KschedxError(
         "no-such-workload",
         f"no {kind.name} {place}{name}",
-        hint=_did_you_mean(similar) or _contents(snapshot, kind, len(items)),
+        hint=_did_you_mean(similar) or _contents_hint(snapshot, kind, len(items)),
     )
 
 
-def preferred(
+def matches_by_name(
     snapshot: Snapshot, items: Iterable[Item], name: str, namespace: str | None
 ) -> list[Item]:
     """Return the items with this name, preferring those in the kubeconfig context's namespace."""
@@ -188,10 +197,10 @@ def preferred(
     return [i for i in matches if i.namespace == snapshot.context_namespace] or matches
 
 
-def _only(code: str, noun: str, matches: Sequence[Item], name: str) -> Item | None:
+def _only_match(code: str, noun: str, matches: Sequence[Item], name: str) -> Item | None:
     """Return the only match, or None. Raises KschedxError if several namespaces have a match."""
     if len(matches) > 1:
-        keys = listed([f"{item.namespace}/{item.name}" for item in matches])
+        keys = join_names([f"{item.namespace}/{item.name}" for item in matches])
         raise KschedxError(
             code,
             f"{len(matches)} {noun} are named {name}: {keys}",
@@ -203,18 +212,18 @@ def _only(code: str, noun: str, matches: Sequence[Item], name: str) -> Item | No
 def _suggestion(word: str, names: Collection[str], noun: str) -> str:
     """Return a hint that lists similar names, or the first few names if none is similar."""
     if not names:
-        return _nothing(noun)
-    similar = difflib.get_close_matches(word, names, n=_MOST_SIMILAR)
-    return _did_you_mean(similar) or f"{noun}: {listed(list(names))}"
+        return _empty_snapshot_hint(noun)
+    similar = difflib.get_close_matches(word, names, n=_MAX_SUGGESTED_NAMES)
+    return _did_you_mean(similar) or f"{noun}: {join_names(list(names))}"
 
 
 def _did_you_mean(similar: Sequence[str]) -> str:
-    return f"did you mean {listed(similar, 'or')}?" if similar else ""
+    return f"did you mean {join_names(similar, 'or')}?" if similar else ""
 
 
-def _contents(snapshot: Snapshot, kind: Kind, count: int) -> str:
+def _contents_hint(snapshot: Snapshot, kind: Kind, count: int) -> str:
     if count:
-        return f"the snapshot contains {counted(count, kind.name)}"
+        return f"the snapshot contains {format_count(count, kind.name)}"
     none = f"the snapshot contains no {kind.name}s"
     if snapshot.read(kind.type):
         return none
@@ -224,5 +233,5 @@ def _contents(snapshot: Snapshot, kind: Kind, count: int) -> str:
     )
 
 
-def _nothing(noun: str) -> str:
-    return f"the snapshot contains no {noun}; to save them: {_FETCH}"
+def _empty_snapshot_hint(noun: str) -> str:
+    return f"the snapshot contains no {noun}; to save them: {_FETCH_COMMAND}"

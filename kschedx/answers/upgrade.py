@@ -13,42 +13,50 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field, replace
-from kschedx.api.spread import Spread, in_parts, one_by_one
-from kschedx.api.words import OnProgress, counted, listed, no_progress
+from kschedx.api.spread import ParallelMap, map_sequentially, split_into_parts
+from kschedx.api.words import OnProgress, format_count, join_names, no_progress
 from kschedx.api.workloads.workload import Rollable, Workload
-from kschedx.cluster.clock import Timing, duration
+from kschedx.cluster.clock import Timing, format_duration
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Scheduler
-from kschedx.explain.remark import ignores
+from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.orders import MOST_RUNS, explore
+from kschedx.simulate.orders import MAX_RUNS, explore
+from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.simulate.scenarios.rollout.change import (
     differences,
     rollables,
-    touched,
+    with_restart_annotation,
 )
-from kschedx.simulate.scenarios.rollout.description import amounts, describe
-from kschedx.simulate.scenarios.rollout.fixes import policies, rollout_fixes, sizes
-from kschedx.simulate.scenarios.rollout.new_pods import MOST_SIMULATED, extra_pods, search
+from kschedx.simulate.scenarios.rollout.description import describe, format_requests
+from kschedx.simulate.scenarios.rollout.fixes import (
+    compare_policies,
+    new_nodes_by_size,
+    rollout_fixes,
+)
+from kschedx.simulate.scenarios.rollout.new_pods import (
+    MAX_SIMULATED_CASES,
+    extra_pods,
+    search_blocking_pod,
+)
 from kschedx.simulate.scenarios.rollout.on_delete import waits_for_deletion
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, Search
 from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout
-from kschedx.simulate.scenarios.rollout.room_to_spare import RoomToSpare
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.snapshot.kinds import ROLLED_OUT, WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 NO_NEW_PODS = "no other pods are created during the rollout"
 NEVER_READY = "pods of the new revision never become Ready"
-_MOST_WITH_NODE = 20
+_MAX_ROLLOUTS_WITH_EXTRA_NODE = 20
 """Maximum number of stuck rollouts that are simulated again with an extra node."""
-_MOST_SIZES = 3
+_MAX_NODE_SIZES = 3
 """Maximum number of node sizes that are tried for the extra node."""
-_WORTH_PARTS = 40
+_MIN_WORKLOADS_FOR_PARALLEL = 40
 """Minimum number of workloads for which rollouts are simulated in parallel."""
 
 
@@ -75,7 +83,7 @@ class UpgradeOptions(Record):
     """Whether to search for fixes if the rollout gets stuck."""
     policies: bool = True
     """Whether a search for fixes also simulates the proposed queue policies hold and reserve."""
-    spread: Spread = one_by_one
+    spread: ParallelMap = map_sequentially
     """The function that distributes the rollouts of many workloads over processors."""
 
 
@@ -108,13 +116,13 @@ def simulate_upgrade(
     with_new_pods = options.new_pods and options.order != "best"
     if with_new_pods and simulated.succeeds and not simulated.world.not_checked:
         extra = extra_pods(control_plane, snapshot)
-        new_pods, new_pod, simulated = search(simulated, extra)
+        new_pods, new_pod, simulated = search_blocking_pod(simulated, extra)
     stuck = StuckRollout(simulated, new_pod)
     worst, best = stuck.run, None
     if simulated.succeeds != explored.best.succeeds:
         best = describe(explored.best)
     if options.undo and worst.outcome in (RolloutOutcome.DEADLOCK, RolloutOutcome.NOT_CHECKED):
-        worst = replace(worst, undo=stuck.undo(old))
+        worst = replace(worst, undo=stuck.simulate_undo(old))
     scheduler = control_plane.scheduler_for(stuck.pod)
     new = stuck.cluster.view(stuck.pod)
     not_modelled = scheduler.not_modelled(new)
@@ -138,30 +146,30 @@ def simulate_upgrade(
         outcome=RolloutOutcome.AT_RISK if at_risk else worst.outcome,
         worst=worst,
         best=best,
-        search=Search(explored.runs, explored.complete, MOST_RUNS),
+        search=Search(explored.runs, explored.complete, MAX_RUNS),
         new_pod=new_pod,
         new_pods=new_pods,
         assumptions=(
-            timing_words(options.timing),
-            *node_words(setup, control_plane),
+            describe_timing(options.timing),
+            *describe_node_start(setup, control_plane),
             NO_NEW_PODS if new_pods is None else new_pods.message,
             *_assumptions(simulated),
-            *((ignores(scheduler.name, ignored),) if ignored else ()),
+            *((ignored_fields_sentence(scheduler.name, ignored),) if ignored else ()),
             *options.assumptions,
         ),
     )
     if not options.fixes or not report.outcome.finding:
         return report
-    found = rollout_fixes(stuck)
+    fixes = rollout_fixes(stuck)
     comparable = options.policies and scheduler is setup.scheduler
-    compared = policies(stuck, report.outcome) if comparable else ()
+    compared = compare_policies(stuck, report.outcome) if comparable else ()
     return replace(
         report,
         policies=compared,
-        fixes=found.items,
-        with_fixes=found.runs,
-        avoid=found.avoid,
-        failed_edits=found.failed,
+        fixes=fixes.items,
+        with_fixes=fixes.runs,
+        avoid=fixes.avoid,
+        failed_edits=fixes.failed,
     )
 
 
@@ -176,7 +184,7 @@ def _original(snapshot: Snapshot, item: Rollable, created: Sequence[Object]) -> 
     return original or item
 
 
-def timing_words(timing: Timing) -> str:
+def describe_timing(timing: Timing) -> str:
     """Return a sentence about the assumed times for pods to stop and to become Ready."""
     stop = "their grace period"
     if timing.stop_seconds is not None:
@@ -187,10 +195,10 @@ def timing_words(timing: Timing) -> str:
     )
 
 
-def node_words(setup: Setup, control_plane: ControlPlane) -> Iterator[str]:
+def describe_node_start(setup: Setup, control_plane: ControlPlane) -> Iterator[str]:
     """Yield a sentence about the assumed start time of new nodes, if there is an autoscaler."""
     if control_plane.autoscaling is not None:
-        yield f"the autoscaler's new nodes are ready after {duration(setup.autoscaler.node_start_seconds)}"
+        yield f"the autoscaler's new nodes are ready after {format_duration(setup.autoscaler.node_start_seconds)}"
 
 
 def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
@@ -198,7 +206,7 @@ def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
     rollout, pods = simulated.rollout, simulated.world.store.pods
     changes = [f"{item.namespace}/{item.name}" for item in rollout.first_changes]
     if len(changes) > 1:
-        yield f"{listed(changes)} change at the same time, in this order"
+        yield f"{join_names(changes)} change at the same time, in this order"
     stored = simulated.world.initial.store.workloads
     for item in rollout.first_changes:
         if waits_for_deletion(item, stored.get(Owner.of(item))):
@@ -208,7 +216,7 @@ def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
         yield NEVER_READY
     stuck = sorted(key for key, live in pods.items() if live.stuck)
     if stuck:
-        yield f"the kubelets of {listed(stuck)} do not respond"
+        yield f"the kubelets of {join_names(stuck)} do not respond"
     not_ready = sorted(
         key
         for key, live in pods.items()
@@ -218,7 +226,7 @@ def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
         and key in simulated.world.initial.store.pods
     )
     if not_ready:
-        yield f"{listed(not_ready)} {'stays' if len(not_ready) == 1 else 'stay'} not Ready"
+        yield f"{join_names(not_ready)} {'stays' if len(not_ready) == 1 else 'stay'} not Ready"
     for scheduler in simulated.world.batch_schedulers:
         yield from _assumptions_about(scheduler, simulated)
     if simulated.controller.assumption:
@@ -240,7 +248,7 @@ def _assumptions_about(scheduler: Scheduler, simulated: SimulatedRollout) -> Ite
     ]
     if waiting:
         waits, takes = ("waits", "takes") if len(waiting) == 1 else ("wait", "take")
-        names = listed(waiting)
+        names = join_names(waiting)
         yield f"{names} {waits} for {scheduler.name} and {takes} none of the freed room"
 
 
@@ -259,10 +267,10 @@ def simulate_all(
     control_plane = control_plane_of(setup, snapshot)
     cluster = control_plane.initial_state(snapshot).cluster
     extra = extra_pods(control_plane, snapshot) if options.new_pods else {}
-    room_to_spare = RoomToSpare(control_plane, snapshot, extra)
+    capacity_proof = CapacityProof(control_plane, snapshot, extra)
     items = rollables(snapshot, namespace)
     if not items and not any(snapshot.read(kind) for kind in ROLLED_OUT):
-        kinds = listed([f"{kind.__name__}s" for kind in WORKLOADS if kind in ROLLED_OUT], "or")
+        kinds = join_names([f"{kind.__name__}s" for kind in WORKLOADS if kind in ROLLED_OUT], "or")
         raise KschedxError(
             "no-workloads",
             f"the snapshot contains no {kinds}",
@@ -273,21 +281,25 @@ def simulate_all(
 
     def simulate(part: Sequence[Rollable], on_progress: OnProgress) -> list[RolloutSummary]:
         # Each part has decisions of its own: how long a search goes on must not depend on others.
-        own = control_plane.with_own_decisions()
+        separate_plane = control_plane.with_separate_caches()
         summaries = []
         for item in part:
             on_progress("workloads", next(numbers), len(items))
-            if not options.never_ready and room_to_spare.proves(item):
+            if not options.never_ready and capacity_proof.proves(item):
                 name = ObjectName.of(item)
                 summaries.append(RolloutSummary(name, RolloutOutcome.COMPLETES, proved=True))
             else:
-                report = simulate_upgrade(snapshot, [touched(item)], setup, options, own)
+                report = simulate_upgrade(
+                    snapshot, [with_restart_annotation(item)], setup, options, separate_plane
+                )
                 summaries.append(_summary(item, report, cluster))
         return summaries
 
-    found = options.spread(simulate, in_parts(items, _WORTH_PARTS), on_progress)
+    summaries_by_part = options.spread(
+        simulate, split_into_parts(items, _MIN_WORKLOADS_FOR_PARALLEL), on_progress
+    )
     on_progress("workloads", len(items), len(items))
-    rollouts = [summary for summaries in found for summary in summaries]
+    rollouts = [summary for summaries in summaries_by_part for summary in summaries]
     names = {summary.workload for summary in rollouts if summary.outcome.finding}
     stuck = [item for item in items if ObjectName.of(item) in names]
     order = list(RolloutOutcome)
@@ -295,18 +307,27 @@ def simulate_all(
         key=lambda each: (order.index(each.outcome), each.workload.namespace, each.workload)
     )
 
-    def helped_by(edit: AddNode, on_progress: OnProgress) -> int:
+    def count_helped(edit: AddNode, on_progress: OnProgress) -> int:
         larger = edit.apply_to_cluster(cluster)
-        worst, own = replace(options, order="worst"), control_plane.with_own_decisions()
+        worst, separate_plane = (
+            replace(options, order="worst"),
+            control_plane.with_separate_caches(),
+        )
         reports = (
-            simulate_upgrade(larger.snapshot, [touched(item)], setup, worst, own)
-            for item in stuck[:_MOST_WITH_NODE]
+            simulate_upgrade(
+                larger.snapshot, [with_restart_annotation(item)], setup, worst, separate_plane
+            )
+            for item in stuck[:_MAX_ROLLOUTS_WITH_EXTRA_NODE]
         )
         return sum(not report.outcome.finding for report in reports)
 
-    edits = sizes(cluster)[:_MOST_SIZES] if stuck else []
-    spread = options.spread if len(stuck) >= _MOST_WITH_NODE and edits else one_by_one
-    helped = spread(helped_by, edits, on_progress)
+    edits = new_nodes_by_size(cluster)[:_MAX_NODE_SIZES] if stuck else []
+    spread = (
+        options.spread
+        if len(stuck) >= _MAX_ROLLOUTS_WITH_EXTRA_NODE and edits
+        else map_sequentially
+    )
+    helped = spread(count_helped, edits, on_progress)
     return RolloutList(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
@@ -354,17 +375,17 @@ def _summary(item: Rollable, report: RolloutReport, cluster: ClusterView) -> Rol
         steps=run.wanted,
         reason=reason,
         thieves=tuple(dict.fromkeys(thief.pod for thief in run.thieves)) if finding else (),
-        missing=amounts(pod.asked) if finding else "",
+        missing=format_requests(pod.spec_requests) if finding else "",
     )
 
 
 def _assumptions_for_all(options: UpgradeOptions, extra: int) -> Iterator[str]:
     """Yield the assumptions that apply to all simulated workloads."""
-    yield timing_words(options.timing)
+    yield describe_timing(options.timing)
     if extra and options.order != "best":
         yield (
-            f"new pods of {counted(extra, 'workload')} would need the freed room: at most "
-            f"{MOST_SIMULATED} cases are simulated for each rollout"
+            f"new pods of {format_count(extra, 'workload')} would need the freed room: at most "
+            f"{MAX_SIMULATED_CASES} cases are simulated for each rollout"
         )
     else:
         yield NO_NEW_PODS

@@ -8,14 +8,14 @@ from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_together, simulate_upgrade
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.record import Record, replace
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Rollable, runs_to_completion
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
-from kschedx.gate.applied import with_objects_of
-from kschedx.gate.delivery import Delivery, ManifestChange, deliver, doubt_about
+from kschedx.gate.applied import apply_non_workloads
+from kschedx.gate.delivery import Delivery, ManifestChange, find_unknown_removals, plan_delivery
 from kschedx.gate.refusals import conflict_message, refusal_message, refused_fields
-from kschedx.gate.targets import NEW, Target
+from kschedx.gate.targets import NEW, CheckTarget
 from kschedx.gate.unchecked import UncheckedInput
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.simulate.scenarios.rollout.change import ROLLABLE_KINDS
@@ -46,68 +46,74 @@ def simulate_manifests(
     Return a full report for one workload, or a list for several. Raises KschedxError if the
     manifests lack the selected workload, or if the API server would reject it.
     """
-    delivery = deliver(change, snapshot, setup.server)
-    doubt = doubt_about(delivery, change)
-    ways = (delivery,) if doubt is None else (delivery, doubt.removing)
-    chosen = _chosen(ways, change, selection)
-    refusals = [list(_refusals(way, selection)) for way in ways]
+    delivery = plan_delivery(change, snapshot, setup.server)
+    uncertainty = find_unknown_removals(delivery, change)
+    variants = (delivery,) if uncertainty is None else (delivery, uncertainty.removing)
+    chosen = _choose_workloads(variants, change, selection)
+    refusals = [list(_refusals(way, selection)) for way in variants]
     if all(refusals):
         raise KschedxError("immutable-field", refusals[0][0])
-    answer = _simulated(delivery, chosen, selection, setup, options)
+    answer = _simulate_delivery(delivery, chosen, selection, setup, options)
     completing = {name for name, outcome in _outcomes(answer).items() if not outcome.stops}
     reasons = {
         t.shown: conflict_message(t)
         for t in delivery.targets
         if t.conflicts and t.shown in completing
     }
-    if doubt is not None:
+    if uncertainty is not None:
         quick = replace(options, fixes=False, undo=False)
-        other = _simulated(doubt.removing, chosen, selection, setup, quick)
-        refused = next((each[0] for each in refusals if each), "")
+        other = _simulate_delivery(uncertainty.removing, chosen, selection, setup, quick)
+        refused = next((messages[0] for messages in refusals if messages), "")
         for name, reason in _differences(answer, other, refused):
-            reasons[name] = " ".join((reason, *doubt.reasons))
+            reasons[name] = " ".join((reason, *uncertainty.reasons))
     custom = (
         ObjectName(c.kind, c.namespace, c.name) for c in UncheckedInput.of(change).custom_resources
     )
-    return replace(_not_checked(answer, reasons), not_checked=(*_run_once(delivery), *custom))
+    return replace(
+        _mark_not_checked(answer, reasons), not_checked=(*_one_off_objects(delivery), *custom)
+    )
 
 
-def _run_once(delivery: Delivery) -> list[ObjectName]:
+def _one_off_objects(delivery: Delivery) -> list[ObjectName]:
     """Return the hooks, Jobs and bare pods that the change creates."""
     created = (t for t in delivery.targets if t.change == NEW and t.shown == ObjectName.of(t.item))
     new = (target.shown for target in created if runs_to_completion(target.item))
     return list(dict.fromkeys((*(ObjectName.of(h.item) for h in delivery.manifests.hooks), *new)))
 
 
-def _written(delivery: Delivery) -> list[Target]:
+def _changed_workloads(delivery: Delivery) -> list[CheckTarget]:
     """Return the created or changed workloads that have rollouts, in the order of the manifests."""
     return [t for t in delivery.targets if t.rollable is not None and t.item is not t.before]
 
 
-def _chosen(ways: Sequence[Delivery], change: ManifestChange, selection: Selection) -> list[Owner]:
+def _choose_workloads(
+    variants: Sequence[Delivery], change: ManifestChange, selection: Selection
+) -> list[Owner]:
     """Return the workloads whose rollouts are to be simulated and reported."""
-    every = [target for target in ways[0].targets if target.rollable is not None]
+    rollable = [target for target in variants[0].targets if target.rollable is not None]
     if selection.stored is not None:
         owner = Owner.of(selection.stored)
-        if owner not in {target.owner for target in every}:
-            names = listed([str(target.shown) for target in ways[0].targets])
+        if owner not in {target.owner for target in rollable}:
+            names = join_names([str(target.shown) for target in variants[0].targets])
             name = f"{owner.kind.lower()}/{owner.namespace}/{owner.name}"
             raise KschedxError("no-such-workload", f"--to has no {name}", hint=names or None)
         return [owner]
-    stored = [target.owner for target in every if target.before or target.replaces]
-    if not every or not (stored or change.base or ways[-1].pruned):
+    stored = [target.owner for target in rollable if target.before or target.replaces]
+    if not rollable or not (stored or change.base or variants[-1].pruned):
         raise KschedxError(
             "no-such-workload",
             f"--to: the cluster contains no {ROLLABLE_KINDS} of this manifest",
             hint="kschedx check FILE checks new workloads",
         )
-    written = list(dict.fromkeys(target.owner for way in ways for target in _written(way)))
+    written = list(
+        dict.fromkeys(target.owner for way in variants for target in _changed_workloads(way))
+    )
     changed = [owner for owner in written if owner in stored] or stored
     chosen = changed if change.base is None and len(changed) == 1 else written or stored
     if len(chosen) > 1 and selection.edit is not None:
         raise UsageError(
             "which-workload",
-            f"--to changes {len(chosen)} workloads: {listed(list(map(str, chosen)))}",
+            f"--to changes {len(chosen)} workloads: {join_names(list(map(str, chosen)))}",
             hint="name the one that the other options change: kschedx simulate-upgrade KIND/NAME",
         )
     return chosen
@@ -120,15 +126,15 @@ def _refusals(delivery: Delivery, selection: Selection) -> Iterator[str]:
             yield f"{name}: {refusal_message(refused)}"
 
 
-def _simulated(
+def _simulate_delivery(
     delivery: Delivery,
     chosen: Sequence[Owner],
     selection: Selection,
     setup: Setup,
     options: UpgradeOptions,
 ) -> Answer:
-    cluster = with_objects_of(delivery, setup.server)
-    written = {target.owner for target in _written(delivery)}.union(chosen)
+    cluster = apply_non_workloads(delivery, setup.server)
+    written = {target.owner for target in _changed_workloads(delivery)}.union(chosen)
     also = {
         t.owner: item
         for t in delivery.targets
@@ -146,7 +152,7 @@ def _simulated(
 
 def _notes(delivery: Delivery) -> Iterator[str]:
     yield from delivery.notes()
-    if _run_once(delivery):
+    if _one_off_objects(delivery):
         yield "Jobs, hooks and bare pods are not simulated; kschedx check does that"
 
 
@@ -168,15 +174,17 @@ def _differences(
             yield name, f"it may get stuck if what the manifests lack {what}."
 
 
-def _not_checked(answer: Answer, reasons: Mapping[ObjectName, str]) -> Answer:
+def _mark_not_checked(answer: Answer, reasons: Mapping[ObjectName, str]) -> Answer:
     """Return the answer with the workloads in `reasons` marked as not checked."""
     unknown = RolloutOutcome.NOT_CHECKED
     if isinstance(answer, RolloutList):
         rollouts = (
-            RolloutSummary(each.workload, unknown, proved=False, reason=reasons[each.workload])
-            if each.workload in reasons
-            else each
-            for each in answer.rollouts
+            RolloutSummary(
+                summary.workload, unknown, proved=False, reason=reasons[summary.workload]
+            )
+            if summary.workload in reasons
+            else summary
+            for summary in answer.rollouts
         )
         return replace(answer, rollouts=tuple(rollouts))
     if answer.workload not in reasons:

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from kschedx.answers.setup import Setup
-from kschedx.answers.targets import find_of_kind, preferred
+from kschedx.answers.targets import find_of_kind, matches_by_name
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_manifests import Selection, simulate_manifests
 from kschedx.api.errors import KschedxError, UsageError
@@ -18,10 +18,10 @@ from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.simulate.scenarios.rollout.change import (
     ROLLABLE_KINDS,
     rollables,
-    touched,
     with_image,
     with_replicas,
     with_requests,
+    with_restart_annotation,
 )
 from kschedx.snapshot.kinds import ROLLED_OUT, parse_kind
 from kschedx.snapshot.snapshot import Snapshot
@@ -39,7 +39,7 @@ class RequestedChange(Record):
     """The manifests of --to and --base."""
 
     @property
-    def edits(self) -> bool:
+    def has_edits(self) -> bool:
         """Whether the change sets an image, requests or the number of replicas."""
         return bool(self.images or self.requests) or self.replicas is not None
 
@@ -65,7 +65,7 @@ def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rol
             hint=f"name a {ROLLABLE_KINDS}",
         )
     items = rollables(snapshot, namespace)
-    matches = preferred(snapshot, items, target, namespace)
+    matches = matches_by_name(snapshot, items, target, namespace)
     if len(matches) == 1:
         return matches[0]
     if matches:
@@ -75,8 +75,8 @@ def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rol
             f"{len(matches)} workloads are named {target}: {names}",
             hint=f"choose one: {_name(matches[0])}",
         )
-    known = {item.name: _name(item) for item in items}
-    similar = [known[name] for name in difflib.get_close_matches(target, known, n=3)]
+    full_names = {item.name: _name(item) for item in items}
+    similar = [full_names[name] for name in difflib.get_close_matches(target, full_names, n=3)]
     raise KschedxError(
         "no-such-workload",
         f"no {ROLLABLE_KINDS} {target}",
@@ -88,7 +88,7 @@ def _name(item: Rollable) -> str:
     return f"{type(item).__name__.lower()}/{item.namespace}/{item.name}"
 
 
-def changed_workload(item: Rollable, change: RequestedChange) -> Rollable:
+def apply_requested_change(item: Rollable, change: RequestedChange) -> Rollable:
     """Return the workload with the requested images, requests and replicas.
 
     Raises KschedxError for a change that does not apply to the workload.
@@ -118,7 +118,11 @@ def simulate_change(
     old = None if name is None else find_workload(snapshot, name, namespace)
     if change.to is None:
         assert old is not None
-        new = changed_workload(old, change) if change.edits else touched(old)
+        new = (
+            apply_requested_change(old, change)
+            if change.has_edits
+            else with_restart_annotation(old)
+        )
         return simulate_upgrade(snapshot, [new], setup, options)
-    edit = partial(changed_workload, change=change) if change.edits else None
+    edit = partial(apply_requested_change, change=change) if change.has_edits else None
     return simulate_manifests(snapshot, setup, change.to, Selection(old, edit), options)

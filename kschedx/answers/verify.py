@@ -33,15 +33,19 @@ def verify(
     on_progress: OnProgress | None = None,
 ) -> VerifyReport:
     """Replay the pods of one or all namespaces, and compare with the real scheduler's results."""
-    setup.scheduler.require(Ability.JUDGE_NODES)
-    meter = _Meter(snapshot, setup, on_progress or (lambda what, done, total: None))
+    setup.scheduler.require(Ability.FILTER_NODE)
+    meter = _Verifier(snapshot, setup, on_progress or (lambda what, done, total: None))
     wanted = [p for p in snapshot.all(Pod).values() if namespace in (None, p.namespace)]
-    meter.pending([p for p in wanted if p.key in meter.cluster.waiting and not p.terminating])
-    meter.placed([p for p in wanted if p.spec.node_name and not p.terminal and not p.terminating])
+    meter.compare_pending(
+        [p for p in wanted if p.key in meter.cluster.waiting and not p.terminating]
+    )
+    meter.check_placed(
+        [p for p in wanted if p.spec.node_name and not p.terminal and not p.terminating]
+    )
     return meter.report()
 
 
-class _Meter:
+class _Verifier:
     """Compares pods with the real scheduler's results, and collects the findings for a report."""
 
     def __init__(self, snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> None:
@@ -59,7 +63,7 @@ class _Meter:
         self._not_modelled: set[str] = set()
         self._shared: tuple[str, Rules] | None = None
 
-    def pending(self, pods: Sequence[Pod]) -> None:
+    def compare_pending(self, pods: Sequence[Pod]) -> None:
         """Compare each pod's recorded message with the replayed one."""
         for done, pod in enumerate(pods, 1):
             self._compare(pod)
@@ -79,7 +83,9 @@ class _Meter:
         view = self.cluster.waiting[pod.key]
         attempt = self._scheduler.attempt(view, self.cluster, every_rule=False)
         self._not_modelled.update(attempt.not_modelled)
-        agreement = compare(pod, Replayed.of(attempt, supposed=self.cluster.snapshot.supposed))
+        agreement = compare(
+            pod, Replayed.of(attempt, has_what_if_changes=self.cluster.snapshot.has_what_if_changes)
+        )
         self._pending[agreement.status] += 1
         if agreement.status is AgreementStatus.DIFFERS:
             self._disagreements.append(
@@ -94,10 +100,10 @@ class _Meter:
         elif agreement.status is AgreementStatus.NOT_COMPARABLE:
             self._not_compared.append(SkippedPod(reference, agreement.difference))
 
-    def placed(self, pods: Sequence[Pod]) -> None:
+    def check_placed(self, pods: Sequence[Pod]) -> None:
         """Check whether each pod still fits its node."""
         # Pods of one workload come one after the other, so that they share prepared rules.
-        for done, pod in enumerate(sorted(pods, key=_workload), 1):
+        for done, pod in enumerate(sorted(pods, key=_workload_sort_key), 1):
             why_not = self._why_not_checked(pod)
             if why_not:
                 self._not_checked.append(SkippedPod(PodReference.of(pod), why_not))
@@ -116,7 +122,7 @@ class _Meter:
 
     def _replay_on_node(self, pod: Pod) -> None:
         node = self.cluster.nodes[pod.spec.node_name]
-        view = next(each for each in node.pods if each.key == pod.key)
+        view = next(other for other in node.pods if other.key == pod.key)
         reference = PodReference.of(pod)
         try:
             verdicts = self._drift(view, node)
@@ -146,7 +152,7 @@ class _Meter:
     def _shared_rules(self, pod: PodView) -> Rules:
         """Return the pod's scheduling rules, reusing those of the previous pod if it is alike."""
         view = self.cluster.view(pod.pod.with_spec(node_name=""))
-        shape = self._scheduler.shape(view)
+        shape = self._scheduler.equivalence_key(view)
         if self._shared is None or self._shared[0] != shape:
             self._shared = shape, self._scheduler.rules(view, self.cluster)
         return self._shared[1]
@@ -166,7 +172,7 @@ class _Meter:
         )
 
 
-def _workload(pod: Pod) -> tuple[str, str, str]:
+def _workload_sort_key(pod: Pod) -> tuple[str, str, str]:
     owner = pod.metadata.controller
     return pod.namespace, owner.name if owner is not None else "", pod.name
 

@@ -12,9 +12,9 @@ from kschedx.answers.setup import Setup
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.cluster.ownership import source_of
+from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.views import NodeView
-from kschedx.ecosystem.taints import PASSING
+from kschedx.ecosystem.taints import TEMPORARY
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
 from kschedx.engine.plugin import CycleError
@@ -22,7 +22,7 @@ from kschedx.engine.scheduler import Ability
 from kschedx.explain.blockers import Blocker
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.preemption_summary import PreemptionVerdict
-from kschedx.explain.situation import FITS_NO_NODE, ROOM_CODES, Situation
+from kschedx.explain.situation import CAPACITY_CODES, FITS_NO_NODE, Situation
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.reports.watch import PendingWorkload, WatchReport
 from kschedx.snapshot.snapshot import Snapshot
@@ -45,17 +45,17 @@ def watch(snapshot: Snapshot, setup: Setup, namespace: str | None, now: datetime
     replays = AllReplays(snapshot, setup)
     with suppress(ValueError):
         now = datetime.fromisoformat(snapshot.taken_at or "")
-    found: dict[tuple[str, str, str], PendingWorkload] = {}
+    workloads: dict[tuple[str, str, str], PendingWorkload] = {}
     for explanation in why(snapshot, WhyQuestion(namespace=namespace), setup).explanations:
         evicts = _preemption_helps(explanation)
         new_node = _new_node_helps(explanation, snapshot, replays)
         cause, reason = _cause(explanation)
         for reference in explanation.pods:
             pod = snapshot.all(Pod)[reference.key]
-            top = source_of(pod, snapshot)
+            top = top_controller_of(pod, snapshot)
             workload = f"{top.kind}/{top.name}" if top is not None else ""
             key = pod.namespace, workload, cause
-            known = found.get(key)
+            previous = workloads.get(key)
             one = PendingWorkload(
                 namespace=pod.namespace,
                 workload=workload,
@@ -66,11 +66,11 @@ def watch(snapshot: Snapshot, setup: Setup, namespace: str | None, now: datetime
                 seconds=_age(pod, now),
                 reason=reason,
             )
-            found[key] = one if known is None else _together(known, one)
-    return WatchReport(tuple(found[key] for key in sorted(found)))
+            workloads[key] = one if previous is None else _merge(previous, one)
+    return WatchReport(tuple(workloads[key] for key in sorted(workloads)))
 
 
-def _together(some: PendingWorkload, one: PendingWorkload) -> PendingWorkload:
+def _merge(some: PendingWorkload, one: PendingWorkload) -> PendingWorkload:
     return replace(
         some,
         pods=some.pods + one.pods,
@@ -129,7 +129,7 @@ def _new_node_helps(
         return 0
     pod = snapshot.all(Pod)[explanation.pod.key]
     replay = replays.of(pod)
-    if Ability.JUDGE_NODES not in replay.scheduler.abilities:
+    if Ability.FILTER_NODE not in replay.scheduler.abilities:
         return None
     helps: int | None = 0
     for edit in _new_nodes(explanation, replay.cluster.nodes):
@@ -148,19 +148,23 @@ def _new_node_helps(
 
 def _new_nodes(explanation: Explanation, nodes: Mapping[str, NodeView]) -> Iterator[AddNode]:
     """Yield one new node for each size and zone of the nodes that are only full or unhealthy."""
-    unlike = {name for b in explanation.blockers if _stays(b) for name in b.nodes}
+    unsuitable = {name for b in explanation.blockers if _affects_new_node(b) for name in b.nodes}
     tried = set()
     for name, node in nodes.items():
         kind = (tuple(sorted(node.allocatable.items())), node.labels.get(_ZONE))
-        if name not in unlike and kind not in tried:
+        if name not in unsuitable and kind not in tried:
             tried.add(kind)
             yield AddNode.of(node)
 
 
-def _stays(blocker: Blocker) -> bool:
+def _affects_new_node(blocker: Blocker) -> bool:
     """Whether a new node like the blocked ones would have the same cause."""
     cause = blocker.cause
-    passes = cause.code == NodeCordoned.code or (
-        cause.code == UntoleratedTaint.code and cause.facts["key"].startswith(PASSING)
+    is_temporary = cause.code == NodeCordoned.code or (
+        cause.code == UntoleratedTaint.code and cause.facts["key"].startswith(TEMPORARY)
     )
-    return not passes and cause.code not in ROOM_CODES and cause.outcome is Outcome.UNRESOLVABLE
+    return (
+        not is_temporary
+        and cause.code not in CAPACITY_CODES
+        and cause.outcome is Outcome.UNRESOLVABLE
+    )

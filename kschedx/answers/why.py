@@ -14,20 +14,20 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.selectors import EVERYTHING, Selector
-from kschedx.api.spread import Spread, in_parts, one_by_one
+from kschedx.api.spread import ParallelMap, map_sequentially, split_into_parts
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.ownership import pods_of
 from kschedx.cluster.references import PodReference
-from kschedx.cluster.workload import lacking_pods, state_of
+from kschedx.cluster.workload import state_of, workloads_lacking_pods
 from kschedx.explain.agreement import AgreementStatus, compare
 from kschedx.explain.explanation import Explanation
 from kschedx.reports.why import WhyReport
 from kschedx.snapshot.snapshot import Snapshot
 
-_WORTH_PARTS: Final = 20
+_MIN_PODS_FOR_PARALLEL: Final = 20
 """Minimum number of distinct pods for which explanations are computed in parallel."""
-_RIGHTS: Final = (
+_MISSING_RIGHTS_NOTE: Final = (
     "the scheduler was not replayed. To show what is missing and to test fixes, kschedx needs the "
     "rights to list nodes, and pods in all namespaces. docs/rbac.yaml grants them"
 )
@@ -49,7 +49,7 @@ class WhyQuestion(Record):
     """Whether to search for fixes. This is ignored if no pod or workload is named."""
     all_fixes: bool = False
     """Whether to search for more than the first few fixes."""
-    spread: Spread = one_by_one
+    spread: ParallelMap = map_sequentially
     """The function that distributes the explanations of many pods over processors."""
 
 
@@ -90,18 +90,20 @@ def _why_pending(snapshot: Snapshot, question: WhyQuestion, replays: AllReplays)
         for pod in snapshot.all(Pod).values()
         if namespace in (None, pod.namespace) and question.selector.matches(pod.labels)
     ]
-    report = _report(replays, _try_all(replays, pods, question))
+    report = _report(replays, _explain_all(replays, pods, question))
     asked = "all namespaces" if namespace is None else f"namespace {namespace}"
-    notes: tuple[str, ...] = () if pods else (_no_pods(replace(question, namespace=namespace)),)
+    notes: tuple[str, ...] = (
+        () if pods else (_no_pods_note(replace(question, namespace=namespace)),)
+    )
     if Node.__name__ in snapshot.unread:
         notes += report.notes
-    lacking = lacking_pods(snapshot, namespace, replays.setup.server)
+    lacking = workloads_lacking_pods(snapshot, namespace, replays.setup.server)
     return replace(
         report, asked=asked, all_namespaces=namespace is None, notes=notes, lacking=tuple(lacking)
     )
 
 
-def _no_pods(question: WhyQuestion) -> str:
+def _no_pods_note(question: WhyQuestion) -> str:
     """Return a note that no pods match, so that an empty answer is not taken for good health."""
     which = " with these labels" if not question.selector.empty else ""
     where = f" in namespace {question.namespace}" if question.namespace is not None else ""
@@ -111,7 +113,7 @@ def _no_pods(question: WhyQuestion) -> str:
 def _why_workload(
     snapshot: Snapshot, workload: Workload, question: WhyQuestion, replays: AllReplays
 ) -> WhyReport:
-    report = _report(replays, _try_all(replays, pods_of(snapshot, workload), question))
+    report = _report(replays, _explain_all(replays, pods_of(snapshot, workload), question))
     return replace(
         report,
         asked=f"{type(workload).__name__} {workload.namespace}/{workload.name}",
@@ -119,7 +121,7 @@ def _why_workload(
     )
 
 
-def _try_all(
+def _explain_all(
     replays: AllReplays, pods: Iterable[Pod], question: WhyQuestion
 ) -> list[tuple[Pod, Explained]]:
     """Return each of these pods that is Pending, with its explanation.
@@ -133,13 +135,13 @@ def _try_all(
         replay = replays.of(pod)
         if pod.spec.node_name and not replay.volumes_elsewhere(pod):
             continue
-        shape = pod.spec.node_name, replay.scheduler.shape(replay.cluster.view(pod))
+        shape = pod.spec.node_name, replay.scheduler.equivalence_key(replay.cluster.view(pod))
         waiting.append((pod, shape))
 
-    different: dict[tuple[str, str], Pod] = {}
+    pod_by_shape: dict[tuple[str, str], Pod] = {}
     for pod, shape in waiting:
-        different.setdefault(shape, pod)
-    pods = list(different.values())
+        pod_by_shape.setdefault(shape, pod)
+    pods = list(pod_by_shape.values())
     numbers = itertools.count()
 
     def explain(part: Sequence[Pod], on_progress: OnProgress) -> list[Explained]:
@@ -157,37 +159,37 @@ def _try_all(
         return results
 
     # The first is explained before the work is shared: what it finds out helps the others.
-    parts = [pods[:1], *in_parts(pods[1:], _WORTH_PARTS)]
-    found = [explain(parts[0], no_progress)]
-    found += question.spread(explain, parts[1:], replays.on_progress)
+    parts = [pods[:1], *split_into_parts(pods[1:], _MIN_PODS_FOR_PARALLEL)]
+    results_by_part = [explain(parts[0], no_progress)]
+    results_by_part += question.spread(explain, parts[1:], replays.on_progress)
     replays.on_progress("kinds of pods", len(pods), len(pods))
     explained = {
         pod.key: result
-        for part, results in zip(parts, found, strict=True)
+        for part, results in zip(parts, results_by_part, strict=True)
         for pod, result in zip(part, results, strict=True)
     }
-    return [(pod, explained[different[shape].key]) for pod, shape in waiting]
+    return [(pod, explained[pod_by_shape[shape].key]) for pod, shape in waiting]
 
 
 def _report(replays: AllReplays, explained: list[tuple[Pod, Explained]]) -> WhyReport:
     """Build the report, with pods of the same causes in one group and the worst group first."""
     groups: dict[object, list[tuple[Pod, Explained]]] = {}
     for pod, result in explained:
-        groups.setdefault(_causes(result.explanation), []).append((pod, result))
-    explanations = sorted(map(_together, groups.values()), key=_worst_first)
+        groups.setdefault(_grouping_key(result.explanation), []).append((pod, result))
+    explanations = sorted(map(_merge_explanations, groups.values()), key=_worst_first)
     forbidden = Node.__name__ in replays.snapshot.unread
     return WhyReport(
         scheduler=replays.schedulers,
         version_assumed=replays.version_assumed,
         explanations=tuple(explanations),
         notes=(
-            *([_RIGHTS] if forbidden and explained else []),
-            *dict.fromkeys(_sampled(explained)),
+            *([_MISSING_RIGHTS_NOTE] if forbidden and explained else []),
+            *dict.fromkeys(_sampling_notes(explained)),
         ),
     )
 
 
-def _sampled(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[str]:
+def _sampling_notes(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[str]:
     """Yield a note for each pod for which the scheduler scores only a sample of the nodes."""
     for _, result in explained:
         explanation = result.explanation
@@ -199,7 +201,7 @@ def _sampled(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[str]:
             )
 
 
-def _causes(explanation: Explanation) -> object:
+def _grouping_key(explanation: Explanation) -> object:
     """Return a grouping key that is equal for pods with the same causes."""
     return (
         explanation.situation,
@@ -211,7 +213,7 @@ def _causes(explanation: Explanation) -> object:
     )
 
 
-def _together(members: list[tuple[Pod, Explained]]) -> Explanation:
+def _merge_explanations(members: list[tuple[Pod, Explained]]) -> Explanation:
     """Merge the explanations of pods that have the same causes into one."""
     members = sorted(members, key=lambda member: member[0].key)
     explanation = members[0][1].explanation

@@ -29,9 +29,9 @@ def _operations(before: Any, after: Any, path: str) -> Iterator[Operation]:
         return
     if isinstance(before, dict) and isinstance(after, dict):
         for key in [key for key in before if key not in after]:
-            yield {"op": "remove", "path": f"{path}/{_escaped(key)}"}
+            yield {"op": "remove", "path": f"{path}/{_escape_key(key)}"}
         for key, value in after.items():
-            place = f"{path}/{_escaped(key)}"
+            place = f"{path}/{_escape_key(key)}"
             if key in before:
                 yield from _operations(before[key], value, place)
             else:
@@ -64,6 +64,6 @@ def _list_operations(items: list[Any], after: list[Any], path: str) -> Iterator[
         yield {"op": "add", "path": f"{path}/-", "value": item}
 
 
-def _escaped(key: str) -> str:
+def _escape_key(key: str) -> str:
     """Escape a key for use in a JSON pointer."""
     return key.replace("~", "~0").replace("/", "~1")

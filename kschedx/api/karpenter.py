@@ -18,11 +18,11 @@ from kschedx.api.selectors import NodeSelectorRequirement
 
 Amounts = dict[str, Quantity]
 
-READY: Final = ("ValidationSucceeded", "NodeClassReady", "Ready")
+READY_CONDITIONS: Final = ("ValidationSucceeded", "NodeClassReady", "Ready")
 """Conditions that a NodePool must meet before Karpenter uses it."""
-HEALTHY: Final = "NodeRegistrationHealthy"
+REGISTRATION_HEALTHY: Final = "NodeRegistrationHealthy"
 """NodePool condition that is False if the pool's latest instances did not become nodes."""
-NEVER_JOINED: Final = "RegistrationFailed"
+REGISTRATION_FAILED: Final = "RegistrationFailed"
 """Reason of NodeRegistrationHealthy=False when instances started but never registered."""
 
 

@@ -1,7 +1,7 @@
 """Validation of label keys and values, with the error messages of the API machinery.
 
 Upstream: apimachinery pkg/api/validate/content/kube.go, dns.go, errors.go (v0.35.4).
-Differences: these are the messages of 1.35; `wording` returns those of older versions.
+Differences: these are the messages of 1.35; `reword_for_version` returns those of older versions.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ def _too_long(text: str, limit: int) -> list[str]:
 
 
 @lru_cache(maxsize=4096)
-def key_complaint(key: str) -> str:
+def label_key_error(key: str) -> str:
     """Return the validation errors of a label key, joined by "; ", or "" if it is valid."""
     parts = key.split("/")
     if len(parts) > 2:  # noqa: PLR2004  # a prefix and a name
@@ -65,14 +65,14 @@ def key_complaint(key: str) -> str:
     name = parts[-1]
     complaints = []
     if len(parts) > 1:
-        complaints += [f"prefix part {each}" for each in _prefix_complaints(parts[0])]
+        complaints += [f"prefix part {each}" for each in _prefix_errors(parts[0])]
     named = ["must be non-empty"] if not name else _too_long(name, _MAX_NAME)
     if _NAME_SHAPE.fullmatch(name) is None:
         named.append(_NAME_RULE)
     return "; ".join(complaints + [f"name part {each}" for each in named])
 
 
-def _prefix_complaints(prefix: str) -> list[str]:
+def _prefix_errors(prefix: str) -> list[str]:
     if not prefix:
         return ["must be non-empty"]
     complaints = _too_long(prefix, _MAX_SUBDOMAIN)
@@ -82,7 +82,7 @@ def _prefix_complaints(prefix: str) -> list[str]:
 
 
 @lru_cache(maxsize=4096)
-def value_complaint(value: str) -> str:
+def label_value_error(value: str) -> str:
     """Return the validation errors of a label value, joined by "; ", or "" if it is valid."""
     complaints = _too_long(value, _MAX_NAME)
     if _VALUE_SHAPE.fullmatch(value) is None:
@@ -92,13 +92,13 @@ def value_complaint(value: str) -> str:
 
 def is_label(key: str, value: str) -> bool:
     """Return whether the key and value form a valid label."""
-    return not key_complaint(key) and not value_complaint(value)
+    return not label_key_error(key) and not label_value_error(value)
 
 
-def invalid(field: str, bad: str | Sequence[str] | None, detail: str) -> str:
+def invalid_value_error(field: str, bad: str | Sequence[str] | None, detail: str) -> str:
     """Format an "Invalid value" error the way Kubernetes does."""
     if isinstance(bad, str):
-        shown = quoted(bad)
+        shown = go_quote(bad)
     else:
         shown = json.dumps(bad, ensure_ascii=False, separators=(",", ":"))
         for character in "<>&\u2028\u2029":
@@ -121,12 +121,12 @@ _ONE_BYTE: Final = 0x80
 _FOUR_DIGITS: Final = 0xFFFF
 
 
-def quoted(text: str) -> str:
+def go_quote(text: str) -> str:
     """Put a string in double quotes the way Go's %q does."""
-    return f'"{"".join(_escaped(character) for character in text)}"'
+    return f'"{"".join(_escape_character(character) for character in text)}"'
 
 
-def _escaped(character: str) -> str:
+def _escape_character(character: str) -> str:
     if character in _ESCAPES:
         return _ESCAPES[character]
     if character.isprintable():
@@ -137,7 +137,7 @@ def _escaped(character: str) -> str:
     return f"\\u{code:04x}" if code <= _FOUR_DIGITS else f"\\U{code:08x}"
 
 
-def joined(complaints: Sequence[str]) -> str:
+def join_errors(complaints: Sequence[str]) -> str:
     """Join several error messages into one line, without duplicates.
 
     Upstream: apimachinery pkg/util/errors/errors.go, Aggregate.
@@ -146,7 +146,7 @@ def joined(complaints: Sequence[str]) -> str:
     return different[0] if len(different) == 1 else f"[{', '.join(different)}]"
 
 
-def wording(complaint: str, minor: int) -> str:
+def reword_for_version(complaint: str, minor: int) -> str:
     """Return the error message as Kubernetes 1.<minor> words it."""
     if minor <= 34:  # noqa: PLR2004  # the last version with the old messages
         for new, old in _UNTIL_34:

@@ -88,7 +88,7 @@ class Node(Object, frozen=True, kw_only=True):
     def labels(self) -> StringMap:
         return self.metadata.labels
 
-    def cordoned(self, *, unschedulable: bool) -> Node:
+    def with_cordon(self, *, unschedulable: bool) -> Node:
         """Return a cordoned or uncordoned copy of the node, with the taint set to match."""
         taints = tuple(taint for taint in self.spec.taints if taint.key != UNSCHEDULABLE.key)
         if unschedulable:
@@ -105,7 +105,7 @@ class Node(Object, frozen=True, kw_only=True):
         labels = {**self.metadata.labels, key: value}
         return replace(self, metadata=replace(self.metadata, labels=labels))
 
-    def with_room(self, resource: str, quantity: Quantity) -> Node:
+    def with_capacity(self, resource: str, quantity: Quantity) -> Node:
         """Return a copy of the node with a resource's capacity and allocatable set."""
         status = self.status
         return replace(
@@ -122,7 +122,7 @@ class Node(Object, frozen=True, kw_only=True):
         allocatable = {**self.status.allocatable, resource: quantity}
         return replace(self, status=replace(self.status, allocatable=allocatable))
 
-    def labels_as(self, name: str) -> StringMap:
+    def labels_with_hostname(self, name: str) -> StringMap:
         """Return the node's labels with the hostname label, if any, set to `name`."""
         labels = {**self.metadata.labels}
         if "kubernetes.io/hostname" in labels:

@@ -114,7 +114,7 @@ class Toleration(Struct, frozen=True, cache_hash=True):
 
 
 @lru_cache(maxsize=4096)
-def _shared(tolerations: tuple[Toleration, ...]) -> tuple[Toleration, ...]:
+def _intern_tolerations(tolerations: tuple[Toleration, ...]) -> tuple[Toleration, ...]:
     """Return a cached tuple equal to `tolerations`, so that pods share one copy."""
     return tolerations
 
@@ -162,12 +162,14 @@ class Affinity(Struct, frozen=True):
         """Return a copy without the required node affinity, keeping the preferred terms."""
         return replace(self, node_affinity=_only_preferred(self.node_affinity))
 
-    def accepting(self, key: str, value: str) -> Affinity:
+    def with_accepted_value(self, key: str, value: str) -> Affinity:
         """Return a copy whose required node affinity also accepts this value for `key`."""
         own = self.node_affinity
         if own is None or own.required is None:
             return self
-        return replace(self, node_affinity=replace(own, required=own.required.widened(key, value)))
+        return replace(
+            self, node_affinity=replace(own, required=own.required.with_accepted_value(key, value))
+        )
 
     def without_required_pods(self, topology_key: str, *, anti: bool) -> Affinity:
         """Return a copy without the required pod (anti-)affinity terms for a topology key."""
@@ -178,7 +180,7 @@ class Affinity(Struct, frozen=True):
         changed = replace(side, required=kept)
         return replace(self, **{"pod_anti_affinity" if anti else "pod_affinity": changed})
 
-    def near_within(self, topology_key: str, wider: str) -> Affinity:
+    def with_wider_topology(self, topology_key: str, wider: str) -> Affinity:
         """Return a copy whose required pod affinity uses `wider` instead of `topology_key`."""
         side = self.pod_affinity
         if side is None:
@@ -331,7 +333,7 @@ class PodSpec(Struct, frozen=True):
 
     def __post_init__(self) -> None:
         if self.tolerations:
-            force_setattr(self, "tolerations", _shared(self.tolerations))
+            force_setattr(self, "tolerations", _intern_tolerations(self.tolerations))
 
 
 class PodCondition(Struct, frozen=True):
@@ -449,7 +451,7 @@ class Pod(Object, frozen=True, kw_only=True):
             init_containers=tuple(map(change, self.spec.init_containers)),
         )
 
-    def recreated(self) -> Pod:
+    def as_replacement(self) -> Pod:
         """Return the pod as its controller would recreate it: Pending, without a node."""
         return replace(
             self,

@@ -29,7 +29,7 @@ _BINARY: Final = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
 _DECIMAL: Final = {"n": -9, "u": -6, "m": -3, "k": 3, "M": 6, "G": 9, "T": 12, "P": 15, "E": 18}
 _STORED_UNITS: Final = {"E": 18, "P": 15, "T": 12, "G": 9, "M": 6, "k": 3, "": 0, "m": -3}
 _NANO_DIGITS: Final = 9
-_MOST_DIGITS: Final = 100
+_MAX_DIGITS: Final = 100
 """Maximum number of digits that are kept before and after the decimal point.
 
 An API server accepts longer quantities, but further digits change neither the low 64 bits nor the
@@ -44,7 +44,7 @@ _BINARY_DIGITS: Final = 14
 
 Subtract about three for each factor of 1024 in the suffix.
 """
-_SHORT: Final = 7
+_MAX_EXACT_LENGTH: Final = 7
 """Maximum length of an amount that is shown without rounding, such as "99999Mi"."""
 
 
@@ -85,8 +85,8 @@ def nano(quantity: Quantity) -> int:
     exponent = 0
     if suffix and suffix not in _BINARY:
         exponent = _DECIMAL[suffix] if suffix in _DECIMAL else int(suffix[1:])
-    if len(integer) + len(fraction) + abs(exponent) > _MOST_DIGITS:
-        integer, fraction = _shortened(integer, fraction, exponent)
+    if len(integer) + len(fraction) + abs(exponent) > _MAX_DIGITS:
+        integer, fraction = _truncate_digits(integer, fraction, exponent)
         exponent = 0
     value: int = int(integer + fraction)
     exponent += _NANO_DIGITS - len(fraction)
@@ -98,25 +98,25 @@ def nano(quantity: Quantity) -> int:
     return -value if negative else value
 
 
-def _shortened(integer: str, fraction: str, exponent: int) -> tuple[str, str]:
+def _truncate_digits(integer: str, fraction: str, exponent: int) -> tuple[str, str]:
     """Apply the exponent, and return the digits before and after the decimal point.
 
-    Each part is cut to at most _MOST_DIGITS + 1 digits.
+    Each part is cut to at most _MAX_DIGITS + 1 digits.
     """
     digits = (integer + fraction).lstrip("0")
     point = len(digits) - len(fraction) + exponent
     if point > 0:
-        integer = digits[:point] + "0" * min(point - len(digits), _MOST_DIGITS)
+        integer = digits[:point] + "0" * min(point - len(digits), _MAX_DIGITS)
         fraction = digits[point:]
     else:
-        integer, fraction = "", "0" * min(-point, _MOST_DIGITS) + digits
+        integer, fraction = "", "0" * min(-point, _MAX_DIGITS) + digits
     if not digits:
         return "0", ""
-    if len(integer) > _MOST_DIGITS:
-        integer = f"1{integer[-_MOST_DIGITS:]}"
+    if len(integer) > _MAX_DIGITS:
+        integer = f"1{integer[-_MAX_DIGITS:]}"
     fraction = fraction.rstrip("0")
-    if len(fraction) > _MOST_DIGITS:
-        fraction = f"{fraction[:_MOST_DIGITS]}1"
+    if len(fraction) > _MAX_DIGITS:
+        fraction = f"{fraction[:_MAX_DIGITS]}1"
     return integer, fraction
 
 
@@ -127,7 +127,7 @@ def canonical(quantity: Quantity) -> str:
     Upstream: Quantity.CanonicalizeBytes.
     Differences: upstream keeps some texts with three decimals or an exponent as they are.
     """
-    return stored(milli(quantity), suffix_of(quantity))
+    return format_as_stored(milli(quantity), suffix_of(quantity))
 
 
 def suffix_of(quantity: Quantity) -> str:
@@ -135,7 +135,7 @@ def suffix_of(quantity: Quantity) -> str:
     return _parse(quantity)[3]
 
 
-def stored(value: int, suffix: str) -> str:
+def format_as_stored(value: int, suffix: str) -> str:
     """Format an amount, given in thousandths, as an API server stores it.
 
     The original `suffix` decides between binary, decimal and exponent notation.
@@ -176,7 +176,7 @@ def amount(resource: str, quantity: Quantity) -> int:
     value = milli(quantity) if resource == CPU else whole(quantity)
     if _MIN_INT64 <= value <= _MAX_INT64:
         return value
-    return 0 if _stored_as_int64(quantity) else wrapped(value)
+    return 0 if _stored_as_int64(quantity) else wrap_int64(value)
 
 
 def _stored_as_int64(quantity: Quantity) -> bool:
@@ -189,7 +189,7 @@ def _stored_as_int64(quantity: Quantity) -> bool:
     return not fraction and enough_room and int(digits or "0") << shift <= _MAX_INT64
 
 
-def wrapped(value: int) -> int:
+def wrap_int64(value: int) -> int:
     """Wrap a number around to a signed 64-bit integer, as an overflow in Go does."""
     return (value - _MIN_INT64) % 2**64 + _MIN_INT64
 
@@ -236,7 +236,7 @@ def show_each(resource: str, *values: int) -> list[str]:
     return shown
 
 
-def show_miss(resource: str, missing: int, of: int) -> str:
+def show_shortfall(resource: str, missing: int, of: int) -> str:
     """Format a missing amount. Use plain bytes if it is less than one percent of `of`."""
     if _in_bytes(resource) and missing * 100 < of:
         return f"{missing} bytes"
@@ -246,7 +246,7 @@ def show_miss(resource: str, missing: int, of: int) -> str:
 def show_bytes(value: int) -> str:
     """Format bytes with a binary suffix, rounded to one decimal if the exact text is long."""
     text = _exact_bytes(value)
-    if len(text) <= _SHORT or abs(value) < 1 << 20:
+    if len(text) <= _MAX_EXACT_LENGTH or abs(value) < 1 << 20:
         return text
     for suffix, shift in (("Ti", 40), ("Gi", 30)):
         if abs(value) >= 10 << shift:

@@ -15,7 +15,7 @@ from kschedx.api.record import Record, field
 OLDEST: Final = 30
 NEWEST: Final = 38
 DEFAULT: Final = 35
-_OLDEST_NEAR: Final = 18
+_OLDEST_ACCEPTED: Final = 18
 """Oldest minor version that is accepted. Versions before 1.30 are treated as 1.30."""
 _VERSION: Final = re.compile(r"v?1\.([0-9]{1,9})(?:\.([0-9]{1,9}))?")
 
@@ -56,16 +56,16 @@ def parse_release(version: str, gates: Mapping[str, bool] | None = None) -> Rele
     """
     match = _VERSION.match(version.strip())
     wanted = int(match.group(1)) if match else -1
-    if match is None or wanted < _OLDEST_NEAR:
+    if match is None or wanted < _OLDEST_ACCEPTED:
         raise KschedxError(
             "unknown-version",
-            f"Kubernetes version {version!r} is not 1.{_OLDEST_NEAR} or newer",
+            f"Kubernetes version {version!r} is not 1.{_OLDEST_ACCEPTED} or newer",
             hint=f"--k8s-version 1.{DEFAULT} replays another version",
         )
     minor = min(max(wanted, OLDEST), NEWEST)
     given = gates or {}
     for gate, on in given.items():
-        _refuse_impossible(gate, minor, on=on)
+        _validate_gate(gate, minor, on=on)
     overrides = {gate: on for gate, on in given.items() if gate in ON_FROM}
     if minor != wanted:
         return Release(minor, None, overrides, match.group().removeprefix("v"))
@@ -73,7 +73,7 @@ def parse_release(version: str, gates: Mapping[str, bool] | None = None) -> Rele
     return Release(minor, None if patch is None else int(patch), overrides)
 
 
-def _refuse_impossible(gate: str, minor: int, *, on: bool) -> None:
+def _validate_gate(gate: str, minor: int, *, on: bool) -> None:
     """Raise UsageError for a gate setting that the release rejects or kschedx does not model."""
     setting = f"{gate}={str(on).lower()}"
     history = HISTORIES.get(gate)

@@ -12,7 +12,13 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from kschedx.api.errors import UsageError
-from kschedx.api.label_syntax import invalid, joined, key_complaint, quoted, value_complaint
+from kschedx.api.label_syntax import (
+    go_quote,
+    invalid_value_error,
+    join_errors,
+    label_key_error,
+    label_value_error,
+)
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement, Struct
 from kschedx.api.numbers import Int32, parse_integer
 from kschedx.api.record import replace
@@ -40,13 +46,15 @@ class NodeSelectorTerm(Struct, frozen=True):
 class NodeSelector(Struct, frozen=True):
     node_selector_terms: tuple[NodeSelectorTerm, ...] = ()
 
-    def widened(self, key: str, value: str) -> NodeSelector:
+    def with_accepted_value(self, key: str, value: str) -> NodeSelector:
         """Return a copy with `value` added to every "key in (...)" requirement for `key`."""
         terms = tuple(
             replace(
                 term,
                 match_expressions=tuple(
-                    replace(own, values=(*own.values, value)) if takes(own, key, value) else own
+                    replace(own, values=(*own.values, value))
+                    if can_add_value(own, key, value)
+                    else own
                     for own in term.match_expressions
                 ),
             )
@@ -55,7 +63,7 @@ class NodeSelector(Struct, frozen=True):
         return replace(self, node_selector_terms=terms)
 
 
-def takes(requirement: NodeSelectorRequirement, key: str, value: str) -> bool:
+def can_add_value(requirement: NodeSelectorRequirement, key: str, value: str) -> bool:
     """Return whether the requirement is "key in (...)" and does not list `value` yet."""
     return requirement.key == key and requirement.operator == IN and value not in requirement.values
 
@@ -75,36 +83,40 @@ _NEEDS_ONE_VALUE: Final = "for 'Gt', 'Lt' operators, exactly one value is requir
 _NEEDS_INTEGER: Final = "for 'Gt', 'Lt' operators, the value must be an integer"
 
 
-def _complaints(key: str, operator: str, values: tuple[str, ...]) -> list[str]:
+def _requirement_errors(key: str, operator: str, values: tuple[str, ...]) -> list[str]:
     """Return the errors that labels.NewRequirement reports, in the same order."""
     if operator not in _OPERATORS:
         return [_unsupported(operator, _OPERATORS)]
     complaints = []
-    if complaint := key_complaint(key):
-        complaints.append(invalid("key", key, complaint))
-    complaints += _operator_complaints(operator, values)
+    if complaint := label_key_error(key):
+        complaints.append(invalid_value_error("key", key, complaint))
+    complaints += _operator_errors(operator, values)
     for index, value in enumerate(values):
-        if complaint := value_complaint(value):
-            complaints.append(invalid(f"values[{index}][{key}]", value, complaint))
+        if complaint := label_value_error(value):
+            complaints.append(invalid_value_error(f"values[{index}][{key}]", value, complaint))
     return complaints
 
 
-def _operator_complaints(operator: str, values: tuple[str, ...]) -> list[str]:
+def _operator_errors(operator: str, values: tuple[str, ...]) -> list[str]:
     if operator in (IN, NOT_IN):
-        return [] if values else [invalid("values", None, _NEEDS_VALUES)]
+        return [] if values else [invalid_value_error("values", None, _NEEDS_VALUES)]
     if operator in (EXISTS, DOES_NOT_EXIST):
-        return [invalid("values", values, _TAKES_NO_VALUES)] if values else []
-    complaints = [invalid("values", values or None, _NEEDS_ONE_VALUE)] if len(values) != 1 else []
+        return [invalid_value_error("values", values, _TAKES_NO_VALUES)] if values else []
+    complaints = (
+        [invalid_value_error("values", values or None, _NEEDS_ONE_VALUE)]
+        if len(values) != 1
+        else []
+    )
     return complaints + [
-        invalid(f"values[{index}]", value, _NEEDS_INTEGER)
+        invalid_value_error(f"values[{index}]", value, _NEEDS_INTEGER)
         for index, value in enumerate(values)
         if parse_integer(value) is None
     ]
 
 
 def _unsupported(operator: str, supported: tuple[str, ...]) -> str:
-    names = ", ".join(map(quoted, supported))
-    return f"operator: Unsupported value: {quoted(operator)}: supported values: {names}"
+    names = ", ".join(map(go_quote, supported))
+    return f"operator: Unsupported value: {go_quote(operator)}: supported values: {names}"
 
 
 class Requirement:
@@ -114,9 +126,9 @@ class Requirement:
 
     def __init__(self, key: str, operator: str, values: tuple[str, ...]) -> None:
         """Validate the requirement like labels.NewRequirement. Raises SelectorError."""
-        complaints = _complaints(key, operator, values)
+        complaints = _requirement_errors(key, operator, values)
         if complaints:
-            raise SelectorError(joined(complaints))
+            raise SelectorError(join_errors(complaints))
         self.key = key
         self.operator = operator
         self.values = frozenset(values)
@@ -167,7 +179,7 @@ class Selector:
                 return False
         return True
 
-    def also(self, other: Selector) -> Selector:
+    def combine(self, other: Selector) -> Selector:
         """Return a selector that requires both this one and `other`. Upstream: Selector.Add."""
         if self.requirements is None or other.requirements is None:
             return NOTHING
@@ -205,9 +217,9 @@ def parse(selector: LabelSelector | None) -> Selector:
     if selector is None:
         return NOTHING
     for key, value in selector.match_labels.items():
-        complaints = _complaints(key, IN, (value,))
+        complaints = _requirement_errors(key, IN, (value,))
         if complaints:
-            raise SelectorError(joined(complaints))
+            raise SelectorError(join_errors(complaints))
     return Selector(
         selector.match_labels, tuple(_expression(e) for e in selector.match_expressions)
     )
@@ -215,7 +227,7 @@ def parse(selector: LabelSelector | None) -> Selector:
 
 def _expression(expression: LabelSelectorRequirement) -> Requirement:
     if expression.operator not in (IN, NOT_IN, EXISTS, DOES_NOT_EXIST):
-        operator = quoted(expression.operator)
+        operator = go_quote(expression.operator)
         raise SelectorError(f"{operator} is not a valid label selector operator")
     return Requirement(expression.key, expression.operator, expression.values)
 
@@ -263,14 +275,16 @@ def _field(requirement: NodeSelectorRequirement) -> tuple[str, bool, str]:
     if requirement.operator not in (IN, NOT_IN):
         raise SelectorError(_unsupported(requirement.operator, (IN, NOT_IN)))
     if len(requirement.values) != 1:
-        raise SelectorError(invalid("values", requirement.values or None, "must have one element"))
+        raise SelectorError(
+            invalid_value_error("values", requirement.values or None, "must have one element")
+        )
     return requirement.key, requirement.operator == IN, requirement.values[0]
 
 
-def term_complaints(term: NodeSelectorTerm) -> Iterator[str]:
+def term_errors(term: NodeSelectorTerm) -> Iterator[str]:
     """Yield all validation errors of a node selector term, each with its field path."""
     for index, each in enumerate(term.match_expressions):
-        for complaint in _complaints(each.key, each.operator, each.values):
+        for complaint in _requirement_errors(each.key, each.operator, each.values):
             yield f"matchExpressions[{index}].{complaint}"
     for index, each in enumerate(term.match_fields):
         try:
@@ -308,17 +322,17 @@ def parse_selector_text(text: str) -> Selector:
     expressions: list[LabelSelectorRequirement] = []
     position = 0
     if text.rstrip().endswith(","):
-        raise _refused(text, "it ends in a comma")
+        raise _selector_usage_error(text, "it ends in a comma")
     while position < len(text.rstrip()):
         part = _PART.match(text, position)
         if part is None:
-            raise _refused(text, f"unexpected {text[position:].strip()!r}")
+            raise _selector_usage_error(text, f"unexpected {text[position:].strip()!r}")
         expressions.append(_requirement_of(part))
         position = part.end()
     try:
         return parse(LabelSelector(match_expressions=tuple(expressions)))
     except SelectorError as error:
-        raise _refused(text, str(error)) from error
+        raise _selector_usage_error(text, str(error)) from error
 
 
 def _requirement_of(part: re.Match[str]) -> LabelSelectorRequirement:
@@ -334,7 +348,7 @@ def _requirement_of(part: re.Match[str]) -> LabelSelectorRequirement:
     return LabelSelectorRequirement(part["key"], operator, (part["value"],))
 
 
-def _refused(text: str, why: str) -> UsageError:
+def _selector_usage_error(text: str, why: str) -> UsageError:
     return UsageError(
         "not-a-selector",
         f"{text!r} is not a label selector: {why}",

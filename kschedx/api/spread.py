@@ -16,7 +16,7 @@ Result = TypeVar("Result")
 Work = Callable[[Part, OnProgress], Result]
 
 
-class Spread(Protocol):
+class ParallelMap(Protocol):
     """A function that runs `work` on each part and returns the results in the same order."""
 
     def __call__(
@@ -24,13 +24,13 @@ class Spread(Protocol):
     ) -> list[Result]: ...
 
 
-def in_parts(items: Sequence[Item], worth: int) -> list[Sequence[Item]]:
+def split_into_parts(items: Sequence[Item], min_items: int) -> list[Sequence[Item]]:
     """Split the items evenly into PARTS parts, or keep them in one part if there are few."""
-    count = PARTS if len(items) >= worth else 1
+    count = PARTS if len(items) >= min_items else 1
     return [items[part::count] for part in range(count)]
 
 
-def one_by_one(
+def map_sequentially(
     work: Work[Part, Result], parts: Sequence[Part], on_progress: OnProgress
 ) -> list[Result]:
     """Run `work` on each part, one after the other, in the current process."""

@@ -21,7 +21,7 @@ def no_progress(what: str, done: int, total: int) -> None:
     """Ignore a progress update. This is the callback for callers that show no progress."""
 
 
-MOST_NAMED: Final = 3
+MAX_NAMES_LISTED: Final = 3
 """Number of names that a long list shows before it says "and N more"."""
 
 CI_COMMAND: Final = re.compile(
@@ -35,9 +35,9 @@ Examples are ::error:: and ##[error] on GitHub, ##vso[task.setvariable] on Azure
 """
 
 
-def listed(names: Sequence[str], last: str = "and") -> str:
+def join_names(names: Sequence[str], last: str = "and") -> str:
     """Join names as "a, b and c", or as "a, b, c and 4 more" if there are many."""
-    shown = list(names if len(names) == MOST_NAMED + 1 else names[:MOST_NAMED])
+    shown = list(names if len(names) == MAX_NAMES_LISTED + 1 else names[:MAX_NAMES_LISTED])
     more = len(names) - len(shown)
     if more:
         return f"{', '.join(shown)} {last} {more} more"
@@ -46,7 +46,7 @@ def listed(names: Sequence[str], last: str = "and") -> str:
     return f"{', '.join(shown[:-1])} {last} {shown[-1]}"
 
 
-def counted(count: int, noun: str) -> str:
+def format_count(count: int, noun: str) -> str:
     """Format a count with its noun, such as "1 node" or "3 nodes"."""
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 

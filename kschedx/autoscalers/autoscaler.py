@@ -26,7 +26,7 @@ class AutoscalerSettings(Record):
     """The time from the autoscaler's decision to add a node until that node is Ready."""
 
 
-class OrderedNode(Record):
+class AddedNode(Record):
     """A node that the autoscaler decides to add, and the pods that it is added for."""
 
     node: Node
@@ -48,5 +48,5 @@ class Autoscaler(Protocol):
     def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
         """Predict whether a node is added for the pod; `with_fixes` also searches for fixes."""
 
-    def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
+    def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that the autoscaler would add for these pods."""

@@ -5,20 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.karpenter import Amounts, EC2NodeClass, InstanceType, NodePool, Offering
 from kschedx.api.node import Node
 from kschedx.api.quantity import CPU, whole
-from kschedx.api.record import Record
+from kschedx.api.record import Record, replace
 from kschedx.api.selectors import EXISTS, IN, NodeSelectorRequirement
-from kschedx.autoscalers.karpenter.machines import Machine, machine
+from kschedx.autoscalers.karpenter.machines import ParsedInstanceType, parse_instance_type
 from kschedx.ecosystem.karpenter_labels import (
     CAPACITY_TYPE,
     CORE,
     INITIALIZED,
     INSTANCE_TYPE,
+    INSTANCE_TYPE_LABELS,
     NODE_POOL,
-    OF_TYPES,
     ZONE,
 )
 from kschedx.ecosystem.karpenter_providers import AWS, PROVIDERS, Ec2Types, Provider
@@ -30,7 +29,7 @@ _OFFERED: Final = frozenset({CAPACITY_TYPE, ZONE, INSTANCE_TYPE, NODE_POOL})
 class Catalogue(Record):
     """The instance types available to Karpenter, and the source of that information."""
 
-    machines: tuple[Machine, ...]
+    machines: tuple[ParsedInstanceType, ...]
     source: str
     """The source of the list as a phrase for reports, such as "from your file"."""
     partial: frozenset[str] = frozenset()
@@ -59,24 +58,25 @@ def catalogue(
     if given:
         domains = {sold.domain for sold, _ in on_ec2}
         return Catalogue(
-            tuple(machine(_described_in(own, domains)) for own in given), "from your file"
+            tuple(parse_instance_type(_with_label_domains(own, domains)) for own in given),
+            "from your file",
         )
-    used = _in_use(snapshot)
+    used = _types_in_use(snapshot)
     others = {own.name for own in node_pools}.difference(*on_ec2.values())
     types = [
-        replaced(
-            _as_sold(_as_reported(own, used), sold),
-            offerings=_sold_in(own, zones),
+        replace(
+            _with_provider_settings(_with_reported_capacity(own, used), sold),
+            offerings=_offerings_in(own, zones),
             node_pools=tuple(names),
         )
         for own in (ec2() if on_ec2 else ())
         for (sold, zones), names in on_ec2.items()
-        if _is_sold(own, sold)
+        if _is_offered(own, sold)
     ]
     if others:
-        types += (replaced(own, node_pools=tuple(sorted(others))) for own in used.values())
+        types += (replace(own, node_pools=tuple(sorted(others))) for own in used.values())
     source = "EC2's, with prices of us-east-1" if on_ec2 else "those of the nodes in the snapshot"
-    return Catalogue(tuple(map(machine, types)), source, frozenset(others))
+    return Catalogue(tuple(map(parse_instance_type, types)), source, frozenset(others))
 
 
 def node_class_of(node_pool: NodePool, snapshot: Snapshot) -> EC2NodeClass | None:
@@ -88,49 +88,53 @@ def node_class_of(node_pool: NodePool, snapshot: Snapshot) -> EC2NodeClass | Non
 def _zones(node_pool: NodePool, snapshot: Snapshot) -> tuple[str, ...]:
     """Return the zones of the NodePool's subnets or, if unknown, those of the cluster's nodes."""
     node_class = node_class_of(node_pool, snapshot)
-    zones = {own.zone for own in node_class.status.subnets} if node_class is not None else set()
+    zones = (
+        {subnet.zone for subnet in node_class.status.subnets} if node_class is not None else set()
+    )
     if not zones:
         zones = {node.labels.get(ZONE, "") for node in snapshot.all(Node).values()}
     return tuple(sorted(filter(None, zones)))
 
 
-def _is_sold(item: InstanceType, sold: Ec2Types) -> bool:
+def _is_offered(item: InstanceType, sold: Ec2Types) -> bool:
     size = item.name.partition(".")[2]
     return size not in sold.left_out_sizes and whole(item.capacity[CPU]) >= sold.min_cpu
 
 
-def _as_sold(item: InstanceType, sold: Ec2Types) -> InstanceType:
+def _with_provider_settings(item: InstanceType, sold: Ec2Types) -> InstanceType:
     """Return the instance type with the provider's label names and pod limit applied."""
     if sold.max_pods is not None and item.allocatable is not None:
         pods = min(whole(item.allocatable.get("pods", sold.max_pods)), sold.max_pods)
-        item = replaced(item, allocatable={**item.allocatable, "pods": pods})
-    return _described_in(item, {sold.domain})
+        item = replace(item, allocatable={**item.allocatable, "pods": pods})
+    return _with_label_domains(item, {sold.domain})
 
 
-def _described_in(item: InstanceType, domains: Collection[str]) -> InstanceType:
+def _with_label_domains(item: InstanceType, domains: Collection[str]) -> InstanceType:
     """Return the instance type with its EC2 label keys rewritten for these label domains."""
     if set(domains) <= {AWS}:
         return item
     requirements = (
-        replaced(own, key=own.key.replace(AWS, domain))
-        for own in item.requirements
+        replace(requirement, key=requirement.key.replace(AWS, domain))
+        for requirement in item.requirements
         for domain in sorted(domains)
     )
-    return replaced(item, requirements=tuple(dict.fromkeys(requirements)))
+    return replace(item, requirements=tuple(dict.fromkeys(requirements)))
 
 
-def _sold_in(item: InstanceType, zones: Sequence[str]) -> tuple[Offering, ...]:
-    return tuple(replaced(own, zone=zone) for own in item.offerings for zone in zones or ("",))
+def _offerings_in(item: InstanceType, zones: Sequence[str]) -> tuple[Offering, ...]:
+    return tuple(
+        replace(offering, zone=zone) for offering in item.offerings for zone in zones or ("",)
+    )
 
 
-def _as_reported(item: InstanceType, used: Mapping[str, InstanceType]) -> InstanceType:
-    own = used.get(item.name)
-    if own is None:
+def _with_reported_capacity(item: InstanceType, used: Mapping[str, InstanceType]) -> InstanceType:
+    reported = used.get(item.name)
+    if reported is None:
         return item
-    return replaced(item, capacity=own.capacity, allocatable=own.allocatable)
+    return replace(item, capacity=reported.capacity, allocatable=reported.allocatable)
 
 
-def _in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
+def _types_in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
     """Return the instance types of the nodes that Karpenter created, by name.
 
     Each is assumed to be offered in every zone and capacity type that one of these nodes uses.
@@ -142,18 +146,18 @@ def _in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
     ]
     bought = sorted({(n.labels.get(ZONE, ""), n.labels.get(CAPACITY_TYPE, "")) for n in nodes})
     offerings = tuple(Offering(zone=zone, capacity_type=kind) for zone, kind in bought)
-    found: dict[str, InstanceType] = {}
+    types: dict[str, InstanceType] = {}
     for node in nodes:
         name = node.labels.get(INSTANCE_TYPE, "")
-        if name and name not in found:
-            found[name] = InstanceType(
+        if name and name not in types:
+            types[name] = InstanceType(
                 name=name,
                 requirements=tuple(_labels(node)),
-                capacity=_plain(node.status.capacity),
-                allocatable=_plain(node.status.allocatable),
+                capacity=_without_attach_limits(node.status.capacity),
+                allocatable=_without_attach_limits(node.status.allocatable),
                 offerings=offerings,
             )
-    return found
+    return types
 
 
 def _labels(node: Node) -> Iterable[NodeSelectorRequirement]:
@@ -161,12 +165,12 @@ def _labels(node: Node) -> Iterable[NodeSelectorRequirement]:
 
     Optional labels that the node lacks, such as those for GPUs, are left out.
     """
-    for label in sorted(OF_TYPES - _OFFERED):
+    for label in sorted(INSTANCE_TYPE_LABELS - _OFFERED):
         if label in node.labels:
             yield NodeSelectorRequirement(label, IN, (node.labels[label],))
         elif label in CORE:
             yield NodeSelectorRequirement(label, EXISTS)
 
 
-def _plain(amounts: Amounts) -> Amounts:
+def _without_attach_limits(amounts: Amounts) -> Amounts:
     return {name: value for name, value in amounts.items() if not name.startswith("attachable-")}

@@ -15,10 +15,10 @@ from kschedx.api.cluster_autoscaler import AutoscalerStatus, NodeGroupStatus
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
 from kschedx.api.record import Record, replace
-from kschedx.api.words import counted, listed
-from kschedx.autoscalers.autoscaler import OrderedNode, new_names
+from kschedx.api.words import format_count, join_names
+from kschedx.autoscalers.autoscaler import AddedNode, new_names
 from kschedx.cluster.daemon_pods import first_pods
-from kschedx.cluster.new_nodes import lasting_taints, twin
+from kschedx.cluster.new_nodes import clone_node, lasting_taints
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.views import ClusterView, NodeView
@@ -28,7 +28,7 @@ from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.blockers import causes_of
 from kschedx.explain.scale_up import (
     CLUSTER_AUTOSCALER,
-    LEAVES_DAEMONS,
+    IGNORES_DAEMON_PODS,
     OTHERS,
     GroupAnswer,
     NewNode,
@@ -41,8 +41,8 @@ from kschedx.snapshot.group_members import (
     Members,
     group_creator,
     group_members,
-    in_group,
     target_of,
+    with_group_label,
 )
 
 _STOPPED: Final = "it does nothing while so many nodes of the cluster are not ready"
@@ -92,7 +92,7 @@ class NodeGroup(Record):
         if self.in_backoff:
             code = self.status.scale_up.backoff_info.error_code
             return f"in backoff, since the cloud refused it a node{f': {code}' if code else ''}"
-        most = counted(self.status.health.max_size, "node")
+        most = format_count(self.status.health.max_size, "node")
         return f"at its maximum of {most}" if self.full else ""
 
     def templates(self) -> dict[str, list[NodeView]]:
@@ -169,7 +169,7 @@ class NodeGroupAnswers:
         answers = [(group, self._ask(group, pod, with_fixes=with_fixes)) for group in self._groups]
         willing = list(dict.fromkeys(group.pool for group, answer in answers if not answer.reason))
         if willing:
-            node = NewNode(f"node group {listed(willing, 'or')}")
+            node = NewNode(f"node group {join_names(willing, 'or')}")
             return replace(base, node=node, reported=self._reports)
         return replace(
             base,
@@ -190,10 +190,10 @@ class NodeGroupAnswers:
             why = "its status was not read, so groups without nodes are not known"
             yield GroupAnswer(OTHERS, why, decided=False)
 
-    def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
+    def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that the autoscaler adds for these pods, filling each before the next."""
         cluster, groups = self._cluster, list(self._groups)
-        ordered: list[OrderedNode] = []
+        ordered: list[AddedNode] = []
         names = new_names(cluster)
         waiting = [pod for pod in pods if not self._stopped and not _why_ignored(pod)]
         for pod in sorted(waiting, key=lambda own: (-(own.spec.priority or 0), own.key)):
@@ -208,7 +208,10 @@ class NodeGroupAnswers:
                     likes = next(iter(group.templates().values()), [])
                     if not likes or group.status is None or group.skip_reason:
                         continue
-                    nodes = [in_group(twin(like.node, name), group.status) for like in likes]
+                    nodes = [
+                        with_group_label(clone_node(like.node, name), group.status)
+                        for like in likes
+                    ]
                     larger = [
                         cluster.with_objects([node, *first_pods(node, like, cluster)])
                         for node, like in zip(nodes, likes, strict=True)
@@ -216,7 +219,7 @@ class NodeGroupAnswers:
                     if all(self._fits(pod, name, each) for each in larger):
                         cluster = larger[0].with_objects([pod.with_spec(node_name=name)])
                         groups[number] = replace(group, size=group.size + 1)
-                        ordered.append(OrderedNode(nodes[0], likes[0].node, (pod.key,)))
+                        ordered.append(AddedNode(nodes[0], likes[0].node, (pod.key,)))
                         break
         return ordered
 
@@ -270,10 +273,10 @@ class NodeGroupAnswers:
             why = f"its nodes differ, and a new one like some of them would not take the pod: {why}"
             return GroupAnswer(group.name, why, decided=False)
         if rejected:
-            good = listed([zone for zone in reasons if zone not in rejected], "or")
+            good = join_names([zone for zone in reasons if zone not in rejected], "or")
             return GroupAnswer(
                 group.name,
-                f"its next node may come in any of {counted(len(reasons), 'zone')}, and the pod "
+                f"its next node may come in any of {format_count(len(reasons), 'zone')}, and the pod "
                 f"needs {good}",
                 decided=False,
                 remedy="one node group for each zone",
@@ -314,7 +317,7 @@ def rejection(pod: Pod, node: str, cluster: ClusterView, scheduler: Scheduler) -
 def _why_ignored(pod: Pod) -> str:
     """Return why the autoscaler ignores the pod; empty if it considers the pod."""
     if is_one_per_node(pod):
-        return LEAVES_DAEMONS
+        return IGNORES_DAEMON_PODS
     if pod.status.nominated_node_name:
         return "the pod waits for a preemption"
     if (pod.spec.priority or 0) < _EXPENDABLE_PRIORITY_CUTOFF:

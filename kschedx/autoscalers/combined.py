@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.autoscalers.autoscaler import Autoscaler, OrderedNode
+from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.scale_up import ScaleUp
 
@@ -36,18 +36,18 @@ class TwoAutoscalers:
             return answer
         return replace(answer, notes=(*answer.notes, other.headline))
 
-    def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
+    def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that the first autoscaler adds, then the second for remaining pods."""
         ordered = self._first.plan(pods)
-        served = {key for own in ordered for key in own.pods}
+        served = {key for added in ordered for key in added.pods}
         left = [pod for pod in pods if pod.key not in served]
         if not left:
             return ordered
-        larger = self._cluster.with_objects([own.node for own in ordered])
+        larger = self._cluster.with_objects([added.node for added in ordered])
         return [*ordered, *self._second(larger).plan(left)]
 
 
 def _closeness(answer: ScaleUp) -> tuple[bool, bool, bool]:
     """Return a key that ranks answers, highest first: adds a node, may add one, has a fix."""
-    fixes = any(own.fix is not None for own in answer.answers)
+    fixes = any(group.fix is not None for group in answer.answers)
     return answer.adds is True, answer.adds is None, fixes

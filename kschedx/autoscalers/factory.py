@@ -43,7 +43,9 @@ def autoscaler_of(
         return None
     status = _status(snapshot)
     node_groups = None
-    if Ability.JUDGE_NODES in scheduler.abilities and (status is not None or _runs(snapshot)):
+    if Ability.FILTER_NODE in scheduler.abilities and (
+        status is not None or _has_cluster_autoscaler_signs(snapshot)
+    ):
         from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers
 
         node_groups = partial(NodeGroupAnswers, scheduler=scheduler, status=status)
@@ -65,28 +67,38 @@ def _karpenter(
 
         return UnreadNodePools
     from kschedx.autoscalers.catalogue import catalogue
-    from kschedx.autoscalers.karpenter.provisioner import Settings
+    from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings
     from kschedx.autoscalers.karpenter_answer import KarpenterAnswers
     from kschedx.snapshot.instance_types import ec2_instance_types
 
-    known = cache(partial(catalogue, snapshot, ec2_instance_types, settings.instance_types))
+    cached_catalogue = cache(
+        partial(catalogue, snapshot, ec2_instance_types, settings.instance_types)
+    )
 
     def karpenter(cluster: ClusterView) -> Autoscaler:
-        return KarpenterAnswers(cluster, scheduler, known(), Settings(), on_progress)
+        return KarpenterAnswers(
+            cluster, scheduler, cached_catalogue(), KarpenterSettings(), on_progress
+        )
 
     return karpenter
 
 
-def _runs(snapshot: Snapshot) -> bool:
+def _has_cluster_autoscaler_signs(snapshot: Snapshot) -> bool:
     """Return whether the snapshot has signs of Cluster Autoscaler other than a readable status.
 
     Node pool labels do not count as a sign.
     """
     nodes = snapshot.all(Node).values()
-    maps = (own for own in snapshot.all(ConfigMap).values() if own.name == STATUS_MAP)
+    maps = (
+        config_map
+        for config_map in snapshot.all(ConfigMap).values()
+        if config_map.name == STATUS_MAP
+    )
     pods = (pod for pod in snapshot.all(Pod).values() if pod.status.phase == "Running")
     return (
-        any(read_status(own.data) is None for own in maps)  # the text of releases before 1.30
+        any(
+            read_status(config_map.data) is None for config_map in maps
+        )  # the text of releases before 1.30
         or any(taint.key in AUTOSCALER_TAINTS for node in nodes for taint in node.spec.taints)
         or bool(group_creator(nodes))
         or any(
@@ -98,7 +110,9 @@ def _runs(snapshot: Snapshot) -> bool:
 def _status(snapshot: Snapshot) -> AutoscalerStatus | None:
     """Return the status that Cluster Autoscaler reports; None if it is missing or stale."""
     maps = snapshot.all(ConfigMap).values()
-    status = next((read_status(own.data) for own in maps if own.name == STATUS_MAP), None)
+    status = next(
+        (read_status(config_map.data) for config_map in maps if config_map.name == STATUS_MAP), None
+    )
     if status is None:
         return None
     age = -(Calendar.of(snapshot).seconds(status.time) or 0)

@@ -6,11 +6,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, partial
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.karpenter import (
-    HEALTHY,
-    NEVER_JOINED,
-    READY,
+    READY_CONDITIONS,
+    REGISTRATION_FAILED,
+    REGISTRATION_HEALTHY,
     Condition,
     NodePool,
 )
@@ -19,42 +18,42 @@ from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, milli, whole
 from kschedx.api.record import replace
 from kschedx.api.selectors import IN
 from kschedx.api.words import OnProgress, no_progress
-from kschedx.autoscalers.autoscaler import OrderedNode, new_names
+from kschedx.autoscalers.autoscaler import AddedNode, new_names
 from kschedx.autoscalers.catalogue import Catalogue, node_class_of
 from kschedx.autoscalers.cluster_autoscaler import rejection
 from kschedx.autoscalers.karpenter import candidates, room
-from kschedx.autoscalers.karpenter.existing import Machinery, machinery
-from kschedx.autoscalers.karpenter.launched import node_of, started
-from kschedx.autoscalers.karpenter.machines import UNPRICED, by_price
+from kschedx.autoscalers.karpenter.existing import StateNode, state_nodes
+from kschedx.autoscalers.karpenter.launched import node_of, node_of_claim
+from kschedx.autoscalers.karpenter.machines import UNPRICED, sort_by_price
 from kschedx.autoscalers.karpenter.planned import PlannedNode, Template
 from kschedx.autoscalers.karpenter.provisioner import (
+    KarpenterSettings,
     Plan,
-    Settings,
     plan,
     request_of,
 )
-from kschedx.autoscalers.karpenter.reasons import why_not
+from kschedx.autoscalers.karpenter.reasons import explain_refusal
 from kschedx.autoscalers.karpenter.refusals import (
     Clashes,
     Deferred,
     Incompatible,
     LimitReached,
+    NodePoolRefusal,
     NoDomain,
     NoInstanceType,
-    Refusal,
     TooManyVolumes,
     UnknownLabel,
     Untolerated,
 )
-from kschedx.autoscalers.karpenter.request import Request
-from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.request import PodToProvision
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.volumes import unread_kind
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, NODE_POOL, ZONE
 from kschedx.ecosystem.karpenter_providers import PROVIDERS
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.explain.scale_up import KARPENTER, LEAVES_DAEMONS, GroupAnswer, NewNode, ScaleUp
+from kschedx.explain.scale_up import IGNORES_DAEMON_PODS, KARPENTER, GroupAnswer, NewNode, ScaleUp
 from kschedx.fixes.edits.autoscaler import AllowCapacityType, NodePoolEdit, RaiseNodePoolLimit
 from kschedx.fixes.fix import Fix, steps
 from kschedx.fixes.harm import harm
@@ -78,8 +77,8 @@ _CHECKS: Final = (
 
 The later the check that fails, the closer the pod is to getting a node.
 """
-_NO_TYPES: Final = (candidates.NO_INSTANCE_TYPES, candidates.NOTHING_FOR_SALE)
-_MOST_PODS: Final = 500
+_NO_TYPES: Final = (candidates.NO_INSTANCE_TYPES, candidates.ALL_TYPES_FILTERED_OUT)
+_MAX_WAITING_PODS_FOR_FIXES: Final = 500
 """Maximum number of pending pods at which fixes are searched. Each replay plans all of them."""
 
 
@@ -91,7 +90,7 @@ class KarpenterAnswers:
         cluster: ClusterView,
         scheduler: Scheduler,
         catalogue: Catalogue,
-        settings: Settings,
+        settings: KarpenterSettings,
         on_progress: OnProgress = no_progress,
     ) -> None:
         self._cluster = cluster
@@ -112,7 +111,7 @@ class KarpenterAnswers:
         node = next((own for own in planned.new if any(p.key == pod.key for p in own.pods)), None)
         if node is not None:
             new, rejected = _new_node(node, pod), self._scheduler_rejection(node, pod)
-            failed = failing(node.template.node_pool)
+            failed = launch_failure(node.template.node_pool)
             return replace(
                 base, node=new, trouble=rejected or failed, retries=not rejected and bool(failed)
             )
@@ -123,7 +122,7 @@ class KarpenterAnswers:
             new = NewNode(
                 f"NodePool {starting.labels[NODE_POOL]}", starting=f"{kind} {starting.name}"
             )
-            failed = failing(node_pool) if node_pool is not None else ""
+            failed = launch_failure(node_pool) if node_pool is not None else ""
             return replace(base, node=new, trouble=failed, retries=bool(failed))
         unread = unread_kind(pod, snapshot) if pod.key in planned.rejected else ""
         if unread:
@@ -136,11 +135,11 @@ class KarpenterAnswers:
         answers = self._answers(planned, pod, snapshot, with_fixes=with_fixes)
         return replace(base, answers=tuple(answers))
 
-    def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
+    def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that Karpenter adds for these pods, and starting nodes that fit them."""
         snapshot = self._cluster.snapshot
         planned = self._plan(snapshot.with_objects(map(_mark_unschedulable, pods)))
-        healthy = {own.name for own in snapshot.all(NodePool).values() if not failing(own)}
+        healthy = {own.name for own in snapshot.all(NodePool).values() if not launch_failure(own)}
         names = new_names(self._cluster)
         made = [
             (node_of(own, next(names)), own.pods)
@@ -148,12 +147,12 @@ class KarpenterAnswers:
             if own.template.name in healthy
         ]
         made += [
-            (started(own.claim), list(planned.existing[own.name]))
-            for own in machinery(snapshot)
+            (node_of_claim(own.claim), list(planned.existing[own.name]))
+            for own in state_nodes(snapshot)
             if own.node is None and own.claim is not None and own.name in planned.existing
             if own.labels.get(NODE_POOL) in healthy
         ]
-        return [OrderedNode(node, node, tuple(pod.key for pod in own)) for node, own in made]
+        return [AddedNode(node, node, tuple(pod.key for pod in own)) for node, own in made]
 
     @cached_property
     def _current_plan(self) -> Plan:
@@ -165,17 +164,17 @@ class KarpenterAnswers:
 
     def _scheduler_rejection(self, node: PlannedNode, pod: Pod) -> str:
         """Return why the scheduler would reject the new node for the pod; empty if it would not."""
-        if Ability.JUDGE_NODES not in self._scheduler.abilities:
+        if Ability.FILTER_NODE not in self._scheduler.abilities:
             return ""
         new = node_of(node, next(new_names(self._cluster)))
         larger = self._cluster.with_objects([new, *first_pods(new, NodeView(new), self._cluster)])
         why = rejection(pod, new.name, larger, self._scheduler)
         return f"the scheduler would not put the pod on it: {why}" if why else ""
 
-    def _starting_machine(self, planned: Plan, pod: Pod) -> Machinery | None:
+    def _starting_machine(self, planned: Plan, pod: Pod) -> StateNode | None:
         """Return the node or NodeClaim that is still starting and is expected to take the pod."""
         name = _expected_on(planned, pod)
-        nodes = machinery(self._cluster.snapshot) if name else ()
+        nodes = state_nodes(self._cluster.snapshot) if name else ()
         return next((own for own in nodes if own.name == name and not own.initialized), None)
 
     def _notes(self, planned: Plan, pod: Pod) -> Iterator[str]:
@@ -185,7 +184,7 @@ class KarpenterAnswers:
             isinstance(reason, NoInstanceType | LimitReached) for reason in reasons
         ):
             yield f"instance types: {self._catalogue.source}"
-        if planned.waits_for_machine:
+        if planned.waits_for_launch:
             yield "Karpenter makes no other node until the cloud has answered for its newest NodeClaim"
         if any(
             isinstance(reason, NoInstanceType)
@@ -207,7 +206,9 @@ class KarpenterAnswers:
         for name, reason in (refused.by_pool if refused is not None else {}).items():
             template = planned.templates[name]
             edits = (
-                _remedies(reason, template, request) if with_fixes and waiting <= _MOST_PODS else ()
+                _remedies(reason, template, request)
+                if with_fixes and waiting <= _MAX_WAITING_PODS_FOR_FIXES
+                else ()
             )
             problem = _NodePoolProblem(edits, pod, self._cluster, snapshot, self._plan)
             fix = next(iter(search(problem, SearchLimits(max_fixes=1)).items), None)
@@ -215,7 +216,7 @@ class KarpenterAnswers:
             unread = self._zones_unread(reason, template)
             yield GroupAnswer(
                 name,
-                unread or why_not(reason, template, request),
+                unread or explain_refusal(reason, template, request),
                 not (unread or self._may_know_more(reason, template)),
                 edit.change if isinstance(edit, NodePoolEdit) else "",
                 fix,
@@ -235,7 +236,7 @@ class KarpenterAnswers:
             closeness = len(_CHECKS) if would else 0
             yield GroupAnswer(name, f"{reason_}{also}", decided, closeness=closeness)
 
-    def _zones_unread(self, reason: Refusal, template: Template) -> str:
+    def _zones_unread(self, reason: NodePoolRefusal, template: Template) -> str:
         """Return why the NodePool's zones are unknown, if the pod needs certain zones."""
         node_class = template.node_pool.spec.template.spec.node_class_ref
         wants_zone = (isinstance(reason, NoInstanceType) and ZONE in reason.requirements) or (
@@ -249,7 +250,7 @@ class KarpenterAnswers:
             return ""
         return f"its zones are not known, since {node_class.kind} {node_class.name} was not read"
 
-    def _may_know_more(self, reason: Refusal, template: Template) -> bool:
+    def _may_know_more(self, reason: NodePoolRefusal, template: Template) -> bool:
         """Return whether the rejection may be due to labels, zones or types unknown to kschedx."""
         partial = template.name in self._catalogue.partial
         if isinstance(reason, Incompatible) and isinstance(reason.reason, UnknownLabel):
@@ -266,8 +267,8 @@ class KarpenterAnswers:
     def _adds_node_if_ready(self, name: str, pod: Pod, snapshot: Snapshot) -> bool:
         """Return whether a NodePool would create a node for the pod if it were ready."""
         node_pool = snapshot.all(NodePool)[name]
-        conditions = tuple(Condition(own, "True") for own in READY)
-        ready = replaced(node_pool, status=replaced(node_pool.status, conditions=conditions))
+        conditions = tuple(Condition(own, "True") for own in READY_CONDITIONS)
+        ready = replace(node_pool, status=replace(node_pool.status, conditions=conditions))
         return _adds_node(self._plan(snapshot.with_objects((ready,))), pod)
 
 
@@ -330,11 +331,11 @@ def _mark_unschedulable(pod: Pod) -> Pod:
     others = tuple(
         condition for condition in pod.status.conditions if condition.type != _UNSCHEDULABLE.type
     )
-    return replaced(pod, status=replaced(pod.status, conditions=(*others, _UNSCHEDULABLE)))
+    return replace(pod, status=replace(pod.status, conditions=(*others, _UNSCHEDULABLE)))
 
 
 def _new_node(node: PlannedNode, pod: Pod) -> NewNode:
-    machines = by_price(node.machines, node.requirements)
+    machines = sort_by_price(node.machines, node.requirements)
     price = machines[0].price(node.requirements)
     return NewNode(
         f"NodePool {node.template.name}",
@@ -354,7 +355,7 @@ def _why_ignored(planned: Plan, pod: Pod) -> str:
     if pod.key in planned.not_considered:
         if pod.status.nominated_node_name:
             return "the pod waits for a preemption"
-        return LEAVES_DAEMONS
+        return IGNORES_DAEMON_PODS
     name = _expected_on(planned, pod)
     if name:
         return f"it expects the pod to fit {name}, where the scheduler rejects it"
@@ -370,17 +371,22 @@ def _expected_on(planned: Plan, pod: Pod) -> str:
     return next((name for name, pods in nodes if any(each.key == pod.key for each in pods)), "")
 
 
-def failing(node_pool: NodePool) -> str:
+def launch_failure(node_pool: NodePool) -> str:
     """Return how the NodePool's latest machines failed to become nodes; empty if they did not fail.
 
     Upstream: pkg/controllers/nodeclaim/lifecycle/liveness.go updateNodePoolRegistrationHealth.
     """
     health = next(
-        (condition for condition in node_pool.status.conditions if condition.type == HEALTHY), None
+        (
+            condition
+            for condition in node_pool.status.conditions
+            if condition.type == REGISTRATION_HEALTHY
+        ),
+        None,
     )
     if health is None or health.status != "False":
         return ""
-    if health.reason == NEVER_JOINED:
+    if health.reason == REGISTRATION_FAILED:
         return f"the last machines of NodePool {node_pool.name} never joined the cluster"
     why = health.message or health.reason.removeprefix("LaunchFailed")
     return f"the last launches of NodePool {node_pool.name} failed{f': {why}' if why else ''}"
@@ -388,13 +394,13 @@ def failing(node_pool: NodePool) -> str:
 
 def _why_skipped(name: str, why: str, snapshot: Snapshot) -> str:
     """Return the reason why Karpenter skips a NodePool for all pods."""
-    if why.startswith(f"{candidates.NOTHING_FOR_SALE}: "):
+    if why.startswith(f"{candidates.ALL_TYPES_FILTERED_OUT}: "):
         return "its instance types offer too little choice for minValues"
     if why == candidates.OTHER_PROVIDER:
         return f"kschedx does not know its provider, {snapshot.all(NodePool)[name].provider}"
     if why != candidates.NOT_READY:
         return {
-            candidates.NOTHING_FOR_SALE: "its requirements leave no instance type for sale",
+            candidates.ALL_TYPES_FILTERED_OUT: "its requirements leave no instance type for sale",
             candidates.NO_INSTANCE_TYPES: "no instance type is known for it",
             "static nodepool": "it keeps a fixed number of nodes",
             "nodepool is being deleted": "it is being deleted",
@@ -411,7 +417,9 @@ def _why_skipped(name: str, why: str, snapshot: Snapshot) -> str:
     return f"not ready{f', {states[0]}' if states else ''}"
 
 
-def _remedies(reason: Refusal, template: Template, request: Request) -> Iterator[NodePoolEdit]:
+def _remedies(
+    reason: NodePoolRefusal, template: Template, request: PodToProvision
+) -> Iterator[NodePoolEdit]:
     """Yield edits of the NodePool that may remove the rejection, the smallest first."""
     if isinstance(reason, LimitReached) and reason.nodes:
         nodes = whole(template.node_pool.spec.limits[room.NODES]) + 1
@@ -428,7 +436,9 @@ def _remedies(reason: Refusal, template: Template, request: Request) -> Iterator
                 yield AllowCapacityType(template.name, _ON_DEMAND, place)
 
 
-def _higher_limits(left: Room, template: Template, request: Request) -> Iterator[NodePoolEdit]:
+def _higher_limits(
+    left: ResourceAmounts, template: Template, request: PodToProvision
+) -> Iterator[NodePoolEdit]:
     """Yield edits that raise the limits enough for one more machine, the smallest type first."""
     limits = template.node_pool.spec.limits
     if any(milli(limits[name]) == 0 for name in left):
@@ -437,7 +447,7 @@ def _higher_limits(left: Room, template: Template, request: Request) -> Iterator
     sizes = sorted(large, key=lambda own: (own.capacity.get(CPU, 0), own.name))
     higher = (
         tuple(
-            (name, room.written(name, milli(limits[name]) + machine.capacity[name] - rest))
+            (name, room.to_quantity(name, milli(limits[name]) + machine.capacity[name] - rest))
             for name, rest in left.items()
             if machine.capacity.get(name, 0) > rest
         )

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kschedx.api.pod import Pod
-from kschedx.autoscalers.autoscaler import OrderedNode
+from kschedx.autoscalers.autoscaler import AddedNode
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter_labels import NODE_POOL
-from kschedx.explain.scale_up import KARPENTER, LEAVES_DAEMONS, GroupAnswer, ScaleUp
+from kschedx.explain.scale_up import IGNORES_DAEMON_PODS, KARPENTER, GroupAnswer, ScaleUp
 
 
 class UnreadNodePools:
@@ -17,13 +17,15 @@ class UnreadNodePools:
 
     def __init__(self, cluster: ClusterView) -> None:
         labels = (node.labels for node in cluster.nodes.values())
-        self._names = sorted({own[NODE_POOL] for own in labels if NODE_POOL in own})
+        self._names = sorted(
+            {node_labels[NODE_POOL] for node_labels in labels if NODE_POOL in node_labels}
+        )
 
     def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
         if is_one_per_node(pod):
-            return ScaleUp(KARPENTER, "NodePool", reason=LEAVES_DAEMONS)
+            return ScaleUp(KARPENTER, "NodePool", reason=IGNORES_DAEMON_PODS)
         answers = (GroupAnswer(name, "it was not read", decided=False) for name in self._names)
         return ScaleUp(KARPENTER, "NodePool", answers=tuple(answers))
 
-    def plan(self, pods: Sequence[Pod]) -> Sequence[OrderedNode]:
+    def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         return ()

@@ -13,7 +13,7 @@ from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_add
 from typing import Final
 
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError
-from kschedx.cel.values import Format, Optional, Url, go
+from kschedx.cel.values import Format, Optional, Url, go_quote
 
 _Address = IPv4Address | IPv6Address
 _Network = IPv4Network | IPv6Network
@@ -47,7 +47,7 @@ def _ip(text: str) -> _Address:
         address = None
     if address is None or "%" in text or (address.version == 6 and address.ipv4_mapped):  # noqa: PLR2004
         problem = "parse error during conversion from string"
-        raise EvaluationError(f"IP Address {go(text)} {problem}")
+        raise EvaluationError(f"IP Address {go_quote(text)} {problem}")
     return address
 
 
@@ -64,7 +64,7 @@ def _network(text: str) -> _Network:
     return network
 
 
-def _is(parse: Callable[[str], object]) -> Callable[[str], bool]:
+def _is_valid(parse: Callable[[str], object]) -> Callable[[str], bool]:
     def valid(text: str) -> bool:
         try:
             parse(text)
@@ -112,7 +112,7 @@ _URL_TYPE: Final = "kubernetes.URL"
 _FORMAT: Final = "kubernetes.NamedFormat"
 FUNCTIONS: Final[tuple[tuple[str, Callable[..., object] | None], ...]] = (
     (f"ip(string) {_IP}", _ip),
-    ("isIP(string) bool", _is(_ip)),
+    ("isIP(string) bool", _is_valid(_ip)),
     ("ip.isCanonical(string) bool", lambda text: str(_ip(text)) == text),
     (f"family({_IP};) int", lambda address: address.version),
     (f"isUnspecified({_IP};) bool", lambda address: address.is_unspecified),
@@ -121,7 +121,7 @@ FUNCTIONS: Final[tuple[tuple[str, Callable[..., object] | None], ...]] = (
     (f"isGlobalUnicast({_IP};) bool", None),
     (f"string({_IP}) string", str),
     (f"cidr(string) {_CIDR}", _network),
-    ("isCIDR(string) bool", _is(_network)),
+    ("isCIDR(string) bool", _is_valid(_network)),
     (f"containsIP({_CIDR}; string) bool | containsIP({_CIDR}; {_IP}) bool", _has_ip),
     (f"containsCIDR({_CIDR}; string) bool | containsCIDR({_CIDR}; {_CIDR}) bool", _has_network),
     (f"ip({_CIDR};) {_IP} | masked({_CIDR};) {_CIDR} | string({_CIDR}) string", None),

@@ -23,7 +23,7 @@ from kschedx.cel.values import (
     contains,
     equal,
     find,
-    fits,
+    fits_int64,
     go_float,
     type_name,
 )
@@ -36,7 +36,7 @@ _FALSE: Final = ("0", "f", "F", "FALSE", "false", "False")
 _RECEIVERS: Final = (str, Duration, Timestamp)
 """Types with methods. Their "no such overload" error does not name the operator."""
 _NUMBERS: Final = (int, Uint, float)
-_TAKES: Final[dict[str, tuple[type, ...]]] = {
+_FIRST_OPERAND_TYPES: Final[dict[str, tuple[type, ...]]] = {
     "_+_": (*_NUMBERS, str, bytes, list, Duration, Timestamp),
     "_-_": (*_NUMBERS, Duration, Timestamp),
     "_*_": _NUMBERS,
@@ -53,9 +53,9 @@ _TAKES: Final[dict[str, tuple[type, ...]]] = {
 }
 
 
-def check_first(function: str, value: object) -> None:
+def check_first_operand(function: str, value: object) -> None:
     """Raise EvaluationError if the operator does not accept this value as its first operand."""
-    kinds = _TAKES.get(function)
+    kinds = _FIRST_OPERAND_TYPES.get(function)
     if kinds is None or type(value) in kinds or (dict in kinds and isinstance(value, dict)):
         return
     known = isinstance(value, _RECEIVERS)
@@ -67,27 +67,27 @@ def _in_range(number: int, kind: type) -> object:
         if not 0 <= number < 1 << 64:
             raise EvaluationError("unsigned integer overflow")
         return Uint(number)
-    if not fits(number):
+    if not fits_int64(number):
         raise EvaluationError("integer overflow")
     return kind(number)
 
 
-def _divided(a: int, b: int) -> int:
+def _divide(a: int, b: int) -> int:
     """Divide two integers and round towards zero, as Go does."""
     if b == 0:
         raise EvaluationError("division by zero")
     return abs(a) // abs(b) * (1 if (a < 0) is (b < 0) else -1)
 
 
-def _rest(a: int, b: int) -> int:
+def _remainder(a: int, b: int) -> int:
     if b == 0:
         raise EvaluationError("modulus by zero")
     if a == -(1 << 63) and b == -1:
         raise EvaluationError("integer overflow")
-    return a - _divided(a, b) * b
+    return a - _divide(a, b) * b
 
 
-def _float_divided(a: float, b: float) -> float:
+def _divide_floats(a: float, b: float) -> float:
     if b:
         return a / b
     if a == 0 or math.isnan(a):
@@ -99,20 +99,20 @@ _WHOLE: Final[dict[str, Callable[[int, int], int]]] = {
     "_+_": lambda a, b: a + b,
     "_-_": lambda a, b: a - b,
     "_*_": lambda a, b: a * b,
-    "_/_": _divided,
-    "_%_": _rest,
+    "_/_": _divide,
+    "_%_": _remainder,
 }
 _FLOATING: Final[dict[str, Callable[[float, float], float]]] = {
     "_+_": lambda a, b: a + b,
     "_-_": lambda a, b: a - b,
     "_*_": lambda a, b: a * b,
-    "_/_": _float_divided,
+    "_/_": _divide_floats,
 }
 
 
-def _calculated(function: str) -> Callable[[object, object], object]:
+def _arithmetic_operator(function: str) -> Callable[[object, object], object]:
     def calculate(a: object, b: object) -> object:
-        check_first(function, a)
+        check_first_operand(function, a)
         kind = type(a)
         if isinstance(a, Duration | Timestamp) and isinstance(b, Duration | Timestamp):
             return times.calculate(function, a, b)
@@ -127,9 +127,11 @@ def _calculated(function: str) -> Callable[[object, object], object]:
     return calculate
 
 
-def _ordered(function: str, accept: Callable[[int], bool]) -> Callable[[object, object], object]:
+def _comparison_operator(
+    function: str, accept: Callable[[int], bool]
+) -> Callable[[object, object], object]:
     def ordered(a: object, b: object) -> object:
-        check_first(function, a)
+        check_first_operand(function, a)
         return accept(compare(a, b))
 
     return ordered
@@ -142,7 +144,7 @@ def _different(a: object, b: object) -> bool:
         return True
 
 
-def _within(value: object, box: object) -> bool:
+def _is_member(value: object, box: object) -> bool:
     if isinstance(box, list):
         return contains(box, value)
     if isinstance(box, dict):
@@ -153,17 +155,17 @@ def _within(value: object, box: object) -> bool:
 BINARY: Final[dict[str, Callable[[object, object], object]]] = {
     "_==_": equal,
     "_!=_": _different,
-    "@in": _within,
-    "_<_": _ordered("_<_", lambda order: order < 0),
-    "_<=_": _ordered("_<=_", lambda order: order <= 0),
-    "_>_": _ordered("_>_", lambda order: order > 0),
-    "_>=_": _ordered("_>=_", lambda order: order >= 0),
-    **{name: _calculated(name) for name in _WHOLE},
+    "@in": _is_member,
+    "_<_": _comparison_operator("_<_", lambda order: order < 0),
+    "_<=_": _comparison_operator("_<=_", lambda order: order <= 0),
+    "_>_": _comparison_operator("_>_", lambda order: order > 0),
+    "_>=_": _comparison_operator("_>=_", lambda order: order >= 0),
+    **{name: _arithmetic_operator(name) for name in _WHOLE},
 }
 
 
 def _negated(value: object) -> object:
-    check_first("-_", value)
+    check_first_operand("-_", value)
     if isinstance(value, float):
         return -value
     if isinstance(value, int) and not isinstance(value, bool):
@@ -184,24 +186,24 @@ def convert(value: object, to: str) -> object:
     """Convert a value to another CEL type, as int("5") does. Raises EvaluationError."""
     if type_name(value) == to:
         return value
-    result = _converted(value, to)
+    result = _convert_or_none(value, to)
     if result is None:
         raise EvaluationError(f"type conversion error from '{type_name(value)}' to '{to}'")
     return result
 
 
-def _converted(value: object, to: str) -> object:
+def _convert_or_none(value: object, to: str) -> object:
     """Convert a value to another CEL type, or return None if there is no such conversion."""
     if to == "string":
-        return _text(value)
+        return _to_string(value)
     if isinstance(value, str):
-        return _read(value, to)
+        return _from_string(value, to)
     if isinstance(value, Duration | Timestamp):
         return int(value) // (10**9 if isinstance(value, Timestamp) else 1) if to == "int" else None
     if to == "double" and isinstance(value, int):
         return float(value)
     if to == "google.protobuf.Timestamp" and type(value) is int:
-        return times.in_range(value * 10**9)
+        return times.to_timestamp(value * 10**9)
     if to in ("int", "uint") and isinstance(value, int | float):
         kind = Uint if to == "uint" else int
         if isinstance(value, float) and (not math.isfinite(value) or value <= -(2.0**63)):
@@ -212,11 +214,11 @@ def _converted(value: object, to: str) -> object:
     return None
 
 
-def _text(value: object) -> str | None:
+def _to_string(value: object) -> str | None:
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, Duration | Timestamp):
-        return times.text(value)
+        return times.format_time(value)
     if isinstance(value, int):
         return str(int(value))
     if isinstance(value, float):
@@ -229,7 +231,7 @@ def _text(value: object) -> str | None:
     return str(value)
 
 
-def _read(text: str, to: str) -> object:
+def _from_string(text: str, to: str) -> object:
     match to:
         case "int":
             return parse_integer(text)
@@ -245,7 +247,7 @@ def _read(text: str, to: str) -> object:
         case "bytes":
             return text.encode()
         case "google.protobuf.Duration":
-            return times.duration(text)
+            return times.parse_duration(text)
         case "google.protobuf.Timestamp":
-            return times.timestamp(text)
+            return times.parse_timestamp(text)
     return None

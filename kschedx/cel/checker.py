@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from kschedx.cel import strings, tree
-from kschedx.cel.errors import Mistake
+from kschedx.cel.errors import SourceError
 from kschedx.cel.functions import FUNCTIONS, SINCE, Overload
 from kschedx.cel.regex import PatternError, compile_pattern
-from kschedx.cel.tree import Call, Fold, ListOf, Literal, MapOf, Name, Node, Select
+from kschedx.cel.tree import Call, Expr, Fold, ListOf, Literal, MapOf, Name, Select
 from kschedx.cel.types import (
     BOOL,
     DEVICE,
@@ -25,7 +25,7 @@ from kschedx.cel.types import (
     Type,
     is_dynamic,
     more_general,
-    parsed,
+    parse_type,
 )
 from kschedx.cel.values import type_name
 
@@ -48,14 +48,14 @@ _OPTIONAL: Final = "optional_type"
 
 
 @dataclass(slots=True)
-class Checked:
+class CheckedExpression:
     """The result of type checking an expression."""
 
-    types: dict[Node, Type] = field(default_factory=dict)
-    overloads: dict[Node, tuple[Overload, ...]] = field(default_factory=dict)
-    qualified: dict[Node, str] = field(default_factory=dict)
+    types: dict[Expr, Type] = field(default_factory=dict)
+    overloads: dict[Expr, tuple[Overload, ...]] = field(default_factory=dict)
+    qualified: dict[Expr, str] = field(default_factory=dict)
     """Field selections that are really one qualified name, such as `a.b.c`, with that name."""
-    mistakes: list[Mistake] = field(default_factory=list)
+    mistakes: list[SourceError] = field(default_factory=list)
 
 
 class Checker:
@@ -67,139 +67,143 @@ class Checker:
             "driver": STRING,
             "allowMultipleAllocations": BOOL,
             "attributes": attributes,
-            "capacity": parsed("map(string, map(string, kubernetes.Quantity))"),
+            "capacity": parse_type("map(string, map(string, kubernetes.Quantity))"),
         }
         self.minor = minor
         self.bindings = Bindings()
-        self.found = Checked()
+        self.found = CheckedExpression()
 
-    def check(self, node: Node) -> Checked:
+    def check(self, node: Expr) -> CheckedExpression:
         self.visit(node, {**VARIABLES, "device": DEVICE})
         types = self.found.types
         for each, kind in types.items():
-            types[each] = self.bindings.resolved(kind, final=True)
+            types[each] = self.bindings.resolve(kind, final=True)
         if not self.found.mistakes:
-            self.literals(node, in_format=False)
+            self.check_literals(node, in_format=False)
         return self.found
 
-    def mistake(self, node: Node, problem: str) -> Type:
-        self.found.mistakes.append(Mistake(node.place.at, problem))
+    def report_error(self, node: Expr, problem: str) -> Type:
+        self.found.mistakes.append(SourceError(node.place.at, problem))
         return ERROR
 
-    def visit(self, node: Node, names: dict[str, Type]) -> Type:
+    def visit(self, node: Expr, names: dict[str, Type]) -> Type:
         """Return a node's type. It is cached, because macros use some nodes twice."""
         if node not in self.found.types:
             self.found.types[node] = self.type_of(node, names)
         return self.found.types[node]
 
-    def type_of(self, node: Node, names: dict[str, Type]) -> Type:
+    def type_of(self, node: Expr, names: dict[str, Type]) -> Type:
         match node:
             case Literal():
                 return Type(type_name(node.value))
             case Name():
                 if node.name in names:
                     return names[node.name]
-                return self.mistake(node, _undeclared(node.name))
+                return self.report_error(node, _undeclared(node.name))
             case Select():
-                name = _dotted(node)
+                name = _qualified_name(node)
                 if name in names:
                     self.found.qualified[node] = name
                     return names[name]
-                kind = self.selected(node, self.visit(node.operand, names), node.field)
+                kind = self.check_selection(node, self.visit(node.operand, names), node.field)
                 return BOOL if node.test else kind
             case Call():
-                return self.called(node, names)
+                return self.check_call(node, names)
             case ListOf():
                 return self.list_type(node, names)
             case MapOf():
                 return self.map_type(node, names)
             case Fold():
-                return self.folded(node, names)
+                return self.check_fold(node, names)
         raise AssertionError(node)
 
-    def selected(self, node: Node, operand: Type, name: str, *, optional: bool = False) -> Type:
-        operand = self.bindings.resolved(operand)
+    def check_selection(
+        self, node: Expr, operand: Type, name: str, *, optional: bool = False
+    ) -> Type:
+        operand = self.bindings.resolve(operand)
         if operand.name == _OPTIONAL:
             optional, operand = True, operand.parameters[0]
         if operand.name == "map":
             kind = operand.parameters[1]
         elif operand == DEVICE:
             if name not in self.fields:
-                return self.mistake(node, f"undefined field '{name}'")
+                return self.report_error(node, f"undefined field '{name}'")
             kind = self.fields[name]
         elif operand.name.startswith("kubernetes."):
-            return self.mistake(node, f"undefined field '{name}'")
+            return self.report_error(node, f"undefined field '{name}'")
         else:
             if operand.variable:
                 self.bindings.accept((operand,), (DYN,))
             elif not is_dynamic(operand) and operand != ERROR:
-                self.mistake(node, f"type '{operand}' does not support field selection")
+                self.report_error(node, f"type '{operand}' does not support field selection")
             kind = DYN
-        return self.bindings.resolved(Type(_OPTIONAL, (kind,)) if optional else kind)
+        return self.bindings.resolve(Type(_OPTIONAL, (kind,)) if optional else kind)
 
-    def called(self, node: Call, names: dict[str, Type]) -> Type:
+    def check_call(self, node: Call, names: dict[str, Type]) -> Type:
         if node.function == tree.OPTIONAL_SELECT:
             operand, literal = node.args
             self.visit(literal, names)
             name = literal.value if isinstance(literal, Literal) else ""
-            return self.selected(node, self.visit(operand, names), str(name), optional=True)
+            return self.check_selection(node, self.visit(operand, names), str(name), optional=True)
         args = tuple(self.visit(arg, names) for arg in node.args)
         function, target = node.function, node.target
         if target is not None:
-            qualified = f"{_dotted(target)}.{function}"
+            qualified = f"{_qualified_name(target)}.{function}"
             if qualified in FUNCTIONS:
                 self.found.qualified[node] = function = qualified
                 target = None
             else:
                 args = (self.visit(target, names), *args)
         if function not in FUNCTIONS or self.minor < SINCE.get(function, 0):
-            return self.mistake(node, _undeclared(function))
+            return self.report_error(node, _undeclared(function))
         if function in (tree.AND, tree.OR):
-            return self.logic(node, args)
-        return self.resolved(node, function, args, method=target is not None)
+            return self.check_logical_operator(node, args)
+        return self.resolve_overloads(node, function, args, method=target is not None)
 
-    def logic(self, node: Call, args: tuple[Type, ...]) -> Type:
+    def check_logical_operator(self, node: Call, args: tuple[Type, ...]) -> Type:
         fine = True
         for arg, kind in zip(node.args, args, strict=True):
             if not self.bindings.accept((BOOL,), (kind,)):
-                self.mistake(arg, f"expected type 'bool' but found '{kind}'")
+                self.report_error(arg, f"expected type 'bool' but found '{kind}'")
                 fine = False
         return BOOL if fine else ERROR
 
-    def resolved(self, node: Call, function: str, args: tuple[Type, ...], *, method: bool) -> Type:
+    def resolve_overloads(
+        self, node: Call, function: str, args: tuple[Type, ...], *, method: bool
+    ) -> Type:
         result, fitting = None, []
         for overload in FUNCTIONS[function]:
             if overload.method is not method or len(overload.args) != len(args):
                 continue
-            kind, *wanted = self.bindings.instance((overload.result, *overload.args))
+            kind, *wanted = self.bindings.instantiate((overload.result, *overload.args))
             if self.bindings.accept(tuple(wanted), args):
                 fitting.append(overload)
-                kind = self.bindings.resolved(kind)
+                kind = self.bindings.resolve(kind)
                 if result is None:
                     result = kind
                 elif not is_dynamic(result) and kind != result:
                     result = DYN
         if result is None:
-            kinds = [str(self.bindings.resolved(arg, final=True)) for arg in args]
+            kinds = [str(self.bindings.resolve(arg, final=True)) for arg in args]
             receiver = f"{kinds.pop(0)}." if method else ""
             signature = f"{receiver}({', '.join(kinds)})"
             problem = f"found no matching overload for '{function}' applied to '{signature}'"
-            return self.mistake(node, problem)
+            return self.report_error(node, problem)
         self.found.overloads[node] = tuple(fitting)
         return result
 
-    def joined(self, before: Type | None, kind: Type) -> Type:
+    def join_types(self, before: Type | None, kind: Type) -> Type:
         """Return the common type of the earlier items of a list or map and the next item."""
         if before is None:
             return kind
         return more_general(before, kind) if self.bindings.accept((kind,), (before,)) else DYN
 
-    def unwrapped(self, node: Node, kind: Type) -> Type:
+    def unwrap_optional(self, node: Expr, kind: Type) -> Type:
         if kind.name == _OPTIONAL:
             return kind.parameters[0]
         if not is_dynamic(kind):
             expected = Type(_OPTIONAL, (kind,))
-            self.mistake(node, f"expected type '{expected}' but found '{kind}'")
+            self.report_error(node, f"expected type '{expected}' but found '{kind}'")
         return kind
 
     def list_type(self, node: ListOf, names: dict[str, Type]) -> Type:
@@ -207,23 +211,23 @@ class Checker:
         for position, item in enumerate(node.items):
             kind = self.visit(item, names)
             if position in node.optional:
-                kind = self.unwrapped(item, kind)
-            items = self.joined(items, kind)
+                kind = self.unwrap_optional(item, kind)
+            items = self.join_types(items, kind)
         return Type("list", (items or self.bindings.fresh(),))
 
     def map_type(self, node: MapOf, names: dict[str, Type]) -> Type:
         keys: Type | None = None
         values: Type | None = None
         for entry in node.entries:
-            keys = self.joined(keys, self.visit(entry.key, names))
+            keys = self.join_types(keys, self.visit(entry.key, names))
             kind = self.visit(entry.value, names)
-            values = self.joined(
-                values, self.unwrapped(entry.value, kind) if entry.optional else kind
+            values = self.join_types(
+                values, self.unwrap_optional(entry.value, kind) if entry.optional else kind
             )
         return Type("map", (keys or self.bindings.fresh(), values or self.bindings.fresh()))
 
-    def folded(self, node: Fold, names: dict[str, Type]) -> Type:
-        over = self.bindings.resolved(self.visit(node.over, names))
+    def check_fold(self, node: Fold, names: dict[str, Type]) -> Type:
+        over = self.bindings.resolve(self.visit(node.over, names))
         total = self.visit(node.start, names)
         outer = {**names, node.total: total}
         first = second = DYN
@@ -236,17 +240,17 @@ class Checker:
             self.bindings.accept((over,), (DYN,))
         elif not is_dynamic(over) and over != ERROR:
             reason = "cannot be range of a comprehension (must be list, map, or dynamic)"
-            first = second = self.mistake(node.over, f"expression of type '{over}' {reason}")
+            first = second = self.report_error(node.over, f"expression of type '{over}' {reason}")
         inner = {**outer, node.variable: first}
         if node.second:
             inner[node.second] = second
         for part, wanted in ((node.condition, BOOL), (node.step, total)):
             kind = self.visit(part, inner)
             if not self.bindings.accept((kind,), (wanted,)):
-                self.mistake(part, f"expected type '{wanted}' but found '{kind}'")
-        return self.bindings.resolved(self.visit(node.result, outer))
+                self.report_error(part, f"expected type '{wanted}' but found '{kind}'")
+        return self.bindings.resolve(self.visit(node.result, outer))
 
-    def literals(self, node: Node, *, in_format: bool) -> None:
+    def check_literals(self, node: Expr, *, in_format: bool) -> None:
         """Report invalid patterns and format strings, and list or map literals of mixed types."""
         types = self.found.types
         match node:
@@ -254,43 +258,43 @@ class Checker:
                 try:
                     compile_pattern(pattern)
                 except PatternError:
-                    self.mistake(arg, "invalid matches argument")
+                    self.report_error(arg, "invalid matches argument")
             case Call(function="format", target=Literal(value=str() as text), args=(ListOf(),)):
-                self.format(node, text, parts(node.args[0]))
+                self.check_format(node, text, children(node.args[0]))
             case ListOf() if not in_format:
-                self.same([(item, types[item]) for item in node.items])
+                self.check_same_types([(item, types[item]) for item in node.items])
             case MapOf() if not in_format:
-                self.same([(entry.key, types[entry.key]) for entry in node.entries])
-                self.same([(entry.value, types[entry.value]) for entry in node.entries])
+                self.check_same_types([(entry.key, types[entry.key]) for entry in node.entries])
+                self.check_same_types([(entry.value, types[entry.value]) for entry in node.entries])
         in_format = in_format or (isinstance(node, Call) and node.function == "format")
-        for part in parts(node):
-            self.literals(part, in_format=in_format)
+        for part in children(node):
+            self.check_literals(part, in_format=in_format)
 
-    def format(self, node: Node, text: str, items: tuple[Node, ...]) -> None:
-        """Report errors in a call such as `"%s".format([value])`."""
-        letters = strings.clauses(text)
+    def check_format(self, node: Expr, text: str, items: tuple[Expr, ...]) -> None:
+        """Report errors in a call such as `"%s".check_format([value])`."""
+        letters = strings.format_verbs(text)
         for letter, item in zip(letters, items, strict=False):
             for part in self.members(item) if letter == "s" else [item]:
                 kind = self.found.types[part]
-                problem = strings.unfit(letter, kind.name)
+                problem = strings.format_error(letter, kind.name)
                 if problem and kind != DYN:
-                    self.mistake(part, problem)
+                    self.report_error(part, problem)
                     return
         if len(letters) > len(items):
-            self.mistake(node, f"index {len(items)} out of range")
+            self.report_error(node, f"index {len(items)} out of range")
         elif len(letters) < len(items):
             problem = "too many arguments supplied to string.format"
-            self.mistake(node, f"{problem} (expected {len(letters)}, got {len(items)})")
+            self.report_error(node, f"{problem} (expected {len(letters)}, got {len(items)})")
 
-    def members(self, node: Node) -> list[Node]:
+    def members(self, node: Expr) -> list[Expr]:
         """Return the node and, if it is a list or map literal, all nodes nested in it."""
-        inner = parts(node) if isinstance(node, ListOf | MapOf) else ()
+        inner = children(node) if isinstance(node, ListOf | MapOf) else ()
         return [node, *(each for part in inner for each in self.members(part))]
 
-    def same(self, items: list[tuple[Node, Type]]) -> None:
+    def check_same_types(self, items: list[tuple[Expr, Type]]) -> None:
         for item, kind in items[1:]:
             if kind != items[0][1]:
-                self.mistake(item, f"expected type '{items[0][1]}' but found '{kind}'")
+                self.report_error(item, f"expected type '{items[0][1]}' but found '{kind}'")
                 return
 
 
@@ -298,17 +302,17 @@ def _undeclared(name: str) -> str:
     return f"undeclared reference to '{name}' (in container '')"
 
 
-def _dotted(node: Node) -> str:
+def _qualified_name(node: Expr) -> str:
     """Return "a.b.c" if the node consists only of names and dots, else ""."""
     if isinstance(node, Name):
         return node.name
     if isinstance(node, Select) and not node.test:
-        operand = _dotted(node.operand)
+        operand = _qualified_name(node.operand)
         return operand and f"{operand}.{node.field}"
     return ""
 
 
-def parts(node: Node) -> tuple[Node, ...]:
+def children(node: Expr) -> tuple[Expr, ...]:
     """Return the children of a node in source order."""
     match node:
         case Select():

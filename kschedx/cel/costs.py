@@ -16,7 +16,7 @@ from kschedx.cel.functions import Overload
 from kschedx.cel.types import Type
 from kschedx.cel.values import Format, Optional, Quantity, Semver, Url
 
-LIMIT: Final = 1_000_000
+MAX_COST: Final = 1_000_000
 LIST: Final = 10
 MAP: Final = 30
 _PATTERN: Final = 0.25
@@ -53,11 +53,11 @@ class Meter:
 
     def add(self, cost: int) -> None:
         self.cost += cost
-        if self.cost > LIMIT:
+        if self.cost > MAX_COST:
             raise StoppedError("operation cancelled: actual cost limit exceeded")
 
 
-def _read(length: int, times: int = 1) -> int:
+def _scan_cost(length: int, times: int = 1) -> int:
     """Return the cost of scanning a string of this length."""
     return math.ceil(length * times * 0.1)
 
@@ -78,7 +78,7 @@ def _traversal(value: object) -> int:
     return 1
 
 
-def _compared(values: list[object]) -> int:
+def _sort_cost(values: list[object]) -> int:
     """Return the cost of comparing all pairs of items in a list, the worst case of a sort."""
     items = values[-1] if isinstance(values[-1], list) else []
     factor = 2.1 if items and isinstance(items[0], str | bytes) else 2.0
@@ -93,21 +93,21 @@ def call_cost(function: str, overloads: tuple[Overload, ...], values: list[objec
     if function in _TRAVERSED:
         return _traversal(values[0])
     if function in _READ_ONCE:
-        return _read(sizes[0])
+        return _scan_cost(sizes[0])
     if function in _READ_TWICE:
-        return _read(sizes[0], 2)
+        return _scan_cost(sizes[0], 2)
     if function in ("find", "findAll"):
-        return _read(1 + sizes[0]) * math.ceil(sizes[1] * _PATTERN)
+        return _scan_cost(1 + sizes[0]) * math.ceil(sizes[1] * _PATTERN)
     if function in ("sort", "@sortByAssociatedKeys", "distinct"):
-        return _compared(values)
+        return _sort_cost(values)
     if function.startswith("sets."):
         return 1 + sizes[0] * sizes[1] * (2 if function == "sets.equivalent" else 1)
     if function in ("slice", "reverse", "lists.range", "flatten"):
         return _new_list(function, sizes[0], values)
     if function in ("_==_", "_!=_"):
         constant = function == "_==_" and isinstance(values[0], _CONSTANT_TIME)
-        return 1 if constant else _read(min(sizes))
-    return _by_type(function, overloads, sizes)
+        return 1 if constant else _scan_cost(min(sizes))
+    return _overload_cost(function, overloads, sizes)
 
 
 def _new_list(function: str, size: int, values: list[object]) -> int:
@@ -122,29 +122,29 @@ def _new_list(function: str, size: int, values: list[object]) -> int:
     return length + 1 + LIST
 
 
-def _by_type(function: str, overloads: tuple[Overload, ...], sizes: list[int]) -> int:
+def _overload_cost(function: str, overloads: tuple[Overload, ...], sizes: list[int]) -> int:
     """Return the cost of a call whose cost depends on the overload; 1 if that is ambiguous."""
     if len(overloads) != 1:
         return 1
     first = overloads[0].args[0] if overloads[0].args else None
     match function:
         case "startsWith" | "endsWith" | "format" | "strings.quote":
-            return _read(sizes[0])
+            return _scan_cost(sizes[0])
         case "string" | "bytes" if first in _TEXTS and first != overloads[0].result:
-            return _read(sizes[0])
+            return _scan_cost(sizes[0])
         case "@in" if overloads[0].args[1].name == "list":
             return sizes[1]
         case "_<_" | "_<=_" | "_>_" | "_>=_" if first in _TEXTS:
-            return _read(min(sizes))
+            return _scan_cost(min(sizes))
         case "_+_" if first in _TEXTS:
-            return _read(sum(sizes))
+            return _scan_cost(sum(sizes))
         case "matches" if overloads[0].method:
-            return _read(1 + sizes[0]) * math.ceil(sizes[1] * _PATTERN)
+            return _scan_cost(1 + sizes[0]) * math.ceil(sizes[1] * _PATTERN)
         case "contains":
-            return _read(sizes[0]) * _read(sizes[1])
+            return _scan_cost(sizes[0]) * _scan_cost(sizes[1])
     return 1
 
 
-def joined(result: object) -> int:
+def join_cost(result: object) -> int:
     """Return the cost of join(), which depends on its result."""
-    return _read(_size(result), 2)
+    return _scan_cost(_size(result), 2)

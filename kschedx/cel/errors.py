@@ -36,7 +36,7 @@ class NotEvaluatedError(CelError):
     """
 
 
-class Mistake(Exception):  # noqa: N818 - it never leaves this package
+class SourceError(Exception):
     """A compile error at one position in the expression."""
 
     def __init__(self, at: int, problem: str) -> None:

@@ -10,15 +10,15 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from kschedx.cel import regex, tree
-from kschedx.cel.arithmetic import BINARY, UNARY, check_first
-from kschedx.cel.checker import VARIABLES, Checked, parts
-from kschedx.cel.costs import LIST, MAP, Meter, call_cost, joined
+from kschedx.cel.arithmetic import BINARY, UNARY, check_first_operand
+from kschedx.cel.checker import VARIABLES, CheckedExpression, children
+from kschedx.cel.costs import LIST, MAP, Meter, call_cost, join_cost
 from kschedx.cel.errors import CompileError, EvaluationError, StoppedError
 from kschedx.cel.functions import Overload, run
-from kschedx.cel.tree import Call, Fold, ListOf, Literal, MapOf, Name, Node, Select
+from kschedx.cel.tree import Call, Expr, Fold, ListOf, Literal, MapOf, Name, Select
 from kschedx.cel.values import (
     NO_OVERLOAD,
-    Defaults,
+    DomainMap,
     Optional,
     TypeValue,
     find,
@@ -54,7 +54,7 @@ class Scope:
 Run = Callable[[Scope], object]
 
 
-class _Key(NamedTuple):
+class _PathStep(NamedTuple):
     """One field selection or index in a path such as `a.b[c]`."""
 
     key: Run
@@ -62,7 +62,7 @@ class _Key(NamedTuple):
     test: bool
 
 
-class _Later(NamedTuple):
+class _LazyVariable(NamedTuple):
     """A variable that is evaluated when it is first read."""
 
     value: Run
@@ -76,7 +76,7 @@ def evaluate(function: Run, names: dict[str, object]) -> object:
 
 def _read(scope: Scope, name: str) -> object:
     value = scope.names[name]
-    if isinstance(value, _Later):
+    if isinstance(value, _LazyVariable):
         try:
             value = value.value(value.scope)
         except EvaluationError as error:
@@ -94,7 +94,7 @@ def _always(value: object) -> Run:
 def _look_up(value: object, key: object) -> tuple[object, ...]:
     """Return a tuple with the item of a map or list at this key, or () if there is none."""
     if isinstance(value, dict):
-        return find(value, key) or (({},) if isinstance(value, Defaults) else ())
+        return find(value, key) or (({},) if isinstance(value, DomainMap) else ())
     if isinstance(value, list):
         whole = isinstance(key, int | float) and not isinstance(key, bool) and key == int(key)
         if not whole or not isinstance(key, int | float):
@@ -106,16 +106,16 @@ def _look_up(value: object, key: object) -> tuple[object, ...]:
 class Planner:
     """A builder of the Python functions that evaluate one syntax tree."""
 
-    def __init__(self, checked: Checked) -> None:
+    def __init__(self, checked: CheckedExpression) -> None:
         self.checked = checked
-        self.made: dict[Node, Run] = {}
+        self.made: dict[Expr, Run] = {}
 
-    def plan(self, node: Node) -> Run:
+    def plan(self, node: Expr) -> Run:
         if node not in self.made:
             self.made[node] = self.new(node)
         return self.made[node]
 
-    def new(self, node: Node) -> Run:
+    def new(self, node: Expr) -> Run:
         constant = self.constant(node)
         if constant is not None:
             return _always(constant[0])
@@ -137,7 +137,7 @@ class Planner:
 
         return attribute
 
-    def constant(self, node: Node) -> tuple[object] | None:
+    def constant(self, node: Expr) -> tuple[object] | None:
         """Return a tuple with the value of a constant node, or None.
 
         Empty lists and maps do not count as constants.
@@ -147,7 +147,7 @@ class Planner:
         if self.variable(node) in VARIABLES and self.checked.types[node].name == "type":
             return (TypeValue(str(self.variable(node))),)
         if isinstance(node, ListOf | MapOf):
-            values = [self.constant(part) for part in parts(node)]
+            values = [self.constant(part) for part in children(node)]
             if not values or None in values or getattr(node, "optional", None):
                 return None
             if isinstance(node, MapOf) and any(entry.optional for entry in node.entries):
@@ -158,21 +158,23 @@ class Planner:
             value = self.constant(node.args[0]) if node.function in _CONVERSIONS else None
             if value is not None and node in self.checked.overloads:
                 return (
-                    self.now(lambda: run(node.function, self.checked.overloads[node], [*value])),
+                    self.run_at_compile_time(
+                        lambda: run(node.function, self.checked.overloads[node], [*value])
+                    ),
                 )
         return None
 
-    def now(self, work: Callable[[], object]) -> object:
+    def run_at_compile_time(self, work: Callable[[], object]) -> object:
         """Run `work` at compile time, as upstream does. A failure becomes a CompileError."""
         try:
             return work()
         except (EvaluationError, regex.PatternError) as error:
             raise CompileError(f"program instantiation failed: {error}") from None
 
-    def is_test(self, node: Node) -> bool:
+    def is_test(self, node: Expr) -> bool:
         return isinstance(node, Select) and node.test
 
-    def is_choice(self, node: Node) -> bool:
+    def is_choice(self, node: Expr) -> bool:
         """Return whether the node is `a ? b : c`, or selects from the result of one."""
         while isinstance(node, Select) or (isinstance(node, Call) and node.function in _INDEXES):
             if node in self.checked.qualified:
@@ -180,13 +182,13 @@ class Planner:
             node = node.operand if isinstance(node, Select) else node.args[0]
         return isinstance(node, Call) and node.function == tree.IF
 
-    def variable(self, node: Node) -> str | None:
+    def variable(self, node: Expr) -> str | None:
         """Return the name of the variable or type that the node refers to, or None."""
         if isinstance(node, Name):
             return node.name
         return self.checked.qualified.get(node) if isinstance(node, Select) else None
 
-    def resolve(self, node: Node) -> Run:
+    def resolve(self, node: Expr) -> Run:
         """Plan a variable or a path into one, without the cost of reading the variable."""
         name = self.variable(node)
         if name is not None:
@@ -197,11 +199,11 @@ class Planner:
         start = node
         while start not in self.checked.qualified:
             if isinstance(start, Select):
-                keys.append(_Key(_always(start.field), optional=False, test=start.test))
+                keys.append(_PathStep(_always(start.field), optional=False, test=start.test))
                 start = start.operand
             elif isinstance(start, Call) and start.function in _INDEXES:
                 key = self.resolve(start.args[1])
-                keys.append(_Key(key, optional=start.function != tree.INDEX, test=False))
+                keys.append(_PathStep(key, optional=start.function != tree.INDEX, test=False))
                 start = start.args[0]
             else:
                 break
@@ -209,7 +211,7 @@ class Planner:
             return self.plan(node)
         return self.path(self.resolve(start), keys[::-1])
 
-    def path(self, start: Run, keys: list[_Key]) -> Run:
+    def path(self, start: Run, keys: list[_PathStep]) -> Run:
         nothing = False if keys[-1].test else Optional()
 
         def walk(scope: Scope) -> object:
@@ -302,8 +304,8 @@ class Planner:
             return _not_false(args[0])
         if function in ("or", "orValue"):
             return _alternative(args[0], args[1], unwrap=function == "orValue")
-        if self.grows(node):
-            return _grown(args[0], args[1])
+        if self.appends_to_accumulator(node):
+            return _plan_append(args[0], args[1])
         overloads = self.checked.overloads[node]
         if function == "@in" and len(overloads) == 1 and isinstance(nodes[1], ListOf):
             if not nodes[1].items:
@@ -312,23 +314,23 @@ class Planner:
                 return lambda scope: BINARY["@in"](args[0](scope), args[1](scope))
         pattern = self.constant(nodes[1]) if function in _PATTERNS else None
         if pattern:
-            self.now(lambda: regex.compile_pattern(str(pattern[0])))
-        return _applied(function, overloads, args, texts_only=bool(pattern))
+            self.run_at_compile_time(lambda: regex.compile_pattern(str(pattern[0])))
+        return _plan_call(function, overloads, args, texts_only=bool(pattern))
 
-    def grows(self, node: Call) -> bool:
+    def appends_to_accumulator(self, node: Call) -> bool:
         """Return whether the call appends to a macro's accumulator, which is safe in place."""
         first = node.args[0] if node.args else None
-        is_total = isinstance(first, Name) and first.name == tree.TOTAL
+        is_total = isinstance(first, Name) and first.name == tree.ACCUMULATOR
         return node.function == "_+_" and is_total and isinstance(node.args[1], ListOf)
 
     def fold(self, node: Fold) -> Run:
-        over, start, condition, step, result = map(self.plan, parts(node))
+        over, start, condition, step, result = map(self.plan, children(node))
 
         def go_through(scope: Scope) -> object:
             items = over(scope)
             inner = Scope(dict(scope.names), scope.meter)
             names = inner.names
-            names[node.total] = _Later(start, scope)
+            names[node.total] = _LazyVariable(start, scope)
             if not isinstance(items, list | dict):
                 kind = f"types.{type_name(items).capitalize()}"
                 if not node.second:
@@ -354,13 +356,13 @@ class Planner:
         return go_through
 
 
-def _applied(
+def _plan_call(
     function: str, overloads: tuple[Overload, ...], args: list[Run], *, texts_only: bool
 ) -> Run:
-    work = _work(function, overloads)
+    work = _implementation(function, overloads)
 
     def apply(scope: Scope) -> object:
-        values, problem = _values(args, scope)
+        values, problem = _evaluate_arguments(args, scope)
         if problem:
             if function in _NEEDS_LIST and len(overloads) == 1:
                 raise StoppedError(_NO_LIST)
@@ -370,13 +372,15 @@ def _applied(
             raise EvaluationError(NO_OVERLOAD)
         result = work(*values)
         if function == "join":
-            scope.meter.add(joined(result))
+            scope.meter.add(join_cost(result))
         return result
 
     return apply
 
 
-def _values(args: list[Run], scope: Scope) -> tuple[list[object], EvaluationError | None]:
+def _evaluate_arguments(
+    args: list[Run], scope: Scope
+) -> tuple[list[object], EvaluationError | None]:
     """Evaluate the arguments of a call, and return their values and the first error.
 
     As upstream does, a call with two arguments evaluates both even if the first fails.
@@ -395,7 +399,7 @@ def _values(args: list[Run], scope: Scope) -> tuple[list[object], EvaluationErro
     return values, problem
 
 
-def _work(function: str, overloads: tuple[Overload, ...]) -> Callable[..., object]:
+def _implementation(function: str, overloads: tuple[Overload, ...]) -> Callable[..., object]:
     """Return the Python function that implements a CEL function or operator."""
     if function in BINARY:
         return BINARY[function]
@@ -404,7 +408,7 @@ def _work(function: str, overloads: tuple[Overload, ...]) -> Callable[..., objec
 
     def work(*values: object) -> object:
         if values:
-            check_first(function, values[0])
+            check_first_operand(function, values[0])
         return run(function, overloads, list(values))
 
     return work
@@ -458,7 +462,7 @@ def _alternative(first: Run, other: Run, *, unwrap: bool) -> Run:
     return choose
 
 
-def _grown(total: Run, more: Run) -> Run:
+def _plan_append(total: Run, more: Run) -> Run:
     def grow(scope: Scope) -> object:
         items, new = total(scope), more(scope)
         scope.meter.add(1)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from kschedx.api.record import Record
 from kschedx.cel import tree
-from kschedx.cel.checker import parts
+from kschedx.cel.checker import children
 from kschedx.cel.errors import CelError
 from kschedx.cel.evaluator import Planner, evaluate
-from kschedx.cel.tree import Call, Fold, Literal, Name, Node, Select
-from kschedx.cel.values import Optional, Quantity, Semver, go, show
+from kschedx.cel.tree import Call, Expr, Fold, Literal, Name, Select
+from kschedx.cel.values import Optional, Quantity, Semver, go_quote, show
 
 
 class Reading(Record):
@@ -20,7 +20,7 @@ class Reading(Record):
     """The value in CEL syntax, such as "T4" with its quotes. None if the device lacks it."""
 
 
-class Decision(Record):
+class DecidingPart(Record):
     """The smallest part of a selector that decided whether a device matches."""
 
     part: str
@@ -31,14 +31,16 @@ class Decision(Record):
     readings: tuple[Reading, ...] = ()
 
 
-def decide(text: str, node: Node, plan: Planner, names: dict[str, object]) -> Decision:
+def decide(text: str, node: Expr, plan: Planner, names: dict[str, object]) -> DecidingPart:
     """Find the smallest subexpression that decided the result of the whole expression."""
     explainer = _Explainer(text, plan, dict(names))
-    part = explainer.deciding(node)
+    part = explainer.find_deciding_node(node)
     result, error = explainer.outcome(part)
     source = text[part.place.start : part.place.end]
     readings = dict.fromkeys(explainer.readings(part))
-    return Decision(source, result if isinstance(result, bool) else None, error, tuple(readings))
+    return DecidingPart(
+        source, result if isinstance(result, bool) else None, error, tuple(readings)
+    )
 
 
 class _Explainer:
@@ -47,44 +49,44 @@ class _Explainer:
         self.plan = plan
         self.names = names
 
-    def outcome(self, node: Node) -> tuple[object, str]:
+    def outcome(self, node: Expr) -> tuple[object, str]:
         """Return the value of a node and "", or None and the error text."""
         try:
             return evaluate(self.plan.plan(node), self.names), ""
         except (CelError, RecursionError) as error:
             return None, str(error)
 
-    def deciding(self, node: Node) -> Node:
+    def find_deciding_node(self, node: Expr) -> Expr:
         if isinstance(node, Fold) and node.variable == "#unused":
             value, _ = self.outcome(node.start)
             self.names[node.total] = value
-            return self.deciding(node.result)
+            return self.find_deciding_node(node.result)
         if not isinstance(node, Call):
             return node
         if node.function == tree.IF:
             test, _ = self.outcome(node.args[0])
             if not isinstance(test, bool):
-                return self.deciding(node.args[0])
-            return self.deciding(node.args[1 if test else 2])
+                return self.find_deciding_node(node.args[0])
+            return self.find_deciding_node(node.args[1 if test else 2])
         if node.function not in (tree.AND, tree.OR):
             return node
         decisive = node.function == tree.OR
         outcomes = [(part, *self.outcome(part)) for part in node.args]
         for part, value, _ in outcomes:
             if value is decisive:
-                return self.deciding(part)
+                return self.find_deciding_node(part)
         for part, value, error in outcomes:
             if error or not isinstance(value, bool):
-                return self.deciding(part)
+                return self.find_deciding_node(part)
         return node
 
-    def readings(self, node: Node) -> list[Reading]:
+    def readings(self, node: Expr) -> list[Reading]:
         """Return the values that a node reads from the device, each with its full path."""
         if self.is_path(node):
-            return [Reading(self.text[node.place.start : node.place.end], self.shown(node))]
-        return [reading for part in parts(node) for reading in self.readings(part)]
+            return [Reading(self.text[node.place.start : node.place.end], self.format_value(node))]
+        return [reading for part in children(node) for reading in self.readings(part)]
 
-    def is_path(self, node: Node) -> bool:
+    def is_path(self, node: Expr) -> bool:
         while isinstance(node, Select | Call):
             if isinstance(node, Call) and not (
                 node.function in (tree.INDEX, tree.OPTIONAL_INDEX, tree.OPTIONAL_SELECT)
@@ -94,7 +96,7 @@ class _Explainer:
             node = node.operand if isinstance(node, Select) else node.args[0]
         return isinstance(node, Name) and node.name in self.names
 
-    def shown(self, node: Node) -> str | None:
+    def format_value(self, node: Expr) -> str | None:
         if isinstance(node, Select) and node.test:
             node = node.operand
         value, error = self.outcome(node)
@@ -104,4 +106,4 @@ class _Explainer:
             return None
         if isinstance(value, Quantity | Semver):
             return value.text
-        return go(value) if isinstance(value, str) else show(value)
+        return go_quote(value) if isinstance(value, str) else show(value)

@@ -16,7 +16,7 @@ from kschedx.cel import addresses, lists, strings, times
 from kschedx.cel.arithmetic import convert
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError
 from kschedx.cel.tree import AND, IF, INDEX, NOT, NOT_FALSE, OPTIONAL_INDEX, OPTIONAL_SELECT, OR
-from kschedx.cel.types import Type, is_dynamic, parsed
+from kschedx.cel.types import Type, is_dynamic, parse_type
 from kschedx.cel.values import (
     NO_OVERLOAD,
     Optional,
@@ -62,13 +62,13 @@ def _table(*rows: tuple[str, _Run | None]) -> dict[str, tuple[Overload, ...]]:
             match = _SIGNATURE.fullmatch(signature)
             assert match is not None, signature
             name, args, result = match.groups()
-            types = parsed(f"args({args.replace(';', ',')})").parameters
-            overload = Overload(";" in args, types, parsed(result), run)
+            types = parse_type(f"args({args.replace(';', ',')})").parameters
+            overload = Overload(";" in args, types, parse_type(result), run)
             table[name] = (*table.get(name, ()), overload)
     return table
 
 
-def _each(signature: str, types: list[str]) -> str:
+def _for_each_type(signature: str, types: list[str]) -> str:
     """Repeat the signature once for each type, with that type in place of X."""
     return " | ".join(signature.replace("X", each) for each in types)
 
@@ -86,11 +86,11 @@ def _operators() -> list[tuple[str, _Run | None]]:
         (f"{AND}(bool, bool) bool | {OR}(bool, bool) bool | {NOT}(bool) bool", None),
         (f"{IF}(bool, A, A) A | {NOT_FALSE}(bool) bool", None),
         ("_==_(A, A) bool | _!=_(A, A) bool", None),
-        (_each("_+_(X, X) X", ["bytes", "double", "duration"]), None),
+        (_for_each_type("_+_(X, X) X", ["bytes", "double", "duration"]), None),
         ("_+_(duration, timestamp) timestamp | _+_(timestamp, duration) timestamp", None),
-        (_each("_+_(X, X) X", ["int", "list(A)", "string", "uint"]), None),
-        (_each("_/_(X, X) X | _*_(X, X) X | _-_(X, X) X", numbers), None),
-        (_each("_%_(X, X) X", ["int", "uint"]), None),
+        (_for_each_type("_+_(X, X) X", ["int", "list(A)", "string", "uint"]), None),
+        (_for_each_type("_/_(X, X) X | _*_(X, X) X | _-_(X, X) X", numbers), None),
+        (_for_each_type("_%_(X, X) X", ["int", "uint"]), None),
         ("_-_(duration, duration) duration | _-_(timestamp, duration) timestamp", None),
         ("_-_(timestamp, timestamp) duration | -_(double) double | -_(int) int", None),
         (f"{INDEX}(list(A), int) A | {INDEX}(map(A, B), A) B", None),
@@ -122,7 +122,7 @@ def _valid(parse: Callable[..., object]) -> Callable[..., bool]:
 
 
 def _semver(text: str, normalize: bool = False) -> Semver:  # noqa: FBT001, FBT002 - as in CEL
-    return Semver.normalized(text) if normalize else Semver.parsed(text)
+    return Semver.parse_lenient(text) if normalize else Semver.parse(text)
 
 
 def _order(a: Quantity | Semver, b: Quantity | Semver) -> int:
@@ -139,7 +139,7 @@ def _value(optional: Optional) -> object:
     return optional.content[0]
 
 
-def _unwrapped(items: list[object]) -> list[object]:
+def _unwrap_optionals(items: list[object]) -> list[object]:
     return [
         value for item in items for value in (item.content if isinstance(item, Optional) else ())
     ]
@@ -159,7 +159,7 @@ _CONVERSIONS: Final = {
 
 
 def _conversion(result: str) -> Callable[[object], object]:
-    return lambda value: convert(value, parsed(result).name)
+    return lambda value: convert(value, parse_type(result).name)
 
 
 _LIST_ORDER: Final = [f"list({each})" for each in _ORDERED]
@@ -173,7 +173,10 @@ FUNCTIONS: Final = _table(
     ),
     ("type(A) type(A)", lambda value: TypeValue(type_name(value))),
     ("dyn(A) dyn", lambda value: value),
-    (_each("size(X) int | size(X;) int", ["bytes", "list(A)", "map(A, B)", "string"]), len),
+    (
+        _for_each_type("size(X) int | size(X;) int", ["bytes", "list(A)", "map(A, B)", "string"]),
+        len,
+    ),
     # Strings
     ("contains(string; string) bool", lambda text, part: part in text),
     ("startsWith(string; string) bool", str.startswith),
@@ -195,10 +198,10 @@ FUNCTIONS: Final = _table(
     ("substring(string; int) string | substring(string; int, int) string", strings.substring),
     ("trim(string;) string", strings.trim),
     ("join(list(string);) string | join(list(string); string) string", strings.join),
-    ("format(string; list(dyn)) string", strings.formatted),
+    ("format(string; list(dyn)) string", strings.format_string),
     ("strings.quote(string) string", strings.quote),
     # Lists
-    (_each("isSorted(X;) bool", _LIST_ORDER), lists.is_sorted),
+    (_for_each_type("isSorted(X;) bool", _LIST_ORDER), lists.is_sorted),
     ("sum(list(int);) int", lists.sum_from(0)),
     *((f"sum(list({each});) {each}", lists.sum_from(zero)) for each, zero in lists.ZEROS.items()),
     *((f"max(list({each});) {each}", lists.greatest) for each in _ORDERED),
@@ -206,10 +209,10 @@ FUNCTIONS: Final = _table(
     ("indexOf(list(A); A) int", lists.first_index),
     ("lastIndexOf(list(A); A) int", lists.last_index),
     ("includes(dyn; dyn) bool", lists.includes),
-    ("slice(list(T); int, int) list(T)", lists.part),
-    ("flatten(list(list(T));) list(T) | flatten(list(dyn); int) list(dyn)", lists.flat),
+    ("slice(list(T); int, int) list(T)", lists.slice_list),
+    ("flatten(list(list(T));) list(T) | flatten(list(dyn); int) list(dyn)", lists.flatten),
     *((f"sort(list({each});) list({each})", lists.sort) for each in _ORDERED),
-    (_each("@sortByAssociatedKeys(list(T); X) list(T)", _LIST_ORDER), lists.sort),
+    (_for_each_type("@sortByAssociatedKeys(list(T); X) list(T)", _LIST_ORDER), lists.sort),
     ("lists.range(int) list(int)", lists.numbers),
     ("reverse(list(T);) list(T)", lambda items: items[::-1]),
     ("distinct(list(T);) list(T)", lists.distinct),
@@ -220,7 +223,7 @@ FUNCTIONS: Final = _table(
     ("cel.@mapInsert(map(K, V), map(K, V)) map(K, V)", lists.insert),
     # Optional values
     ("optional.of(V) optional_type(V)", lambda value: Optional((value,))),
-    ("optional.ofNonZeroValue(V) optional_type(V)", lists.unless_zero),
+    ("optional.ofNonZeroValue(V) optional_type(V)", lists.optional_of_non_zero),
     ("optional.none() optional_type(V)", Optional),
     ("value(optional_type(V);) V", _value),
     ("hasValue(optional_type(V);) bool", lambda optional: bool(optional.content)),
@@ -228,11 +231,11 @@ FUNCTIONS: Final = _table(
     ("orValue(optional_type(V); V) V", None),
     ("first(list(V);) optional_type(V)", lambda items: Optional(tuple(items[:1]))),
     ("last(list(V);) optional_type(V)", lambda items: Optional(tuple(items[-1:]))),
-    ("optional.unwrap(list(optional_type(V))) list(V)", _unwrapped),
-    ("unwrapOpt(list(optional_type(V));) list(V)", _unwrapped),
+    ("optional.unwrap(list(optional_type(V))) list(V)", _unwrap_optionals),
+    ("unwrapOpt(list(optional_type(V));) list(V)", _unwrap_optionals),
     # Quantities and versions
-    ("quantity(string) kubernetes.Quantity", Quantity.parsed),
-    ("isQuantity(string) bool", _valid(Quantity.parsed)),
+    ("quantity(string) kubernetes.Quantity", Quantity.parse),
+    ("isQuantity(string) bool", _valid(Quantity.parse)),
     ("sign(kubernetes.Quantity) int", lambda q: (q.nano > 0) - (q.nano < 0)),
     ("isInteger(kubernetes.Quantity;) bool", _valid(Quantity.as_integer)),
     ("asInteger(kubernetes.Quantity;) int", Quantity.as_integer),
@@ -252,9 +255,9 @@ FUNCTIONS: Final = _table(
     ("major(kubernetes.Semver;) int", lambda version: version.numbers[0]),
     ("minor(kubernetes.Semver;) int", lambda version: version.numbers[1]),
     ("patch(kubernetes.Semver;) int", lambda version: version.numbers[2]),
-    (_each("compareTo(X; X) int", _AMOUNTS), _order),
-    (_each("isGreaterThan(X; X) bool", _AMOUNTS), lambda a, b: _order(a, b) > 0),
-    (_each("isLessThan(X; X) bool", _AMOUNTS), lambda a, b: _order(a, b) < 0),
+    (_for_each_type("compareTo(X; X) int", _AMOUNTS), _order),
+    (_for_each_type("isGreaterThan(X; X) bool", _AMOUNTS), lambda a, b: _order(a, b) > 0),
+    (_for_each_type("isLessThan(X; X) bool", _AMOUNTS), lambda a, b: _order(a, b) < 0),
     *times.FUNCTIONS,
     *addresses.FUNCTIONS,
 )

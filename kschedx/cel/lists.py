@@ -82,7 +82,7 @@ def includes(target: object, value: object) -> bool:
     return first_index(items, value) >= 0
 
 
-def part(items: list[object], start: int, end: int) -> list[object]:
+def slice_list(items: list[object], start: int, end: int) -> list[object]:
     problem = ""
     if start < 0 or end < 0:
         problem = "negative indexes not supported"
@@ -95,12 +95,12 @@ def part(items: list[object], start: int, end: int) -> list[object]:
     return items[start:end]
 
 
-def flat(items: list[object], depth: int = 1) -> list[object]:
+def flatten(items: list[object], depth: int = 1) -> list[object]:
     if depth < 0:
         raise EvaluationError("level must be non-negative")
     result: list[object] = []
     for item in items:
-        result += flat(item, depth - 1) if isinstance(item, list) and depth else [item]
+        result += flatten(item, depth - 1) if isinstance(item, list) and depth else [item]
     return result
 
 
@@ -149,7 +149,7 @@ def insert(target: dict[object, object], *entry: object) -> dict[object, object]
     return target
 
 
-def unless_zero(value: object) -> Optional:
+def optional_of_non_zero(value: object) -> Optional:
     """Implement `optional.ofNonZeroValue(x)`, which is empty for a zero value."""
     zero = value is None or (
         isinstance(value, int | float | str | bytes | list | dict) and not value

@@ -11,13 +11,24 @@ from collections.abc import Callable
 from typing import Final
 
 from kschedx.cel import tree
-from kschedx.cel.errors import Mistake
-from kschedx.cel.tree import TOTAL, Call, Fold, ListOf, Literal, MapOf, Name, Node, Place, Select
+from kschedx.cel.errors import SourceError
+from kschedx.cel.tree import (
+    ACCUMULATOR,
+    Call,
+    Expr,
+    Fold,
+    ListOf,
+    Literal,
+    MapOf,
+    Name,
+    Select,
+    SourcePosition,
+)
 
 _TO_SORT: Final = "@sorted"
 
 
-def expanded(call: Call) -> Node:
+def expand_macro(call: Call) -> Expr:
     """Expand a call if it is a macro, else return it unchanged. Raises Mistake."""
     target, args = call.target, call.args
     if target is None:
@@ -26,27 +37,27 @@ def expanded(call: Call) -> Node:
         if len(args) != 3:  # noqa: PLR2004 - cel.bind(name, value, expression)
             return call
         name = _name(args[0], "cel.bind() variable names must be simple identifiers")
-        return _bound(call.place, name, args[1], args[2])
+        return _expand_bind(call.place, name, args[1], args[2])
     macro = _MACROS.get((call.function, len(args)))
     return macro(call, target) if macro else call
 
 
-def _name(node: Node, problem: str) -> str:
+def _name(node: Expr, problem: str) -> str:
     if not isinstance(node, Name):
-        raise Mistake(node.place.at, problem)
+        raise SourceError(node.place.at, problem)
     if node.name == "__result__":
-        raise Mistake(node.place.at, "iteration variable overwrites accumulator variable")
+        raise SourceError(node.place.at, "iteration variable overwrites accumulator variable")
     return node.name
 
 
-def _has(call: Call) -> Node:
+def _has(call: Call) -> Expr:
     field = call.args[0]
     if not isinstance(field, Select):
-        raise Mistake(field.place.at, "invalid argument to has() macro")
+        raise SourceError(field.place.at, "invalid argument to has() macro")
     return Select(call.place, field.operand, field.field, test=True)
 
 
-def _bound(place: Place, name: str, value: Node, result: Node) -> Node:
+def _expand_bind(place: SourcePosition, name: str, value: Expr, result: Expr) -> Expr:
     """Expand `cel.bind` into a fold over an empty list, whose accumulator is the bound value."""
     nothing = ListOf(place, ())
     never = Literal(place, value=False)
@@ -56,7 +67,7 @@ def _bound(place: Place, name: str, value: Node, result: Node) -> Node:
 class _Loop:
     """A builder for the fold of a macro with one or two loop variables."""
 
-    def __init__(self, call: Call, target: Node, *, two: bool) -> None:
+    def __init__(self, call: Call, target: Expr, *, two: bool) -> None:
         self.place = call.place
         self.target = target
         any_list = call.function in ("map", "filter", "sortBy")
@@ -64,40 +75,40 @@ class _Loop:
         self.names = [_name(arg, problem) for arg in call.args[: 2 if two else 1]]
         if two and self.names[0] == self.names[1]:
             at = call.args[1].place.at
-            raise Mistake(at, f"duplicate variable name: {self.names[0]}")
-        self.total = Name(call.place, TOTAL)
+            raise SourceError(at, f"duplicate variable name: {self.names[0]}")
+        self.total = Name(call.place, ACCUMULATOR)
 
-    def literal(self, value: object) -> Node:
+    def literal(self, value: object) -> Expr:
         return Literal(self.place, value)
 
-    def call(self, function: str, *args: Node) -> Node:
+    def call(self, function: str, *args: Expr) -> Expr:
         return Call(self.place, function, None, args)
 
-    def fold(self, start: Node, condition: Node, step: Node, result: Node | None = None) -> Node:
+    def fold(self, start: Expr, condition: Expr, step: Expr, result: Expr | None = None) -> Expr:
         variable, second = (*self.names, "")[:2]
         return Fold(
             self.place,
             self.target,
             variable,
             second,
-            TOTAL,
+            ACCUMULATOR,
             start,
             condition,
             step,
             result or self.total,
         )
 
-    def collected(self, start: Node, step: Node, only_if: Node | None) -> Node:
+    def collect(self, start: Expr, step: Expr, only_if: Expr | None) -> Expr:
         """Return a fold that applies `step` to each item, skipping items that fail `only_if`."""
         if only_if is not None:
             step = self.call(tree.IF, only_if, step, self.total)
         return self.fold(start, self.literal(value=True), step)
 
-    def appended(self, item: Node) -> Node:
+    def append(self, item: Expr) -> Expr:
         return self.call("_+_", self.total, ListOf(self.place, (item,)))
 
 
-def _all(call: Call, target: Node) -> Node:
+def _all(call: Call, target: Expr) -> Expr:
     loop = _Loop(call, target, two=len(call.args) > 2)  # noqa: PLR2004
     go_on = loop.call(tree.NOT_FALSE, loop.total)
     return loop.fold(
@@ -105,7 +116,7 @@ def _all(call: Call, target: Node) -> Node:
     )
 
 
-def _exists(call: Call, target: Node) -> Node:
+def _exists(call: Call, target: Expr) -> Expr:
     loop = _Loop(call, target, two=len(call.args) > 2)  # noqa: PLR2004
     go_on = loop.call(tree.NOT_FALSE, loop.call(tree.NOT, loop.total))
     return loop.fold(
@@ -113,7 +124,7 @@ def _exists(call: Call, target: Node) -> Node:
     )
 
 
-def _exists_one(call: Call, target: Node) -> Node:
+def _exists_one(call: Call, target: Expr) -> Expr:
     loop = _Loop(call, target, two=len(call.args) > 2)  # noqa: PLR2004
     one = loop.literal(1)
     step = loop.call(tree.IF, call.args[-1], loop.call("_+_", loop.total, one), loop.total)
@@ -121,48 +132,48 @@ def _exists_one(call: Call, target: Node) -> Node:
     return loop.fold(loop.literal(0), loop.literal(value=True), step, result)
 
 
-def _map(call: Call, target: Node) -> Node:
+def _map(call: Call, target: Expr) -> Expr:
     loop = _Loop(call, target, two=False)
     only_if = call.args[1] if len(call.args) > 2 else None  # noqa: PLR2004
-    return loop.collected(ListOf(call.place, ()), loop.appended(call.args[-1]), only_if)
+    return loop.collect(ListOf(call.place, ()), loop.append(call.args[-1]), only_if)
 
 
-def _filter(call: Call, target: Node) -> Node:
+def _filter(call: Call, target: Expr) -> Expr:
     loop = _Loop(call, target, two=False)
-    return loop.collected(ListOf(call.place, ()), loop.appended(call.args[0]), call.args[1])
+    return loop.collect(ListOf(call.place, ()), loop.append(call.args[0]), call.args[1])
 
 
-def _transform_list(call: Call, target: Node) -> Node:
+def _transform_list(call: Call, target: Expr) -> Expr:
     loop = _Loop(call, target, two=True)
     only_if = call.args[2] if len(call.args) > 3 else None  # noqa: PLR2004
-    return loop.collected(ListOf(call.place, ()), loop.appended(call.args[-1]), only_if)
+    return loop.collect(ListOf(call.place, ()), loop.append(call.args[-1]), only_if)
 
 
-def _transform_map(call: Call, target: Node) -> Node:
+def _transform_map(call: Call, target: Expr) -> Expr:
     loop = _Loop(call, target, two=True)
     only_if = call.args[2] if len(call.args) > 3 else None  # noqa: PLR2004
     key = () if call.function == "transformMapEntry" else (Name(call.place, loop.names[0]),)
     step = loop.call("cel.@mapInsert", loop.total, *key, call.args[-1])
-    return loop.collected(MapOf(call.place, ()), step, only_if)
+    return loop.collect(MapOf(call.place, ()), step, only_if)
 
 
-def _sort_by(call: Call, target: Node) -> Node:
+def _sort_by(call: Call, target: Expr) -> Expr:
     source = Name(call.place, _TO_SORT)
     keys = _map(call, source)
     result = Call(call.place, "@sortByAssociatedKeys", source, (keys,))
-    return _bound(call.place, _TO_SORT, target, result)
+    return _expand_bind(call.place, _TO_SORT, target, result)
 
 
-def _opt_map(call: Call, target: Node) -> Node:
+def _opt_map(call: Call, target: Expr) -> Expr:
     place, flat = call.place, call.function == "optFlatMap"
     name = _name(call.args[0], f"{call.function}() variable name must be a simple identifier")
-    value = _bound(place, name, Call(place, "value", target, ()), call.args[1])
+    value = _expand_bind(place, name, Call(place, "value", target, ()), call.args[1])
     found = value if flat else Call(place, "optional.of", None, (value,))
     present = Call(place, "hasValue", target, ())
     return Call(place, tree.IF, None, (present, found, Call(place, "optional.none", None, ())))
 
 
-_MACROS: Final[dict[tuple[str, int], Callable[[Call, Node], Node]]] = {
+_MACROS: Final[dict[tuple[str, int], Callable[[Call, Expr], Expr]]] = {
     ("all", 2): _all,
     ("all", 3): _all,
     ("exists", 2): _exists,

@@ -12,9 +12,9 @@ import unicodedata
 from typing import Final, NamedTuple
 
 from kschedx.cel import tree
-from kschedx.cel.errors import Mistake, NotEvaluatedError
-from kschedx.cel.macros import expanded
-from kschedx.cel.tree import Call, Entry, ListOf, Literal, MapOf, Name, Node, Place, Select
+from kschedx.cel.errors import NotEvaluatedError, SourceError
+from kschedx.cel.macros import expand_macro
+from kschedx.cel.tree import Call, Entry, Expr, ListOf, Literal, MapOf, Name, Select, SourcePosition
 from kschedx.cel.values import Uint
 
 _TOKEN: Final = re.compile(
@@ -74,23 +74,23 @@ class _Token(NamedTuple):
     end: int
 
 
-def parse(text: str, mistakes: list[Mistake]) -> Node | None:
+def parse(text: str, mistakes: list[SourceError]) -> Expr | None:
     """Parse an expression. If it is invalid, add the errors to `mistakes` and return None."""
     tokens = _tokens(text, mistakes)
     try:
-        node = _Parser(tokens).everything()
-    except Mistake as mistake:
+        node = _Parser(tokens).parse_all()
+    except SourceError as mistake:
         mistakes.append(mistake)
     return None if mistakes else node
 
 
-def _tokens(text: str, mistakes: list[Mistake]) -> list[_Token]:
+def _tokens(text: str, mistakes: list[SourceError]) -> list[_Token]:
     tokens = []
     for match in _TOKEN.finditer(text):
         kind, start = match.lastgroup or "", match.start()
         if kind == "unknown":
             problem = f"Syntax error: token recognition error at: '{match[0]}'"
-            mistakes.append(Mistake(start, problem))
+            mistakes.append(SourceError(start, problem))
             continue
         if kind == "name" and (match[0] in _CONSTANTS or match[0] == "in"):
             kind = "operator" if match[0] == "in" else "constant"
@@ -116,42 +116,42 @@ class _Parser:
         self.next += 1
         return token
 
-    def need(self, operator: str) -> None:
+    def expect(self, operator: str) -> None:
         if self.take(operator) is None:
             token, following = self.token, self.tokens[self.next + 1 :][:1]
             if following and following[0].text == operator:
                 raise self.mismatch(f"'{operator}'", "extraneous")
             problem = f"Syntax error: missing '{operator}' at '{token.text}'"
-            raise Mistake(token.start, problem)
+            raise SourceError(token.start, problem)
 
-    def mismatch(self, expected: str, kind: str = "mismatched") -> Mistake:
+    def mismatch(self, expected: str, kind: str = "mismatched") -> SourceError:
         token = self.token
         problem = f"{kind} input '{token.text}' expecting {expected}"
-        return Mistake(token.start, f"Syntax error: {problem}")
+        return SourceError(token.start, f"Syntax error: {problem}")
 
-    def place(self, first: int, at: int) -> Place:
+    def place(self, first: int, at: int) -> SourcePosition:
         """Return the source range from token number `first` to the last consumed token."""
-        return Place(at, self.tokens[first].start, self.tokens[self.next - 1].end)
+        return SourcePosition(at, self.tokens[first].start, self.tokens[self.next - 1].end)
 
-    def everything(self) -> Node:
+    def parse_all(self) -> Expr:
         node = self.expression()
         if self.token.kind != "end":
             last = self.tokens[self.next + 1].kind == "end"
             raise self.mismatch("<EOF>", "extraneous" if last else "mismatched")
         return node
 
-    def expression(self) -> Node:
+    def expression(self) -> Expr:
         first = self.next
         test = self.logic(tree.OR)
         mark = self.take("?")
         if mark is None:
             return test
         yes = self.logic(tree.OR)
-        self.need(":")
+        self.expect(":")
         no = self.expression()
         return Call(self.place(first, mark.start), tree.IF, None, (test, yes, no))
 
-    def logic(self, function: str) -> Node:
+    def logic(self, function: str) -> Expr:
         first = self.next
         terms, operators = [], []
         while True:
@@ -166,7 +166,7 @@ class _Parser:
         middle = operators[len(operators) // 2]
         return Call(self.place(first, middle), function, None, tuple(terms))
 
-    def binary(self, level: int) -> Node:
+    def binary(self, level: int) -> Expr:
         if level == len(_LEVELS):
             return self.unary()
         first, left = self.next, self.binary(level + 1)
@@ -176,7 +176,7 @@ class _Parser:
             left = Call(self.place(first, operator.start), function, None, (left, right))
         return left
 
-    def unary(self) -> Node:
+    def unary(self) -> Expr:
         first = self.next
         if self.token.text == "-" and self.tokens[first + 1].kind in ("int", "double"):
             return self.member()
@@ -192,13 +192,13 @@ class _Parser:
         function = tree.NOT if operator.text == "!" else "-_"
         return Call(self.place(first, operator.start), function, None, (node,))
 
-    def member(self) -> Node:
+    def member(self) -> Expr:
         first, node = self.next, self.primary()
         while operator := self.take(".", "["):
             optional = self.take("?") is not None
             if operator.text == "[":
                 index = self.expression()
-                self.need("]")
+                self.expect("]")
                 function = tree.OPTIONAL_INDEX if optional else tree.INDEX
                 node = Call(self.place(first, operator.start), function, None, (node, index))
                 continue
@@ -210,9 +210,9 @@ class _Parser:
             bracket = self.take("(") if name.kind == "name" and not optional else None
             if bracket:
                 args = self.arguments()
-                node = expanded(Call(self.place(first, bracket.start), field, node, args))
+                node = expand_macro(Call(self.place(first, bracket.start), field, node, args))
             elif optional:
-                literal = Literal(Place(name.start, name.start, name.end), field)
+                literal = Literal(SourcePosition(name.start, name.start, name.end), field)
                 place = self.place(first, operator.start)
                 node = Call(place, tree.OPTIONAL_SELECT, None, (node, literal))
             else:
@@ -221,16 +221,16 @@ class _Parser:
             raise NotEvaluatedError("kschedx does not evaluate messages such as Type{field: 1}")
         return node
 
-    def arguments(self) -> tuple[Node, ...]:
+    def arguments(self) -> tuple[Expr, ...]:
         if self.take(")"):
             return ()
         args = [self.expression()]
         while self.take(","):
             args.append(self.expression())
-        self.need(")")
+        self.expect(")")
         return tuple(args)
 
-    def primary(self) -> Node:
+    def primary(self) -> Expr:
         first, token = self.next, self.token
         self.next += 1
         if token.kind == "name":
@@ -239,7 +239,7 @@ class _Parser:
             match token.text:
                 case "(":
                     node = self.expression()
-                    self.need(")")
+                    self.expect(")")
                     return node
                 case "[":
                     return self.list_of(first, token)
@@ -257,36 +257,36 @@ class _Parser:
             raise self.mismatch(_AN_EXPRESSION)
         return Literal(self.place(first, token.start), _constant(token))
 
-    def named(self, first: int, token: _Token) -> Node:
+    def named(self, first: int, token: _Token) -> Expr:
         if token.text in _RESERVED:
-            raise Mistake(token.start, f"reserved identifier: {token.text}")
+            raise SourceError(token.start, f"reserved identifier: {token.text}")
         bracket = self.take("(")
         if bracket:
             args = self.arguments()
-            return expanded(Call(self.place(first, bracket.start), token.text, None, args))
+            return expand_macro(Call(self.place(first, bracket.start), token.text, None, args))
         return Name(self.place(first, token.start), token.text)
 
-    def list_of(self, first: int, bracket: _Token) -> Node:
-        items: list[Node] = []
+    def list_of(self, first: int, bracket: _Token) -> Expr:
+        items: list[Expr] = []
         optional = set()
         while not self.take("]"):
             if self.take("?"):
                 optional.add(len(items))
             items.append(self.expression())
             if not self.take(","):
-                self.need("]")
+                self.expect("]")
                 break
         return ListOf(self.place(first, bracket.start), tuple(items), frozenset(optional))
 
-    def map_of(self, first: int, bracket: _Token) -> Node:
+    def map_of(self, first: int, bracket: _Token) -> Expr:
         entries: list[Entry] = []
         while not self.take("}"):
             optional = self.take("?") is not None
             key = self.expression()
-            self.need(":")
+            self.expect(":")
             entries.append(Entry(key, self.expression(), optional))
             if not self.take(","):
-                self.need("}")
+                self.expect("}")
                 break
         return MapOf(self.place(first, bracket.start), tuple(entries))
 
@@ -303,7 +303,7 @@ def _number(token: _Token, sign: str = "") -> object:
     if token.kind == "double":
         value = float(sign + token.text)
         if value in (float("inf"), float("-inf")):
-            raise Mistake(token.start - len(sign), "invalid double literal")
+            raise SourceError(token.start - len(sign), "invalid double literal")
         return value
     text = token.text.rstrip("uU")
     digits = text[2:] if text.startswith("0x") else text
@@ -311,10 +311,10 @@ def _number(token: _Token, sign: str = "") -> object:
     number = int(digits, 16 if text.startswith("0x") else 10) if len(digits) < _LONG else 1 << 64
     if token.kind == "uint":
         if number >= 1 << 64:
-            raise Mistake(token.start, "invalid uint literal")
+            raise SourceError(token.start, "invalid uint literal")
         return Uint(number)
     if not -(1 << 63) <= (-number if sign else number) < 1 << 63:
-        raise Mistake(token.start - len(sign), "invalid int literal")
+        raise SourceError(token.start - len(sign), "invalid int literal")
     return -number if sign else number
 
 
@@ -328,7 +328,7 @@ def _string(token: _Token) -> str | bytes:
     parts: list[str | bytes] = []
     position = 0
     for match in _ESCAPE.finditer(text):
-        parts += [text[position : match.start()], _unescaped(match, token, binary=binary)]
+        parts += [text[position : match.start()], _unescape(match, token, binary=binary)]
         position = match.end()
     parts.append(text[position:])
     if binary:
@@ -336,16 +336,16 @@ def _string(token: _Token) -> str | bytes:
     return "".join(str(part) for part in parts)
 
 
-def _unescaped(match: re.Match[str], token: _Token, *, binary: bool) -> str | bytes:
+def _unescape(match: re.Match[str], token: _Token, *, binary: bool) -> str | bytes:
     character, hexadecimal, octal, *points = match.groups()
     if character:
         return _CONTROL.get(character, character)
     point = hexadecimal or points[0] or points[1]
     if not (point or octal) or (binary and any(points)):
-        raise Mistake(token.start, "unable to unescape string")
+        raise SourceError(token.start, "unable to unescape string")
     code = int(octal, 8) if octal else int(point, 16)
     if binary:
         return bytes((code,))
     if code > sys.maxunicode or unicodedata.category(chr(code)) == "Cs":
-        raise Mistake(token.start, "invalid unicode code point")
+        raise SourceError(token.start, "invalid unicode code point")
     return chr(code)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from kschedx.api.devices import Device as PublishedDevice
 from kschedx.api.devices import DeviceAttribute
-from kschedx.cel.selector import Device, Version
+from kschedx.cel.selector import CelDevice, Version
 
 
-def selectable(driver: str, device: PublishedDevice) -> Device:
+def to_selector_device(driver: str, device: PublishedDevice) -> CelDevice:
     """Convert a device of this driver into the form that selectors evaluate."""
-    return Device(
+    return CelDevice(
         driver=driver,
         attributes={name: attribute_value(each) for name, each in device.attributes.items()},
         capacity={name: str(each.value) for name, each in device.capacity.items()},

@@ -18,16 +18,16 @@ from kschedx.api.record import Record, field
 from kschedx.cel.errors import (
     CompileError,
     EvaluationError,
-    Mistake,
     NotEvaluatedError,
+    SourceError,
     StoppedError,
 )
-from kschedx.cel.values import Defaults, Quantity, Semver, type_name
+from kschedx.cel.values import DomainMap, Quantity, Semver, type_name
 
 if TYPE_CHECKING:  # the compiler loads slowly, and most clusters have no selectors
     from kschedx.cel.evaluator import Planner
-    from kschedx.cel.explain import Decision
-    from kschedx.cel.tree import Node
+    from kschedx.cel.explain import DecidingPart
+    from kschedx.cel.tree import Expr
 
 _DYNAMIC_ATTRIBUTES: Final = 37
 """The first minor release whose type checker allows attributes to be lists."""
@@ -47,7 +47,7 @@ class Version(Record):
     text: str
 
 
-class Device(Record, dict=True):
+class CelDevice(Record, dict=True):
     """A device as selectors see it. Create it once per device, because it caches its CEL value.
 
     Names of attributes and capacities may lack a domain: they then belong to the driver's.
@@ -61,10 +61,10 @@ class Device(Record, dict=True):
     allow_multiple_allocations: bool = False
 
     @cached_property
-    def names(self) -> dict[str, object]:
+    def variables(self) -> dict[str, object]:
         """The CEL variables for this device. Raises EvaluationError for an invalid value."""
         attributes = {name: _attribute(name, each) for name, each in self.attributes.items()}
-        capacity = {name: Quantity.parsed(each) for name, each in self.capacity.items()}
+        capacity = {name: Quantity.parse(each) for name, each in self.capacity.items()}
         return {
             "device": {
                 "driver": self.driver,
@@ -74,13 +74,13 @@ class Device(Record, dict=True):
             }
         }
 
-    def _by_domain(self, values: Mapping[str, object]) -> Defaults:
+    def _by_domain(self, values: Mapping[str, object]) -> DomainMap:
         domains: dict[object, dict[object, object]] = {}
         for name, value in values.items():
             domain, slash, identifier = name.partition("/")
             key = (domain, identifier) if slash else (self.driver, name)
             domains.setdefault(key[0], {})[key[1]] = value
-        return Defaults(domains)
+        return DomainMap(domains)
 
 
 def _attribute(name: str, value: bool | int | str | Version | None) -> object:  # noqa: FBT001
@@ -89,26 +89,26 @@ def _attribute(name: str, value: bool | int | str | Version | None) -> object:  
     if not isinstance(value, Version):
         return value
     try:
-        return Semver.parsed(value.text)
+        return Semver.parse(value.text)
     except EvaluationError as error:
         raise EvaluationError(f"attribute {name}: parse semantic version: {error}") from None
 
 
-class Selector(Record, eq=False):
+class CelSelector(Record, eq=False):
     """A compiled device selector."""
 
     expression: str
-    _tree: Node
+    _tree: Expr
     _evaluate: Callable[[dict[str, object]], object]
     _plan: Planner
 
-    def matches(self, device: Device) -> bool:
+    def matches(self, device: CelDevice) -> bool:
         """Return whether the device matches. Raises EvaluationError with the scheduler's text.
 
         Raises NotEvaluatedError if kschedx cannot tell.
         """
         try:
-            value = self._evaluate(device.names)
+            value = self._evaluate(device.variables)
         except StoppedError as error:
             raise EvaluationError(str(error)) from None
         except RecursionError:
@@ -119,19 +119,19 @@ class Selector(Record, eq=False):
         reason = _NO_BOOL.get(kind, f"type conversion error from {kind} to 'bool'")
         raise EvaluationError(f"CEL result of type {kind} could not be converted to bool: {reason}")
 
-    def decided_by(self, device: Device) -> Decision:
+    def decided_by(self, device: CelDevice) -> DecidingPart:
         """Explain why the device matches or not, or why the expression fails. Never raises."""
-        from kschedx.cel.explain import Decision, decide
+        from kschedx.cel.explain import DecidingPart, decide
 
         try:
-            names = device.names
+            names = device.variables
         except EvaluationError as error:  # no part of the expression is to blame
-            return Decision(self.expression, None, str(error))
+            return DecidingPart(self.expression, None, str(error))
         return decide(self.expression, self._tree, self._plan, names)
 
 
 @lru_cache(maxsize=4096)
-def compile_selector(expression: str, minor: int) -> Selector:
+def compile_selector(expression: str, minor: int) -> CelSelector:
     """Compile an expression as kube-scheduler 1.<minor> does. Results are cached.
 
     Raises CompileError with the scheduler's text, NotEvaluatedError if kschedx cannot tell.
@@ -141,25 +141,25 @@ def compile_selector(expression: str, minor: int) -> Selector:
     from kschedx.cel.parser import parse
     from kschedx.cel.types import ANY, BOOL, DYN
 
-    mistakes: list[Mistake] = []
+    mistakes: list[SourceError] = []
     try:
         tree = parse(expression, mistakes)
         if tree is None:
-            raise CompileError(_listed(expression, mistakes))
+            raise CompileError(_format_errors(expression, mistakes))
         attribute = DYN if minor >= _DYNAMIC_ATTRIBUTES else ANY
         checked = Checker(attribute, minor).check(tree)
         if checked.mistakes:
-            raise CompileError(_listed(expression, checked.mistakes))
+            raise CompileError(_format_errors(expression, checked.mistakes))
         if checked.types[tree] not in (BOOL, attribute):
             kind = checked.types[tree]
             raise CompileError(f"must evaluate to bool or the unknown type, not {kind}")
         plan = Planner(checked)
-        return Selector(expression, tree, partial(evaluate, plan.plan(tree)), plan)
+        return CelSelector(expression, tree, partial(evaluate, plan.plan(tree)), plan)
     except RecursionError:
         raise NotEvaluatedError("the expression is nested too deeply for kschedx") from None
 
 
-def _listed(expression: str, mistakes: list[Mistake]) -> str:
+def _format_errors(expression: str, mistakes: list[SourceError]) -> str:
     """Format compile errors in source order, each with its line and a caret below it."""
     lines = []
     for mistake in sorted(mistakes, key=lambda each: each.at):

@@ -18,14 +18,14 @@ from kschedx.cel.values import (
     Duration,
     Timestamp,
     TypeValue,
-    go,
     go_float,
+    go_quote,
     show,
     type_name,
 )
 
-_MOST_CHARACTERS: Final = 10_000_000
-_MOST_DECIMALS: Final = 100
+_MAX_STRING_LENGTH: Final = 10_000_000
+_MAX_DECIMALS: Final = 100
 _SPACE: Final = (
     "\t\n\v\f\r \x85\xa0\u1680\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a"
     "\u2028\u2029\u202f\u205f\u3000"
@@ -36,8 +36,8 @@ _UPPER: Final = str.maketrans({letter: letter.upper() for letter in _ASCII})
 _CLAUSE: Final = re.compile(r"%(?:%|(?:\.([0-9]+))?(.?))", re.DOTALL)
 
 
-def _limited(length: int) -> None:
-    if length > _MOST_CHARACTERS:
+def _check_length(length: int) -> None:
+    if length > _MAX_STRING_LENGTH:
         raise NotEvaluatedError("the expression makes a text that is too long for kschedx")
 
 
@@ -114,7 +114,7 @@ def last_index_of(text: str, part: str, start: int | None = None) -> int:
 def replace(text: str, old: str, new: str, most: int = -1) -> str:
     count = text.count(old)
     count = count if most < 0 else min(count, most)
-    _limited(len(text) + count * (len(new) - len(old)))
+    _check_length(len(text) + count * (len(new) - len(old)))
     return text.replace(old, new, count)
 
 
@@ -134,7 +134,7 @@ def join(items: list[object], separator: str = "") -> str:
         if not isinstance(item, str):
             raise EvaluationError(f"join: invalid input: {show(item)}")
         texts.append(item)
-    _limited(sum(map(len, texts)) + len(separator) * len(texts))
+    _check_length(sum(map(len, texts)) + len(separator) * len(texts))
     return separator.join(texts)
 
 
@@ -142,7 +142,7 @@ def quote(text: str) -> str:
     return f'"{text.translate(str.maketrans(ESCAPES))}"'
 
 
-def formatted(text: str, values: list[object]) -> str:
+def format_string(text: str, values: list[object]) -> str:
     """Implement `format()`, as in `"%s has %d".format([a, b])`."""
     waiting = iter(values)
     used = 0
@@ -157,7 +157,7 @@ def formatted(text: str, values: list[object]) -> str:
         return _clause(next(waiting), match[2], match[1])
 
     result = _CLAUSE.sub(clause, text)
-    _limited(len(result))
+    _check_length(len(result))
     return result
 
 
@@ -183,12 +183,12 @@ _CLAUSES: Final[dict[str, tuple[tuple[str, ...], str]]] = {
 }
 
 
-def clauses(text: str) -> list[str]:
+def format_verbs(text: str) -> list[str]:
     """Return the verbs of a format string in order, such as "s" for "%s"."""
     return [match[2] for match in _CLAUSE.finditer(text) if match[0] != "%%"]
 
 
-def unfit(letter: str, kind: str) -> str:
+def format_error(letter: str, kind: str) -> str:
     """Return the error for formatting this type with %<letter>, or "" if that is allowed."""
     if not letter:
         return "unexpected end of string"
@@ -199,12 +199,12 @@ def unfit(letter: str, kind: str) -> str:
 
 
 def _clause(value: object, letter: str, precision: str | None) -> str:
-    problem = unfit(letter, type_name(value))
+    problem = format_error(letter, type_name(value))
     if problem:
         raise EvaluationError(problem)
     if letter == "s":
         return _string(value)
-    if letter == "e" or (precision and int(precision[:9]) > _MOST_DECIMALS):
+    if letter == "e" or (precision and int(precision[:9]) > _MAX_DECIMALS):
         raise NotEvaluatedError(f"kschedx does not evaluate %{letter} of format()")
     if isinstance(value, str | bytes):
         digits = (value.encode() if isinstance(value, str) else value).hex()
@@ -222,7 +222,7 @@ def _string(value: object) -> str:
         entries = sorted((_member(key), _member(each)) for key, each in value.items())
         return f"{{{', '.join(f'{key}:{each}' for key, each in entries)}}}"
     if isinstance(value, Duration | Timestamp):
-        return times.text(value)
+        return times.format_time(value)
     if isinstance(value, TypeValue):
         return value.name
     if isinstance(value, bytes):
@@ -231,10 +231,10 @@ def _string(value: object) -> str:
 
 
 _MEMBERS: Final[dict[type, Callable[[str], str]]] = {
-    str: go,
-    bytes: lambda text: f"b{go(text)}",
-    Duration: lambda text: f"duration({go(text)})",
-    Timestamp: lambda text: f"timestamp({go(text)})",
+    str: go_quote,
+    bytes: lambda text: f"b{go_quote(text)}",
+    Duration: lambda text: f"duration({go_quote(text)})",
+    Timestamp: lambda text: f"timestamp({go_quote(text)})",
 }
 
 

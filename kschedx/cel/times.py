@@ -12,7 +12,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from kschedx.cel.errors import EvaluationError
-from kschedx.cel.values import NO_OVERLOAD, Duration, Timestamp, fits
+from kschedx.cel.values import NO_OVERLOAD, Duration, Timestamp, fits_int64
 
 _SECOND: Final = 10**9
 _UNITS: Final = {
@@ -36,7 +36,7 @@ _FIRST: Final = -62135596800 * _SECOND
 _LAST: Final = 253402300800 * _SECOND
 
 
-def duration(text: str) -> Duration | None:
+def parse_duration(text: str) -> Duration | None:
     """Parse a duration such as "1h30m". Return None if it is invalid."""
     match = _DURATION.fullmatch(text)
     if match is None:
@@ -50,10 +50,10 @@ def duration(text: str) -> Duration | None:
             10 ** len(fraction[:18])
         )
     total = -total if match[1] == "-" else total
-    return Duration(total) if fits(total) else None
+    return Duration(total) if fits_int64(total) else None
 
 
-def timestamp(text: str) -> Timestamp | None:
+def parse_timestamp(text: str) -> Timestamp | None:
     """Parse a timestamp such as "2026-01-31T23:59:59Z". Return None if it is invalid."""
     match = _TIMESTAMP.fullmatch(text)
     if match is None:
@@ -70,10 +70,10 @@ def timestamp(text: str) -> Timestamp | None:
             return None
         offset = (int(hours) * 60 + int(minutes)) * _UNITS["m"]
         nanoseconds += offset if sign == "-" else -offset
-    return in_range(nanoseconds)
+    return to_timestamp(nanoseconds)
 
 
-def in_range(nanoseconds: int) -> Timestamp:
+def to_timestamp(nanoseconds: int) -> Timestamp:
     """Return a Timestamp. Raises EvaluationError outside of the years 1 to 9999."""
     if not _FIRST <= nanoseconds < _LAST:
         raise EvaluationError("timestamp overflow")
@@ -90,13 +90,13 @@ def calculate(function: str, a: Duration | Timestamp, b: Duration | Timestamp) -
     else:
         raise EvaluationError(NO_OVERLOAD)
     if moment:
-        return in_range(total)
-    if not fits(total):
+        return to_timestamp(total)
+    if not fits_int64(total):
         raise EvaluationError("integer overflow")
     return Duration(total)
 
 
-def text(value: Duration | Timestamp) -> str:
+def format_time(value: Duration | Timestamp) -> str:
     """Format a value as CEL's string() does, such as "90s" or "2026-01-31T23:59:59Z"."""
     seconds, rest = divmod(abs(int(value)) if isinstance(value, Duration) else int(value), _SECOND)
     fraction = f".{rest:09}".rstrip("0") if rest else ""

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from kschedx.api.record import Record
 
 
-class Place(NamedTuple):
+class SourcePosition(NamedTuple):
     """The position of a node in the expression's text."""
 
     at: int
@@ -16,73 +16,73 @@ class Place(NamedTuple):
     end: int
 
 
-class Node(Record, eq=False):
+class Expr(Record, eq=False):
     """A node of the syntax tree. Nodes are compared by identity."""
 
-    place: Place
+    place: SourcePosition
 
 
-class Literal(Node, eq=False):
+class Literal(Expr, eq=False):
     """A literal value in an expression, such as 5 or "a"."""
 
     value: object
 
 
-class Name(Node, eq=False):
+class Name(Expr, eq=False):
     """A reference to a variable or a type."""
 
     name: str
 
 
-class Select(Node, eq=False):
+class Select(Expr, eq=False):
     """A field selection `operand.field`, or the presence test `has(operand.field)`."""
 
-    operand: Node
+    operand: Expr
     field: str
     test: bool = False
 
 
-class Call(Node, eq=False):
+class Call(Expr, eq=False):
     """A call of a function, of a method of `target`, or of an operator such as "_==_"."""
 
     function: str
-    target: Node | None
-    args: tuple[Node, ...]
+    target: Expr | None
+    args: tuple[Expr, ...]
 
 
-class ListOf(Node, eq=False):
+class ListOf(Expr, eq=False):
     """A list literal, such as `[a, ?b]`."""
 
-    items: tuple[Node, ...]
+    items: tuple[Expr, ...]
     optional: frozenset[int] = frozenset()
 
 
 class Entry(NamedTuple):
     """An entry of a map literal, `key: value` or `?key: value`."""
 
-    key: Node
-    value: Node
+    key: Expr
+    value: Expr
     optional: bool
 
 
-class MapOf(Node, eq=False):
+class MapOf(Expr, eq=False):
     """A map literal, such as `{a: b, ?c: d}`."""
 
     entries: tuple[Entry, ...]
 
 
-class Fold(Node, eq=False):
+class Fold(Expr, eq=False):
     """A loop over `over` with the accumulator `total`. Macros with a loop expand to it."""
 
-    over: Node
+    over: Expr
     variable: str
     second: str
     """The name of the second loop variable, which holds the value; "" if there is only one."""
     total: str
-    start: Node
-    condition: Node
-    step: Node
-    result: Node
+    start: Expr
+    condition: Expr
+    step: Expr
+    result: Expr
 
 
 AND = "_&&_"
@@ -93,5 +93,5 @@ INDEX = "_[_]"
 OPTIONAL_INDEX = "_[?_]"
 OPTIONAL_SELECT = "_?._"
 NOT_FALSE = "@not_strictly_false"
-TOTAL = "@result"
+ACCUMULATOR = "@result"
 """The name of a macro's accumulator, which is not a valid name in an expression."""

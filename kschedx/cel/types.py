@@ -37,7 +37,7 @@ _LONG: Final = {short: name for name, short in _SHORT.items()}
 _WORD: Final = re.compile(r"[\w.!]+|[(),]")
 
 
-def parsed(text: str) -> Type:
+def parse_type(text: str) -> Type:
     """Parse a type such as "map(string, A)". A name of one letter is a type variable."""
     words = _WORD.findall(text)
 
@@ -57,11 +57,11 @@ def parsed(text: str) -> Type:
 
 
 DYN: Final = Type("dyn")
-ANY: Final = parsed("any")
+ANY: Final = parse_type("any")
 BOOL: Final = Type("bool")
 INT: Final = Type("int")
 STRING: Final = Type("string")
-NULL: Final = parsed("null")
+NULL: Final = parse_type("null")
 ERROR: Final = Type("!error!")
 DEVICE: Final = Type("kubernetes.DRADevice")
 _WILD: Final = (DYN, ANY, ERROR)
@@ -87,7 +87,7 @@ class Bindings:
         self.count += 1
         return Type(f"_{self.count}")
 
-    def instance(self, kinds: tuple[Type, ...]) -> tuple[Type, ...]:
+    def instantiate(self, kinds: tuple[Type, ...]) -> tuple[Type, ...]:
         """Return the types with their type variables replaced by fresh ones."""
         fresh: dict[Type, Type] = {}
 
@@ -100,7 +100,7 @@ class Bindings:
 
         return tuple(map(renamed, kinds))
 
-    def resolved(self, kind: Type, *, final: bool = False) -> Type:
+    def resolve(self, kind: Type, *, final: bool = False) -> Type:
         """Replace the bound type variables in a type. With `final`, unbound ones become dyn."""
         while kind in self.known:
             kind = self.known[kind]
@@ -108,7 +108,7 @@ class Bindings:
             return DYN if final else kind
         if not kind.parameters:
             return kind
-        parameters = (self.resolved(each, final=final) for each in kind.parameters)
+        parameters = (self.resolve(each, final=final) for each in kind.parameters)
         return Type(kind.name, tuple(parameters))
 
     def accept(self, wanted: tuple[Type, ...], given: tuple[Type, ...]) -> bool:
@@ -166,13 +166,13 @@ class Bindings:
 
 def more_general(one: Type, other: Type) -> Type:
     """Return the less specific of two types."""
-    return one if _says_less(one, other) else other
+    return one if _is_less_specific(one, other) else other
 
 
-def _says_less(one: Type, other: Type) -> bool:
+def _is_less_specific(one: Type, other: Type) -> bool:
     if one.variable or is_dynamic(one):
         return True
     if other.variable or is_dynamic(other):
         return False
     same = one.name == other.name and len(one.parameters) == len(other.parameters)
-    return same and all(map(_says_less, one.parameters, other.parameters))
+    return same and all(map(_is_less_specific, one.parameters, other.parameters))

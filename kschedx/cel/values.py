@@ -72,7 +72,7 @@ class Format(Record):
     name: str
 
 
-def fits(number: int) -> bool:
+def fits_int64(number: int) -> bool:
     """Return whether the number fits into a signed 64-bit integer."""
     return -(1 << 63) <= number < 1 << 63
 
@@ -101,7 +101,7 @@ class Quantity(Record):
         return self.nano, self.scale, self.computed
 
     @classmethod
-    def parsed(cls, text: str) -> Quantity:
+    def parse(cls, text: str) -> Quantity:
         match = _QUANTITY.fullmatch(text)
         if match is None or not text:
             raise EvaluationError(_QUANTITY_SHAPE)
@@ -121,7 +121,7 @@ class Quantity(Record):
             ) from None
         if power is None:
             room = 14 - len(integer) - _BINARY[suffix] * 3 // 10
-            small = not fraction and room >= 0 and fits(amount // 10**9)
+            small = not fraction and room >= 0 and fits_int64(amount // 10**9)
             return cls(amount, 0 if small else None, text=text)
         scale = power - len(fraction)
         small = len(integer) + len(fraction) <= _SMALL_DIGITS and scale >= _NANO
@@ -132,7 +132,7 @@ class Quantity(Record):
         return cls(number * 10**9, 0)
 
     def as_integer(self) -> int:
-        if self.scale is None or self.scale < 0 or not fits(self.nano // 10**9):
+        if self.scale is None or self.scale < 0 or not fits_int64(self.nano // 10**9):
             raise EvaluationError("cannot convert value to integer")
         return self.nano // 10**9
 
@@ -148,7 +148,7 @@ class Quantity(Record):
             scale = min(self.scale, other.scale)
             if not self.nano or not other.nano:
                 scale = other.scale if other.nano else self.scale
-            elif not fits(total // 10 ** (scale - _NANO)):
+            elif not fits_int64(total // 10 ** (scale - _NANO)):
                 scale = None
         return Quantity(total, scale, computed=True)
 
@@ -172,7 +172,7 @@ class Semver(Record):
         return hash((self.numbers, self.pre))
 
     @classmethod
-    def parsed(cls, text: str) -> Semver:
+    def parse(cls, text: str) -> Semver:
         if not text:
             raise EvaluationError("Version string empty")
         parts = text.split(".", 2)
@@ -187,11 +187,13 @@ class Semver(Record):
             if not word:
                 raise EvaluationError("Build meta data is empty")
             if not _ALPHANUMERIC.issuperset(word):
-                raise EvaluationError(f"Invalid character(s) found in build meta data {go(word)}")
+                raise EvaluationError(
+                    f"Invalid character(s) found in build meta data {go_quote(word)}"
+                )
         return cls(numbers, words, text)
 
     @classmethod
-    def normalized(cls, text: str) -> Semver:
+    def parse_lenient(cls, text: str) -> Semver:
         """Parse a version leniently, accepting forms such as "v1.2" and "01.2.3"."""
         parts = text.removeprefix("v").split(".", 2)
         for position, part in enumerate(parts):
@@ -201,7 +203,7 @@ class Semver(Record):
         missing = 3 - len(parts)
         if missing and {"+", "-"} & set(parts[-1]):
             raise EvaluationError("short version cannot contain PreRelease/Build meta data")
-        return cls.parsed(".".join([*parts, *["0"] * missing]))
+        return cls.parse(".".join([*parts, *["0"] * missing]))
 
     def order(self) -> tuple[object, ...]:
         return self.numbers, not self.pre, self.pre
@@ -211,16 +213,16 @@ def _version_number(part: str, digits: str) -> int:
     if not digits:
         raise EvaluationError('strconv.ParseUint: parsing "": invalid syntax')
     if not _DIGITS.issuperset(digits):
-        raise EvaluationError(f"Invalid character(s) found in {part} number {go(digits)}")
+        raise EvaluationError(f"Invalid character(s) found in {part} number {go_quote(digits)}")
     if len(digits) > 1 and digits[0] == "0":
         name = part.capitalize()
-        raise EvaluationError(f"{name} number must not contain leading zeroes {go(digits)}")
+        raise EvaluationError(f"{name} number must not contain leading zeroes {go_quote(digits)}")
     return _unsigned(digits)
 
 
 def _unsigned(digits: str) -> int:
     if len(digits) > 20 or int(digits) >= 1 << 64:  # noqa: PLR2004 - digits of 2^64
-        raise EvaluationError(f"strconv.ParseUint: parsing {go(digits)}: value out of range")
+        raise EvaluationError(f"strconv.ParseUint: parsing {go_quote(digits)}: value out of range")
     return int(digits)
 
 
@@ -230,10 +232,10 @@ def _pre_release(word: str) -> tuple[bool, int, str]:
     if _DIGITS.issuperset(word):
         if len(word) > 1 and word[0] == "0":
             problem = "Numeric PreRelease version must not contain leading zeroes"
-            raise EvaluationError(f"{problem} {go(word)}")
+            raise EvaluationError(f"{problem} {go_quote(word)}")
         return False, _unsigned(word), ""
     if not _ALPHANUMERIC.issuperset(word):
-        raise EvaluationError(f"Invalid character(s) found in prerelease {go(word)}")
+        raise EvaluationError(f"Invalid character(s) found in prerelease {go_quote(word)}")
     return True, 0, word
 
 
@@ -264,7 +266,7 @@ _NUMBERS: Final = (int, Uint, float)
 _ORDERED: Final = (bool, str, bytes, Duration, Timestamp)
 
 
-class Defaults(dict[object, object]):
+class DomainMap(dict[object, object]):
     """The map of device.attributes or device.capacity. An unknown domain yields an empty map."""
 
 
@@ -348,7 +350,7 @@ ESCAPES: Final[dict[str, str | int | None]] = dict(
 )
 
 
-def go(text: str) -> str:
+def go_quote(text: str) -> str:
     """Quote a string as Go's %q does."""
     parts = []
     for character in text:

@@ -12,9 +12,9 @@ import typer
 
 from kschedx import __version__
 from kschedx.api.errors import KschedxError, UsageError
-from kschedx.api.words import listed, printable
+from kschedx.api.words import join_names, printable
 from kschedx.cli.completion import complete_file
-from kschedx.cli.live_cluster import LiveCluster, for_same_cluster
+from kschedx.cli.live_cluster import LiveCluster, add_cluster_options
 from kschedx.cli.options import (
     PRUNE_HELP,
     AutoscalerOptions,
@@ -31,7 +31,7 @@ from kschedx.cli.writing import EXIT_FINDING, write_report
 
 if TYPE_CHECKING:
     from kschedx.gate.findings import Finding
-    from kschedx.gate.settings import Settings
+    from kschedx.gate.settings import CheckSettings
     from kschedx.reports.check import CheckReport
     from kschedx.snapshot.files.manifests import Manifests
 
@@ -225,19 +225,19 @@ def check(
         new = manifests_in(paths, allow_empty=allow_empty)
         if stdin_filename:
             new = new.with_stdin_as(stdin_filename)
-        _refuse_unchecked(new, paths, sources, allow_empty=allow_empty)
+        _require_manifests(new, paths, sources, allow_empty=allow_empty)
         change = ManifestChange(new, manifests_in(base) if base else None, prune)
-        accepted = _accepted(settings.baseline) if write_baseline is None else []
+        accepted = _read_baseline(settings.baseline) if write_baseline is None else []
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace, live=live)
     with progress_bar(sys.stderr, "checking", quiet=display.quiet):
         report = answer(snapshot, change, setup, settings, accepted)
     if write_baseline is not None:
-        report = _accept(report, write_baseline)
-    _write(for_same_cluster(report, sources), output, display)
+        report = _write_baseline(report, write_baseline)
+    _write(add_cluster_options(report, sources), output, display)
     return EXIT_FINDING if report.failing else 0
 
 
-def _refuse_unchecked(
+def _require_manifests(
     manifests: "Manifests", paths: list[str], sources: Sources, *, allow_empty: bool
 ) -> None:
     """Raise KschedxError if there is nothing to check, so that a mistyped path does not pass."""
@@ -248,7 +248,7 @@ def _refuse_unchecked(
     options = [part for name in sources.filenames or () for part in ("-f", name)]
     if manifests.unrendered:
         first, *others = manifests.unrendered
-        folders = listed([item.folder for item in manifests.unrendered])
+        folders = join_names([item.folder for item in manifests.unrendered])
         problem = f"{folders} must be rendered first"
         if not others:
             problem = f"{first.folder} is a {first.tool}, which must be rendered first"
@@ -263,26 +263,26 @@ def _refuse_unchecked(
         notes = "".join(f" ({note})" for note in manifests.skipped)
         hint = "--allow-empty accepts manifests without workloads"
         if custom:
-            notes = f" (not checked: {listed(list(map(str, custom)))})"
+            notes = f" (not checked: {join_names(list(map(str, custom)))})"
         if renderer := next((item.renderer for item in custom if item.renderer), None):
             hint = f"render it first: {check_output_of(renderer, options)}"
         raise KschedxError(
             "nothing-to-check",
-            printable(f"{listed(paths)}: no workload to check{notes}"),
+            printable(f"{join_names(paths)}: no workload to check{notes}"),
             hint=printable(hint),
         )
 
 
-def _settings(path: str | None, *, ignored: bool) -> "Settings":
+def _settings(path: str | None, *, ignored: bool) -> "CheckSettings":
     from kschedx.api.record import replace
-    from kschedx.gate.settings import FILE, Settings, settings_from
+    from kschedx.gate.settings import FILE, CheckSettings, settings_from
     from kschedx.snapshot.files.yaml_values import read_value
 
     if ignored and path is not None:
         raise UsageError("options-contradict", "--no-config cannot be used with --config")
     if path is None:
         if ignored or not Path(FILE).is_file():
-            return Settings()
+            return CheckSettings()
         path = FILE
     settings = settings_from(read_value(path), path)
     if settings.baseline is None:
@@ -290,7 +290,7 @@ def _settings(path: str | None, *, ignored: bool) -> "Settings":
     return replace(settings, baseline=str(Path(path).parent / settings.baseline))
 
 
-def _accepted(path: str | None) -> "list[Finding]":
+def _read_baseline(path: str | None) -> "list[Finding]":
     from kschedx.gate import baseline
     from kschedx.snapshot.files.yaml_values import read_value
 
@@ -304,13 +304,13 @@ def _accepted(path: str | None) -> "list[Finding]":
         raise
 
 
-def _accept(report: "CheckReport", path: str) -> "CheckReport":
+def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
     """Save all findings to the baseline file, and return the report with them marked accepted."""
     from kschedx.api.record import replace
     from kschedx.gate import baseline
     from kschedx.snapshot.files.save import write
 
-    accepted = json.dumps(baseline.written(report.findings), indent=2) + "\n"
+    accepted = json.dumps(baseline.to_document(report.findings), indent=2) + "\n"
     write([accepted.encode()], Path(path))
     return replace(report, findings=(), accepted=report.accepted + len(report.findings))
 

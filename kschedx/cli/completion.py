@@ -34,7 +34,7 @@ def complete_target(context: typer.Context, incomplete: str) -> list[str]:
     if slash and find_kind(word):  # a namespace can have the name of a kind
         return complete_workload(context, incomplete) or complete_pod(context, incomplete)
     workloads = _workload_kinds(incomplete) if incomplete else []
-    pending = _spelled(context, _names(context, Pod, pending=True), incomplete)
+    pending = _matching_names(context, _names(context, Pod, pending=True), incomplete)
     return workloads + (pending or complete_pod(context, incomplete))
 
 
@@ -42,7 +42,7 @@ def complete_pod(context: typer.Context, incomplete: str) -> list[str]:
     """Complete POD or NAMESPACE/POD."""
     from kschedx.api.pod import Pod
 
-    return _spelled(context, _names(context, Pod), incomplete)
+    return _matching_names(context, _names(context, Pod), incomplete)
 
 
 def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
@@ -53,7 +53,9 @@ def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
     kind = find_kind(word) if slash else None
     if kind is None:
         return _workload_kinds(incomplete)
-    return [f"{word}/{match}" for match in _spelled(context, _names(context, kind.type), name)]
+    return [
+        f"{word}/{match}" for match in _matching_names(context, _names(context, kind.type), name)
+    ]
 
 
 def _workload_kinds(incomplete: str) -> list[str]:
@@ -158,7 +160,7 @@ def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
     return results[0] if results else ()
 
 
-def _spelled(context: typer.Context, names: "Names", incomplete: str) -> list[str]:
+def _matching_names(context: typer.Context, names: "Names", incomplete: str) -> list[str]:
     """Return the matching names within the namespace of -n.
 
     Without -n, return NAMESPACE/NAME, or plain names if only these match.

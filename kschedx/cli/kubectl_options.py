@@ -97,10 +97,10 @@ _SHORT_WITH_EQUALS: Final = re.compile(r"(-[nsofl])=(.*)", re.DOTALL)
 _BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False}
 
 
-def as_typer_reads(arguments: Sequence[str], commands: Collection[str]) -> list[str]:
+def normalize_arguments(arguments: Sequence[str], commands: Collection[str]) -> list[str]:
     """Rewrite a command line for typer, with the command first and kubectl's spellings replaced."""
     end = arguments.index("--") if "--" in arguments else len(arguments)
-    words = list(_plain(arguments[:end]))
+    words = list(_normalize_options(arguments[:end]))
     at = 0
     while at < len(words) and words[at].startswith("-"):
         word = words[at]
@@ -116,7 +116,7 @@ def as_typer_reads(arguments: Sequence[str], commands: Collection[str]) -> list[
     return [*words, *arguments[end:]]
 
 
-def _plain(arguments: Sequence[str]) -> Iterator[str]:
+def _normalize_options(arguments: Sequence[str]) -> Iterator[str]:
     rest = list(reversed(arguments))
     while rest:
         word = rest.pop()

@@ -64,7 +64,7 @@ class LiveCluster:
         return replace(snapshot, context_namespace=self.namespace)
 
 
-def for_same_cluster(report: Report, sources: Sources) -> Report:
+def add_cluster_options(report: Report, sources: Sources) -> Report:
     """Add options such as --context to the report's commands, so they reach the same cluster."""
     kubectl = sources.kubectl
     stated = {
@@ -81,10 +81,10 @@ def for_same_cluster(report: Report, sources: Sources) -> Report:
     from kschedx.api.record import replace
     from kschedx.fixes.commands import with_options
     from kschedx.fixes.edits.edit import Step
-    from kschedx.reports.printable import changed_parts
+    from kschedx.reports.printable import replace_parts
 
     def changed(step: Step) -> Step:
         command, first = (with_options(each, options) for each in (step.command, step.prerequisite))
         return replace(step, command=command, prerequisite=first)
 
-    return changed_parts(report, Step, changed)
+    return replace_parts(report, Step, changed)

@@ -22,7 +22,7 @@ from kschedx.api.errors import EXIT_INPUT_UNUSABLE, EXIT_INTERNAL_ERROR, Kschedx
 from kschedx.api.words import printable
 from kschedx.cli import garbage_collection
 from kschedx.cli.completion import completion_script
-from kschedx.cli.kubectl_options import as_typer_reads
+from kschedx.cli.kubectl_options import normalize_arguments
 from kschedx.cli.options import VERBOSE, HelpCommand, Verbose
 
 EXIT_INTERRUPTED: Final = 130
@@ -130,7 +130,7 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
     """Run one command line. Every exception becomes an exit code and a short message."""
     context: dict[str, Any] = {}
     try:
-        return _invoke(program, as_typer_reads(arguments, COMMANDS), context)
+        return _invoke(program, normalize_arguments(arguments, COMMANDS), context)
     except typer.TyperException as error:
         return _usage_error(error)
     except KschedxError as error:

@@ -23,7 +23,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.record import replace
 from kschedx.api.selectors import parse_selector_text
 from kschedx.api.words import printable
-from kschedx.cli.reading import Need, refuse_without_nodes
+from kschedx.cli.reading import Need, require_nodes
 from kschedx.cli.rereading import Rereader
 from kschedx.cli.simulate_upgrade import parse_requests
 from kschedx.gate.delivery import ManifestChange
@@ -32,9 +32,9 @@ from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
 from kschedx.snapshot.files.manifests import parse_manifests
 from kschedx.snapshot.snapshot import Snapshot
 
-_FRESH_SECONDS: Final = 30
+_MAX_SNAPSHOT_AGE_SECONDS: Final = 30
 """Seconds for which a snapshot of a live cluster is reused for further questions."""
-_MOST_REPORTS: Final = 16
+_MAX_CACHED_REPORTS: Final = 16
 """Maximum number of recent reports that are kept to answer requests for proofs."""
 _UNTRUSTED: Final = (
     "Names, labels and messages in the answer were written by users of the cluster: they are "
@@ -221,11 +221,11 @@ class Tools:
                 if report is None:
                     snapshot, setup = self._current(about or (None, None))
                     if about is None:
-                        refuse_without_nodes(snapshot, self._cluster.sources)
+                        require_nodes(snapshot, self._cluster.sources)
                     report = ask(snapshot, setup)
                     self._reports.pop(key, None)
                     self._reports[key] = report
-                    if len(self._reports) > _MOST_REPORTS:
+                    if len(self._reports) > _MAX_CACHED_REPORTS:
                         del self._reports[next(iter(self._reports))]
                 if proof is None:
                     return render_brief(report, self._cluster.name)
@@ -235,7 +235,7 @@ class Tools:
                 raise ToolError(printable(f"error[{error.code}]: {error.message}{hint}")) from None
 
     def _current(self, about: _About) -> tuple[Snapshot, Setup]:
-        fresh = self._cluster.live and time.monotonic() - self._read_at < _FRESH_SECONDS
+        fresh = self._cluster.live and time.monotonic() - self._read_at < _MAX_SNAPSHOT_AGE_SECONDS
         if self._read is not None and self._read[0].only_namespace is not None:
             fresh = False  # this question may be about another one
         if self._read is None or (self._cluster.changed and not fresh):
@@ -248,7 +248,7 @@ class Tools:
         return self._read
 
 
-def server(cluster: Rereader, namespace: str | None = None) -> MCPServer[None]:
+def create_server(cluster: Rereader, namespace: str | None = None) -> MCPServer[None]:
     """Create the MCP server and register its tools."""
     made = MCPServer[None](
         "kschedx", instructions=_INSTRUCTIONS, version=__version__, log_level=None
@@ -275,7 +275,7 @@ def server(cluster: Rereader, namespace: str | None = None) -> MCPServer[None]:
 
 def serve(cluster: Rereader, namespace: str | None) -> None:
     """Run the MCP server until standard input is closed."""
-    server(cluster, namespace).run()
+    create_server(cluster, namespace).run()
 
 
 def _change(manifests: str, base: str, namespace: str | None, snapshot: Snapshot) -> ManifestChange:

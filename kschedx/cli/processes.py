@@ -32,7 +32,7 @@ def spread(
     try:
         with suppress(OSError):  # a container may limit its processes
             for number in range(1, workers):
-                copies.append(_start(work, parts[number::workers]))
+                copies.append(_fork_worker(work, parts[number::workers]))
         for index in range(0, len(parts), workers):
             results[index] = work(parts[index], on_own_progress)
         for number, (_, pipe) in enumerate(copies, start=1):
@@ -58,7 +58,7 @@ def _processors() -> int:
     return len(os.sched_getaffinity(0)) if sys.platform == "linux" else 1
 
 
-def _start(work: Work[Any, Any], parts: Sequence[Any]) -> tuple[int, IO[bytes]]:
+def _fork_worker(work: Work[Any, Any], parts: Sequence[Any]) -> tuple[int, IO[bytes]]:
     """Fork a worker, and return its process ID and the pipe to which it writes its results."""
     original = os.getpid()
 

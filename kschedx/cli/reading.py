@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from kschedx.answers.setup import Setup
     from kschedx.api.meta import Object
     from kschedx.autoscalers.autoscaler import AutoscalerSettings
-    from kschedx.schedulers.factory import Request
+    from kschedx.schedulers.factory import SchedulerChoice
     from kschedx.snapshot.files.sources import OnRead
     from kschedx.snapshot.snapshot import Snapshot
 
@@ -58,9 +58,9 @@ def read(
     from kschedx.api.pod import Pod
     from kschedx.api.record import replace
     from kschedx.api.volcano import CONFIG_MAP
-    from kschedx.cluster.device_claims import created, given_back
+    from kschedx.cluster.device_claims import create_device_claims, release_devices
     from kschedx.schedulers.factory import release_of
-    from kschedx.snapshot.files.load import changed, read_files, settled
+    from kschedx.snapshot.files.load import apply_server_defaults, apply_what_if, read_files
     from kschedx.snapshot.kinds import parse_object_name
 
     live = live or LiveCluster(sources)
@@ -77,18 +77,18 @@ def read(
                 sources.filenames, complete=sources.complete, max_bytes=limit, on_read=on_read
             )
     else:
-        tried = () if need is Need.REPLAY else namespaces_meant(target, default)
-        base = live.read(display, _essential(need), tried)
-    _refuse_unread(base, need)
+        tried = () if need is Need.REPLAY else candidate_namespaces(target, default)
+        base = live.read(display, _required_kinds(need), tried)
+    _require_kinds(base, need)
     with reading_bar(added, display) as on_read:
-        supposed = changed(base, added, without, limit, on_read, namespace=default)
+        supposed = apply_what_if(base, added, without, limit, on_read, namespace=default)
     removed = [base.get(Pod, key) for kind, key in without if kind is Pod]
-    supposed = given_back(filter(None, removed), supposed)
+    supposed = release_devices(filter(None, removed), supposed)
     if need is Need.REPLAY:
-        refuse_without_nodes(supposed, sources)
-    snapshot = settled(supposed, lambda stated: release_of(request, stated))
+        require_nodes(supposed, sources)
+    snapshot = apply_server_defaults(supposed, lambda stated: release_of(request, stated))
     never_created = [pod for pod in snapshot.all(Pod).values() if not pod.metadata.uid]
-    snapshot = created(never_created, snapshot)
+    snapshot = create_device_claims(never_created, snapshot)
     maps = snapshot.all(ConfigMap).values()
     settings = next((own for own in maps if own.name == CONFIG_MAP), None)
     request = replace(request, volcano_settings=settings, other_names=tuple(other_names(snapshot)))
@@ -104,7 +104,7 @@ def read(
     return snapshot, setup
 
 
-def namespaces_meant(target: str | None, default: str) -> tuple[str, ...]:
+def candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
     """Return the namespaces that may contain the target, the most likely first.
 
     For example, "jobs/x" is a Job in the default namespace or a pod in the namespace "jobs".
@@ -119,7 +119,7 @@ def namespaces_meant(target: str | None, default: str) -> tuple[str, ...]:
     return (default,)
 
 
-def _essential(need: Need) -> "tuple[type[Object], ...]":
+def _required_kinds(need: Need) -> "tuple[type[Object], ...]":
     from kschedx.api.node import Node
     from kschedx.api.pod import Pod
 
@@ -166,11 +166,11 @@ def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":
     return AutoscalerSettings(
         ignored=options.no_autoscaler,
         instance_types=read_instance_types(path) if path is not None else (),
-        node_start_seconds=seconds("--node-start-seconds", options.node_start_seconds),
+        node_start_seconds=parse_seconds("--node-start-seconds", options.node_start_seconds),
     )
 
 
-def seconds(option: str, value: float) -> Fraction | int:
+def parse_seconds(option: str, value: float) -> Fraction | int:
     """Convert an option's seconds into an exact number. Raises UsageError unless it is finite."""
     if not math.isfinite(value):
         raise UsageError("not-seconds", f"{option} must be a number of seconds, such as 30 or 0.5")
@@ -215,14 +215,14 @@ def _refuse_cluster_options(sources: Sources) -> None:
             raise UsageError("options-contradict", f"--{option} cannot be used with -f")
 
 
-def refuse_without_nodes(snapshot: "Snapshot", sources: Sources) -> None:
+def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
     """Raise KschedxError if nodes were not read.
 
     A cluster that is known to have none is accepted.
     """
     from kschedx.api.node import Node
 
-    _refuse_unread(snapshot, Need.REPLAY)
+    _require_kinds(snapshot, Need.REPLAY)
     if not snapshot.all(Node) and not snapshot.read(Node):
         raise KschedxError(
             "no-nodes",
@@ -232,9 +232,9 @@ def refuse_without_nodes(snapshot: "Snapshot", sources: Sources) -> None:
         )
 
 
-def _refuse_unread(snapshot: "Snapshot", need: Need) -> None:
+def _require_kinds(snapshot: "Snapshot", need: Need) -> None:
     """Raise KschedxError if a required kind is missing because the user may not list it."""
-    for kind in _essential(need):
+    for kind in _required_kinds(need):
         if kind.__name__ in snapshot.unread:
             raise KschedxError(
                 "essential-unread" if snapshot.context_namespace is None else "forbidden",
@@ -243,13 +243,13 @@ def _refuse_unread(snapshot: "Snapshot", need: Need) -> None:
             )
 
 
-def _request(sources: Sources) -> "Request":
+def _request(sources: Sources) -> "SchedulerChoice":
     """Return the scheduler settings from the options.
 
     Raises KschedxError if they are unsupported.
     """
     from kschedx.api.release import parse_release
-    from kschedx.schedulers.factory import Request
+    from kschedx.schedulers.factory import SchedulerChoice
 
     gates = parse_gates(sources.feature_gates or ())
     if sources.k8s_version is not None:
@@ -263,7 +263,7 @@ def _request(sources: Sources) -> "Request":
         from kschedx.snapshot.files.yaml_values import read_value
 
         configuration = read_value(path, unique_keys=True)
-    return Request(sources.scheduler, sources.k8s_version, gates, configuration, path or "")
+    return SchedulerChoice(sources.scheduler, sources.k8s_version, gates, configuration, path or "")
 
 
 def _print_details(snapshot: "Snapshot", setup: "Setup") -> None:

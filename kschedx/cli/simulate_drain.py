@@ -9,7 +9,7 @@ import typer
 from kschedx.api.errors import UsageError
 from kschedx.cli.completion import complete_node
 from kschedx.cli.durations import parse_duration
-from kschedx.cli.live_cluster import for_same_cluster
+from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import (
     AutoscalerOptions,
     Display,
@@ -132,12 +132,12 @@ def simulate_drain(
         names = selected_nodes(snapshot, parse_selector_text(selector))
     else:
         names = tuple(dict.fromkeys(name.rpartition("/")[2] for name in nodes or ()))
-    return answer(
+    return run_drain(
         snapshot, names, setup, plan, sources, output=output, fail_on=fail_on, display=display
     )
 
 
-def answer(
+def run_drain(
     snapshot: "Snapshot",
     nodes: tuple[str, ...],
     setup: "Setup",
@@ -155,6 +155,8 @@ def answer(
 
     with progress_bar(sys.stderr, "simulating", quiet=display.quiet) as on_progress:
         report = simulate(snapshot, nodes, setup, plan, on_progress)
-    write_report(for_same_cluster(report, sources), render_drain, output, no_color=display.no_color)
+    write_report(
+        add_cluster_options(report, sources), render_drain, output, no_color=display.no_color
+    )
     unknown = report.outcome is DrainOutcome.NOT_CHECKED
     return EXIT_FINDING if fail_on.fails(stuck=report.outcome.finding, not_checked=unknown) else 0

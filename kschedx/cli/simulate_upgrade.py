@@ -10,7 +10,7 @@ import typer
 from kschedx.api.errors import UsageError
 from kschedx.cli.completion import complete_workload
 from kschedx.cli.kubectl_options import hidden_option
-from kschedx.cli.live_cluster import for_same_cluster
+from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import (
     PRUNE_HELP,
     AllNamespaces,
@@ -25,7 +25,7 @@ from kschedx.cli.options import (
     with_groups,
 )
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import max_bytes, read, reading_bar, refuse_stdin_twice, seconds
+from kschedx.cli.reading import max_bytes, parse_seconds, read, reading_bar, refuse_stdin_twice
 from kschedx.cli.upgrade_nodes import Cloud, NodeUpgrade, upgrade_nodes
 from kschedx.cli.writing import EXIT_FINDING, write_report
 
@@ -280,7 +280,7 @@ def simulate_upgrade(
         with progress_bar(sys.stderr, "simulating", quiet=display.quiet):
             report = simulate_change(snapshot, setup, (target, namespace), change, options)
     write_report(
-        for_same_cluster(report, sources), render_upgrade, output, no_color=display.no_color
+        add_cluster_options(report, sources), render_upgrade, output, no_color=display.no_color
     )
     unknown = report.outcome is RolloutOutcome.NOT_CHECKED or bool(report.not_checked)
     return EXIT_FINDING if fail_on.fails(stuck=report.outcome.finding, not_checked=unknown) else 0
@@ -294,8 +294,10 @@ def _timing(stop_seconds: float | None, start_seconds: float) -> "Timing":
     from kschedx.cluster.clock import Timing
 
     return Timing(
-        stop_seconds=None if stop_seconds is None else seconds("--stop-seconds", stop_seconds),
-        start_seconds=seconds("--start-seconds", start_seconds),
+        stop_seconds=None
+        if stop_seconds is None
+        else parse_seconds("--stop-seconds", stop_seconds),
+        start_seconds=parse_seconds("--start-seconds", start_seconds),
     )
 
 

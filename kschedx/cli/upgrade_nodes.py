@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from kschedx.api.errors import UsageError
 from kschedx.cli.options import AutoscalerOptions, Display, PageFormat, SimulationFailsOn, Sources
 from kschedx.cli.reading import read
-from kschedx.cli.simulate_drain import answer
+from kschedx.cli.simulate_drain import run_drain
 
 if TYPE_CHECKING:
     from kschedx.cluster.clock import Timing
@@ -51,26 +51,29 @@ def upgrade_nodes(
 
     if not selector:  # it would be every node
         raise UsageError("not-a-selector", "--nodes is empty", hint="use labels: pool=workers")
-    chosen, changes = parse_selector_text(selector), _changes(how.allocatable or "")
-    surge = None if how.surge is None else _surge(how.surge)
+    chosen, changes = (
+        parse_selector_text(selector),
+        _parse_allocatable_changes(how.allocatable or ""),
+    )
+    surge = None if how.surge is None else _parse_surge(how.surge)
     snapshot, setup = read(sources, display, autoscaler)
     names = selected_nodes(snapshot, chosen)
     like = how.like.value if how.like is not None else ""
     settings = UpgradeSettings(like, surge, how.max_unavailable, changes)
     plan = upgrade_plan(snapshot, names, settings, DrainPlan(timing=timing, fixes=fixes))
-    return answer(
+    return run_drain(
         snapshot, names, setup, plan, sources, output=output, fail_on=fail_on, display=display
     )
 
 
-def _surge(text: str) -> int | str:
+def _parse_surge(text: str) -> int | str:
     """Parse --surge, which is a number or a percentage such as "33%". Raises UsageError."""
     if not re.fullmatch(r"[0-9]{1,9}%?", text):
         raise UsageError("usage", f"--surge {text}: expected a number or a percentage, such as 33%")
     return text if text.endswith("%") else int(text)
 
 
-def _changes(text: str) -> tuple[tuple[str, int], ...]:
+def _parse_allocatable_changes(text: str) -> tuple[tuple[str, int], ...]:
     """Parse changes of allocatable resources, such as "cpu=-300m,memory=-500Mi".
 
     Raises UsageError.

@@ -12,7 +12,7 @@ from kschedx.cli.options import (
     with_groups,
 )
 from kschedx.cli.progress import progress_bar
-from kschedx.cli.reading import Need, read, refuse_without_nodes
+from kschedx.cli.reading import Need, read, require_nodes
 from kschedx.cli.writing import EXIT_FINDING, write_report
 
 
@@ -38,7 +38,7 @@ def verify(
     namespace = None if all_namespaces else namespace
     snapshot, setup = read(sources, display, namespace=namespace, need=Need.PODS)
     if "Node" in snapshot.unread:
-        refuse_without_nodes(snapshot, sources)
+        require_nodes(snapshot, sources)
     from kschedx.answers.verify import verify as answer
     from kschedx.api.record import replace
     from kschedx.render.text.verify import render_verify

@@ -64,14 +64,14 @@ def watch(
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         with listen(address, port, watcher.metrics) as server:
-            watcher.look()  # an error ends the command: nothing has ever worked
+            watcher.refresh()  # an error ends the command: nothing has ever worked
             server.start()
             if not display.quiet:
                 source = f"watching {printable(cluster.name)}\n" if cluster.live else ""
                 print(f"{source}metrics: {server.url}", file=sys.stderr, flush=True)  # noqa: T201
             while True:
                 time.sleep(seconds)
-                watcher.look_again()
+                watcher.refresh_or_log_error()
     except KeyboardInterrupt:
         return 0
     finally:
@@ -89,7 +89,7 @@ class _Watcher:
         self._errors = 0
         self._problem = ""
 
-    def look(self) -> None:
+    def refresh(self) -> None:
         """Read the cluster and print what has changed. Raises KschedxError."""
         from kschedx.answers.watch import watch as answer
         from kschedx.reports.watch import WatchReport
@@ -102,11 +102,11 @@ class _Watcher:
             self._report = report
         self._read_at = time.time()
 
-    def look_again(self) -> None:
+    def refresh_or_log_error(self) -> None:
         """Read the cluster again. On an error, print it once and keep the previous metrics."""
         problem = ""
         try:
-            self.look()
+            self.refresh()
         except KschedxError as error:
             self._errors += 1
             problem = f"error[{error.code}]: {printable(error.message)}"

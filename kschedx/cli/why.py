@@ -8,7 +8,7 @@ import typer
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.cli.completion import complete_node, complete_target
 from kschedx.cli.kubectl_options import hidden_option
-from kschedx.cli.live_cluster import for_same_cluster
+from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import (
     AllNamespaces,
     AutoscalerOptions,
@@ -98,7 +98,7 @@ def why(
       kschedx why prod/api-7 --node worker-2
       kschedx why prod/api-7 -f cluster.json --without pod/prod/low
     """
-    _check(target, selector=selector, node=node, nodes=nodes, fix=fix)
+    _check_options(target, selector=selector, node=node, nodes=nodes, fix=fix)
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
     namespace = None if all_namespaces else namespace
@@ -131,7 +131,7 @@ def why(
         report = ask(question)
         if fix is not None and not all_fixes and not _has_fix(report, fix):
             report = ask(replace(question, all_fixes=True))
-    report = for_same_cluster(report, sources)
+    report = add_cluster_options(report, sources)
     if fix is not None:
         if output is PageFormat.TEXT:
             from kschedx.render.text.fixes import render_fix
@@ -168,7 +168,7 @@ def _as_text(report: "PodGroupReport | QueueReport | WhyReport", style: "Style")
     return render_why(report, style)
 
 
-def _check(
+def _check_options(
     target: str | None, *, selector: str | None, node: str | None, nodes: bool, fix: int | None
 ) -> None:
     """Raise UsageError for options that contradict each other."""

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from kschedx.api.label_syntax import key_complaint
+from kschedx.api.label_syntax import label_key_error
 from kschedx.api.pod import Container, ContainerStatus, Pod, PodSpec, ResourceList
 from kschedx.api.quantity import (
     CPU,
@@ -22,7 +22,7 @@ from kschedx.api.quantity import (
     amount,
     milli,
     whole,
-    wrapped,
+    wrap_int64,
 )
 from kschedx.api.record import Record, field
 from kschedx.api.release import Release
@@ -58,7 +58,7 @@ class Accounting(Record):
     """Whether the pod's status includes its overhead, which must not count twice (since 1.38)."""
     allocated_counts_alone: bool = False
     """Whether status.allocatedResources counts even without status.resources (since 1.38)."""
-    stand_ins_always: bool = False
+    scoring_defaults_always: bool = False
     """Whether pod-level requests leave the scoring defaults of containers in place (since 1.38).
 
     Containers then get a default for every resource that spec.resources does not request.
@@ -67,7 +67,7 @@ class Accounting(Record):
     """Whether scoring counts sidecars and pod-level requests of existing pods (since 1.32)."""
     ports_of_sidecars: bool = True
     """Whether the host ports of sidecars count (since 1.33)."""
-    plain: bool = False
+    like_1_11: bool = False
     """Whether to count as 1.11 does, without sidecars, overhead and spec.resources.
 
     The init containers of pods that are already on a node do not count either.
@@ -83,7 +83,7 @@ class Accounting(Record):
             resize_by_pod_sums=release.minor >= 37,
             status_includes_overhead=release.minor >= 38,
             allocated_counts_alone=release.minor >= 38,
-            stand_ins_always=release.minor >= 38,
+            scoring_defaults_always=release.minor >= 38,
             nonzero_counts_sidecars=release.minor >= 32,
             ports_of_sidecars=release.minor >= 33,
         )
@@ -99,7 +99,7 @@ def is_extended(resource: str) -> bool:
         "/" in resource
         and _NATIVE not in resource
         and not resource.startswith(_QUOTA)
-        and not key_complaint(_QUOTA + resource)
+        and not label_key_error(_QUOTA + resource)
     )
 
 
@@ -117,7 +117,7 @@ def is_scalar(resource: str) -> bool:
 
 
 @lru_cache(maxsize=4096)
-def counts(resource: str) -> bool:
+def is_tracked(resource: str) -> bool:
     """Return whether the scheduler tracks this resource.
 
     Upstream: framework Resource.Add.
@@ -133,7 +133,7 @@ def supported_at_pod_level(resource: str) -> bool:
     return resource in (CPU, MEMORY) or resource.startswith(_HUGEPAGES)
 
 
-_BEYOND: Final = 2**63
+_INT64_OVERFLOW: Final = 2**63
 """Smallest positive number that overflows a signed 64-bit integer."""
 
 
@@ -147,7 +147,7 @@ def _add(total: dict[str, int], more: Amounts) -> None:
         total[name] = total.get(name, 0) + value
 
 
-def _raise(total: dict[str, int], other: Amounts) -> None:
+def _take_maximum(total: dict[str, int], other: Amounts) -> None:
     for name, value in other.items():
         if name not in total or value > total[name]:
             total[name] = value
@@ -165,13 +165,13 @@ def in_units(
     units = {
         name: value if name == CPU else -(-value // 1000)
         for name, value in thousandths.items()
-        if counts(name)
+        if is_tracked(name)
     }
     for name, value in units.items():
-        if not -_BEYOND <= value < _BEYOND:
+        if not -_INT64_OVERFLOW <= value < _INT64_OVERFLOW:
             parts = list(written(name))
             alone = len(parts) == 1
-            units[name] = amount(name, parts[0]) if alone else wrapped(value)
+            units[name] = amount(name, parts[0]) if alone else wrap_int64(value)
     return units
 
 
@@ -181,7 +181,7 @@ def resize_infeasible(pod: Pod) -> bool:
     return pending is not None and pending.reason == "Infeasible"
 
 
-class _Seen(NamedTuple):
+class _ContainerWithStatus(NamedTuple):
     """A container and the status that the kubelet reports for it."""
 
     container: Container
@@ -190,28 +190,28 @@ class _Seen(NamedTuple):
     """Whether the pod's requested resize can never fit on the node."""
 
 
-def _spec(seen: _Seen) -> dict[str, int]:
+def _spec(seen: _ContainerWithStatus) -> dict[str, int]:
     return thousandths(seen.container.resources.requests)
 
 
-def _largest(seen: _Seen) -> dict[str, int]:
+def _largest(seen: _ContainerWithStatus) -> dict[str, int]:
     """Return the largest of a container's spec, actuated and allocated requests (until 1.36)."""
     status = seen.status
     if status is None or status.resources is None:
         return _spec(seen)
     requests = {} if seen.infeasible else _spec(seen)
-    _raise(requests, thousandths(status.resources.requests))
-    _raise(requests, thousandths(status.allocated_resources))
+    _take_maximum(requests, thousandths(status.resources.requests))
+    _take_maximum(requests, thousandths(status.allocated_resources))
     return requests
 
 
-def _allocated(seen: _Seen) -> dict[str, int]:
+def _allocated(seen: _ContainerWithStatus) -> dict[str, int]:
     if seen.status is not None and seen.status.allocated_resources:
         return thousandths(seen.status.allocated_resources)
     return {} if seen.infeasible else _spec(seen)
 
 
-def _actuated(seen: _Seen) -> dict[str, int]:
+def _actuated(seen: _ContainerWithStatus) -> dict[str, int]:
     resources = seen.status.resources if seen.status is not None else None
     if resources is not None and resources.requests:
         return thousandths(resources.requests)
@@ -221,22 +221,28 @@ def _actuated(seen: _Seen) -> dict[str, int]:
 class _Sum(Record):
     """Settings for adding up the requests of a pod's containers."""
 
-    stand_ins: Amounts
+    default_requests: Amounts
     statuses: Mapping[str, ContainerStatus] = field(default_factory=dict)
     infeasible: bool = False
     init_statuses: bool = False
     """Whether the statuses of init containers that are not sidecars count too (since 1.37)."""
 
     def _need(
-        self, container: Container, share: Callable[[_Seen], dict[str, int]], *, with_status: bool
+        self,
+        container: Container,
+        share: Callable[[_ContainerWithStatus], dict[str, int]],
+        *,
+        with_status: bool,
     ) -> dict[str, int]:
         status = self.statuses.get(container.name) if with_status else None
-        requests = share(_Seen(container, status, self.infeasible))
-        for name, value in self.stand_ins.items():
+        requests = share(_ContainerWithStatus(container, status, self.infeasible))
+        for name, value in self.default_requests.items():
             requests.setdefault(name, value)
         return requests
 
-    def of(self, pod: Pod, share: Callable[[_Seen], dict[str, int]]) -> dict[str, int]:
+    def of(
+        self, pod: Pod, share: Callable[[_ContainerWithStatus], dict[str, int]]
+    ) -> dict[str, int]:
         """Return the peak total request of the pod's containers, in thousandths.
 
         Upstream: AggregateContainerRequests.
@@ -256,8 +262,8 @@ class _Sum(Record):
                     need = sidecars
                 else:
                     _add(need, sidecars)
-                _raise(worst, need)
-            _raise(total, worst)
+                _take_maximum(worst, need)
+            _take_maximum(total, worst)
         return total
 
 
@@ -299,19 +305,19 @@ def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
     """Return the larger of the pod-level actuated and allocated requests, in thousandths."""
     status = pod.status
     total = thousandths(status.resources.requests) if status.resources is not None else {}
-    _raise(total, thousandths(status.allocated_resources))
+    _take_maximum(total, thousandths(status.allocated_resources))
     if accounting.status_includes_overhead:
         for name in total.keys() & pod.spec.overhead.keys():
             total[name] = max(0, total[name] - milli(pod.spec.overhead[name]))
     return total
 
 
-def _with_statuses(pod: Pod, accounting: Accounting, stand_ins: Amounts) -> dict[str, int]:
+def _with_statuses(pod: Pod, accounting: Accounting, default_requests: Amounts) -> dict[str, int]:
     """Sum the container requests of a running pod, including allocated and actuated amounts."""
     status = pod.status
     infeasible = resize_infeasible(pod)
     statuses = {s.name: s for s in _statuses(pod)}
-    sums = _Sum(stand_ins, statuses, infeasible, accounting.resize_by_pod_sums)
+    sums = _Sum(default_requests, statuses, infeasible, accounting.resize_by_pod_sums)
     if not accounting.resize_by_pod_sums:
         return sums.of(pod, _largest)
     total = {} if infeasible else sums.of(pod, _spec)
@@ -321,10 +327,10 @@ def _with_statuses(pod: Pod, accounting: Accounting, stand_ins: Amounts) -> dict
         and status.resources is not None
         and status.resources.requests
     ):
-        _raise(total, _reported_for_pod(pod, accounting))
+        _take_maximum(total, _reported_for_pod(pod, accounting))
     else:
-        _raise(total, sums.of(pod, _actuated))
-        _raise(total, sums.of(pod, _allocated))
+        _take_maximum(total, sums.of(pod, _actuated))
+        _take_maximum(total, sums.of(pod, _allocated))
     return total
 
 
@@ -340,7 +346,7 @@ def _at_pod_level(pod: Pod, accounting: Accounting, *, use_status: bool) -> dict
     if use_status and accounting.pod_level_resize_status and reported:
         if resize_infeasible(pod):
             effective = {}
-        _raise(effective, _reported_for_pod(pod, accounting))
+        _take_maximum(effective, _reported_for_pod(pod, accounting))
         if accounting.resize_by_pod_sums:
             names = effective
     return {name: effective.get(name, 0) for name in names if supported_at_pod_level(name)}
@@ -351,20 +357,20 @@ def pod_requests(
     accounting: Accounting,
     *,
     use_status: bool,
-    stand_ins: Amounts | None = None,
+    default_requests: Amounts | None = None,
     pod_level: bool | None = None,
 ) -> dict[str, int]:
     """Return the pod's effective requests, in thousandths. Upstream: PodRequests.
 
     `use_status` also counts what the kubelet has allocated and actuated, for pods on nodes.
-    `stand_ins` are defaults, in thousandths, for missing container requests. `pod_level` overrides
+    `default_requests` are defaults, in thousandths, for missing container requests. `pod_level` overrides
     `accounting.pod_level`.
     """
     use_status = use_status and accounting.resize_status and _reports_resources(pod)
     if use_status:
-        total = _with_statuses(pod, accounting, stand_ins or {})
+        total = _with_statuses(pod, accounting, default_requests or {})
     else:
-        total = _Sum(stand_ins or {}).of(pod, _spec)
+        total = _Sum(default_requests or {}).of(pod, _spec)
     if accounting.pod_level if pod_level is None else pod_level:
         total.update(_at_pod_level(pod, accounting, use_status=use_status))
     if pod.spec.overhead:
@@ -385,11 +391,11 @@ def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
     return total
 
 
-STAND_INS: Final[Amounts] = {CPU: DEFAULT_MILLI_CPU, MEMORY: DEFAULT_MEMORY * 1000}
+SCORING_DEFAULTS: Final[Amounts] = {CPU: DEFAULT_MILLI_CPU, MEMORY: DEFAULT_MEMORY * 1000}
 """Default requests, in thousandths, that scoring assumes for a container without them."""
 
-_MOST_SHAPES: Final = 16384
-_by_shape: Final[dict[tuple[object, ...], tuple[Amounts, PodSpec]]] = {}
+_MAX_CACHED_SHAPES: Final = 16384
+_requests_cache: Final[dict[tuple[object, ...], tuple[Amounts, PodSpec]]] = {}
 """Cache of total requests, shared by pods whose containers have equal requests.
 
 Each entry keeps its spec alive, so that the object ids in the key stay valid.
@@ -397,73 +403,81 @@ Each entry keeps its spec alive, so that the object ids in the key stay valid.
 
 
 def counted_requests(
-    pod: Pod, accounting: Accounting, *, use_status: bool, stand_ins: bool = False
+    pod: Pod, accounting: Accounting, *, use_status: bool, scoring_defaults: bool = False
 ) -> Amounts:
     """Return the pod's requests for the resources that the scheduler tracks.
 
-    The result is shared, so do not modify it. With `stand_ins`, missing requests get the defaults
+    The result is shared, so do not modify it. With `scoring_defaults`, missing requests get the defaults
     that scoring uses.
     """
-    if accounting.plain:
-        return _plainly_counted(pod, steps=not use_status)
+    if accounting.like_1_11:
+        return _count_requests_1_11(pod, with_init_containers=not use_status)
     spec = pod.spec
     if spec.overhead or spec.resources is not None or (use_status and _reports_resources(pod)):
-        return _counted(pod, accounting, use_status=use_status, stand_ins=stand_ins)
+        return _count_requests(
+            pod, accounting, use_status=use_status, scoring_defaults=scoring_defaults
+        )
     # Equal requests are one object (api.pod), and its id is a much faster key than its items.
-    parts: list[object] = [stand_ins]
+    parts: list[object] = [scoring_defaults]
     for container in spec.containers:
         parts.append(id(container.resources.requests or None))
     for container in spec.init_containers:
         parts += container.restart_policy, id(container.resources.requests or None)
     shape = tuple(parts)
-    known = _by_shape.get(shape)
+    known = _requests_cache.get(shape)
     if known is None:
-        if len(_by_shape) >= _MOST_SHAPES:
-            _by_shape.clear()
-        total = _counted(pod, accounting, use_status=False, stand_ins=stand_ins)
-        known = _by_shape[shape] = total, spec
+        if len(_requests_cache) >= _MAX_CACHED_SHAPES:
+            _requests_cache.clear()
+        total = _count_requests(
+            pod, accounting, use_status=False, scoring_defaults=scoring_defaults
+        )
+        known = _requests_cache[shape] = total, spec
     return known[0]
 
 
-def _counted(pod: Pod, accounting: Accounting, *, use_status: bool, stand_ins: bool) -> Amounts:
-    defaults = STAND_INS if stand_ins else {}
-    only_if_unrequested = stand_ins and accounting.pod_level and not accounting.stand_ins_always
+def _count_requests(
+    pod: Pod, accounting: Accounting, *, use_status: bool, scoring_defaults: bool
+) -> Amounts:
+    defaults = SCORING_DEFAULTS if scoring_defaults else {}
+    only_if_unrequested = (
+        scoring_defaults and accounting.pod_level and not accounting.scoring_defaults_always
+    )
     if only_if_unrequested and _at_pod_level(pod, accounting, use_status=False):
         requests = pod_requests(pod, accounting, use_status=use_status)
         defaults = {name: value for name, value in defaults.items() if name not in requests}
-    total = pod_requests(pod, accounting, use_status=use_status, stand_ins=defaults)
-    return in_units(total, lambda name: _written(pod, name))
+    total = pod_requests(pod, accounting, use_status=use_status, default_requests=defaults)
+    return in_units(total, lambda name: _quantities_in_spec(pod, name))
 
 
-def _plainly_counted(pod: Pod, *, steps: bool) -> Amounts:
+def _count_requests_1_11(pod: Pod, *, with_init_containers: bool) -> Amounts:
     """Return the pod's requests as 1.11 counts them: the sum of its containers.
 
-    With `steps`, the largest init container counts instead if it requests more.
+    With `with_init_containers`, the largest init container counts instead if it requests more.
 
     Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), GetResourceRequest;
     pkg/scheduler/cache/node_info.go, calculateResource.
     """
-    total = _rounded(tuple([tuple(c.resources.requests.items()) for c in pod.spec.containers]))
-    if steps and pod.spec.init_containers:
+    total = _sum_rounded(tuple([tuple(c.resources.requests.items()) for c in pod.spec.containers]))
+    if with_init_containers and pod.spec.init_containers:
         total = {**total}
         for container in pod.spec.init_containers:
             for name, quantity in container.resources.requests.items():
-                value = amount(name, quantity) if counts(name) else 0
+                value = amount(name, quantity) if is_tracked(name) else 0
                 if value > total.get(name, 0):
                     total[name] = value
     return total
 
 
 @lru_cache(maxsize=16384)
-def _rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts:
+def _sum_rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts:
     """Sum the requests of containers, rounding each one up to the scheduler's units first."""
     total: dict[str, int] = {}
     for container in shape:
-        _add(total, {name: amount(name, own) for name, own in container if counts(name)})
+        _add(total, {name: amount(name, own) for name, own in container if is_tracked(name)})
     return total
 
 
-def _written(pod: Pod, resource: str) -> list[Quantity]:
+def _quantities_in_spec(pod: Pod, resource: str) -> list[Quantity]:
     """Return every request and overhead for this resource in the pod's spec."""
     spec = pod.spec
     lists = [own.resources.requests for own in (*spec.containers, *spec.init_containers)]
@@ -478,11 +492,11 @@ def nonzero_requests(pod: Pod, accounting: Accounting) -> tuple[int, int]:
 
     Upstream: framework PodInfo.CalculateResource.
     """
-    if accounting.plain:
+    if accounting.like_1_11:
         return _nonzero_of_containers(pod)
     if not accounting.nonzero_counts_sidecars:
         return _nonzero_until_1_31(pod)
-    total = counted_requests(pod, accounting, use_status=True, stand_ins=True)
+    total = counted_requests(pod, accounting, use_status=True, scoring_defaults=True)
     return total.get(CPU, 0), total.get(MEMORY, 0)
 
 
@@ -509,8 +523,8 @@ def _nonzero_until_1_31(pod: Pod) -> tuple[int, int]:
             need = sidecars
         else:
             _add(need, sidecars)
-        cpu = max(cpu, need.get(CPU, STAND_INS[CPU]))
-        memory = max(memory, -(-need.get(MEMORY, STAND_INS[MEMORY]) // 1000))
+        cpu = max(cpu, need.get(CPU, SCORING_DEFAULTS[CPU]))
+        memory = max(memory, -(-need.get(MEMORY, SCORING_DEFAULTS[MEMORY]) // 1000))
     overhead = pod.spec.overhead
     return (
         cpu + (milli(overhead[CPU]) if CPU in overhead else 0),

@@ -11,12 +11,12 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Final
 
-from kschedx.api.label_syntax import joined
+from kschedx.api.label_syntax import join_errors
 from kschedx.api.meta import LabelSelector
 from kschedx.api.pod import Affinity, PodAffinity, PodAffinityTerm
 from kschedx.api.record import Record
 from kschedx.api.selectors import NOTHING, Selector, SelectorError, parse
-from kschedx.cluster.label_index import LabelIndex, pin_of
+from kschedx.cluster.label_index import LabelIndex, required_label_of
 
 
 class AffinityTerm:
@@ -121,7 +121,7 @@ def _parse_terms(shape: _AffinityShape) -> AffinityTerms:
         parsed("preferredAffinityTerms", _preferred(together)),
         parsed("preferredAntiAffinityTerms", _preferred(apart)),
     )
-    return AffinityTerms(*terms, error=joined(complaints) if complaints else "")
+    return AffinityTerms(*terms, error=join_errors(complaints) if complaints else "")
 
 
 def _required(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:
@@ -146,5 +146,7 @@ def required_anti_terms(
 ) -> LabelIndex[tuple[AffinityTerm, AffinityTerms]]:
     """Index the required anti-affinity terms by label, each paired with its AffinityTerms."""
     return LabelIndex(
-        ((term, own), pin_of(term.selector)) for own in affinities for term in own.required_anti
+        ((term, own), required_label_of(term.selector))
+        for own in affinities
+        for term in own.required_anti
     )

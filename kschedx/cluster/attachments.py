@@ -22,7 +22,7 @@ from kschedx.api.storage import (
     PersistentVolume,
     VolumeAttachment,
 )
-from kschedx.api.words import MOST_NAMED, listed
+from kschedx.api.words import MAX_NAMES_LISTED, join_names
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.views import ClusterView
 from kschedx.snapshot.snapshot import Snapshot
@@ -111,14 +111,14 @@ class AttachedElsewhere(Record):
         claim, *pods = (key.removeprefix(f"{namespace}/") for key in (self.claim, *self.pods))
         text = f"the volume of claim {claim} is attached to {self.node}"
         if pods:
-            users = listed(pods) if self.pod_count == len(pods) else f"{self.pod_count} pods"
+            users = join_names(pods) if self.pod_count == len(pods) else f"{self.pod_count} pods"
             text += f", where {users} {'uses' if self.pod_count == 1 else 'use'} it"
         if self.driver:
             return f"{text}, and the snapshot does not show whether {self.driver} allows two nodes"
         return f"{text}, and only one node can use it at a time (Multi-Attach error)"
 
 
-def attached(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, Attached]:
+def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, Attached]:
     """Return where the pods' volumes are attached, by PersistentVolume name. O(pods)."""
     users: dict[str, list[Pod]] = {}
     for pod in pods:
@@ -131,7 +131,7 @@ def attached(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, Attached]:
         if item.status.attached
     }
 
-    def doubt(volume: str, pod: Pod) -> tuple[object, ...]:
+    def attachment_rank(volume: str, pod: Pod) -> tuple[object, ...]:
         """Return a sort key that is lowest for the pod whose node most likely has the volume."""
         ready = pod.condition("Ready")
         return (
@@ -143,7 +143,7 @@ def attached(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, Attached]:
 
     found = {}
     for volume, using in sorted(users.items()):
-        first = min(using, key=lambda pod: doubt(volume, pod))
+        first = min(using, key=lambda pod: attachment_rank(volume, pod))
         by_node: dict[str, dict[str, None]] = {}
         for pod in sorted(using, key=lambda pod: pod.key):
             by_node.setdefault(pod.spec.node_name, {})[pod.key] = None
@@ -159,13 +159,13 @@ def attached_elsewhere(
         found = where.get(disk.volume)
         if found is not None and found.node != pod.spec.node_name:
             there = found.users.get(found.node, {})
-            named = tuple(islice(there, MOST_NAMED))
+            named = tuple(islice(there, MAX_NAMES_LISTED))
             yield AttachedElsewhere(
                 disk.claim, disk.volume, found.node, named, len(there), disk.driver
             )
 
 
-def unattachable(
+def unattachable_nodes(
     pod: Pod, nodes: Iterable[str], cluster: ClusterView
 ) -> Mapping[str, AttachedElsewhere]:
     """Return the nodes on which the pod could not start, each with the blocking volume."""
@@ -177,7 +177,7 @@ def unattachable(
         for other in there
         if other.key != pod.key
     )
-    where = attached(cluster.snapshot, users)
+    where = find_attachments(cluster.snapshot, users)
     found = (
         (
             node,

@@ -13,21 +13,21 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from kschedx.api.record import Record
 from kschedx.api.selectors import Selector, SelectorError, parse
-from kschedx.cluster.label_index import LabelIndex, Pin, pin_of
+from kschedx.cluster.label_index import LabelIndex, RequiredLabel, required_label_of
 
 _Parsed = tuple[str, PodDisruptionBudget, Selector]
 
 
 def by_namespace(budgets: Iterable[PodDisruptionBudget]) -> dict[str, LabelIndex[_Parsed]]:
     """Index the budgets by namespace and label, skipping those with an invalid selector."""
-    found: dict[str, list[tuple[_Parsed, Pin | None]]] = {}
+    found: dict[str, list[tuple[_Parsed, RequiredLabel | None]]] = {}
     for budget in budgets:
         try:
             selector = parse(budget.spec.selector)
         except SelectorError:
             continue
         parsed = f"{budget.namespace}/{budget.name}", budget, selector
-        found.setdefault(budget.namespace, []).append((parsed, pin_of(selector)))
+        found.setdefault(budget.namespace, []).append((parsed, required_label_of(selector)))
     return {namespace: LabelIndex(own) for namespace, own in found.items()}
 
 
@@ -39,7 +39,7 @@ class BudgetIndex:
 
     def __init__(self, budgets: Mapping[str, PodDisruptionBudget], pods: Iterable[Pod]) -> None:
         self._selectors = by_namespace(budgets.values())
-        self._known: dict[tuple[str, frozenset[tuple[str, str]]], list[str]] = {}
+        self._cache: dict[tuple[str, frozenset[tuple[str, str]]], list[str]] = {}
         self.pods: dict[str, list[str]] = {}
         """Keys of the pods that each budget covers, by the budget's key."""
         for pod in pods:
@@ -51,11 +51,11 @@ class BudgetIndex:
         if pod.namespace not in self._selectors:
             return []
         shape = pod.namespace, frozenset(pod.labels.items())  # that of its siblings, too
-        known = self._known.get(shape)
+        known = self._cache.get(shape)
         if known is None:
-            own = self._selectors[pod.namespace].near(pod.labels)
+            own = self._selectors[pod.namespace].candidates(pod.labels)
             known = [key for key, _, selector in own if selector.matches(pod.labels)]
-            self._known[shape] = known
+            self._cache[shape] = known
         return known
 
 
@@ -93,7 +93,7 @@ def never_allows(spec: PodDisruptionBudgetSpec, pods: int) -> bool:
     return health(spec, pods, pods).allowed == 0
 
 
-def rule(spec: PodDisruptionBudgetSpec) -> str:
+def format_budget_limit(spec: PodDisruptionBudgetSpec) -> str:
     """Format the budget's limit, such as "minAvailable 2"."""
     if spec.max_unavailable is not None:
         return f"maxUnavailable {spec.max_unavailable}"

@@ -17,7 +17,7 @@ from kschedx.api.quantity import STORAGE, Quantity, nano, whole
 from kschedx.api.record import Record
 from kschedx.api.selectors import IN, NodeSelectorTerm, NodeTerm, SelectorError, parse
 from kschedx.api.storage import BETA_CLASS, PersistentVolume, PersistentVolumeClaim
-from kschedx.cluster.label_index import LabelIndex, Pin, narrowest
+from kschedx.cluster.label_index import LabelIndex, RequiredLabel, narrowest
 from kschedx.snapshot.snapshot import Snapshot
 
 FILESYSTEM: Final = "Filesystem"
@@ -106,7 +106,7 @@ class StaticVolume(Record):
     terms: tuple[NodeTerm, ...] | None
 
 
-def _pin(terms: tuple[NodeTerm, ...] | None) -> Pin | None:
+def _required_label(terms: tuple[NodeTerm, ...] | None) -> RequiredLabel | None:
     if terms is None or len(terms) != 1 or not terms[0].valid:
         return None
     return narrowest((r.key, r.values) for r in terms[0].labels if r.operator == IN)
@@ -122,7 +122,9 @@ class Matches(Record):
     of_class: int
     """Total number of volumes in the claim's StorageClass."""
 
-    def on(self, labels: Mapping[str, str], taken: Collection[str]) -> StaticVolume | None:
+    def volume_for_node(
+        self, labels: Mapping[str, str], taken: Collection[str]
+    ) -> StaticVolume | None:
         """Return the volume to bind on a node with these labels, skipping names in `taken`.
 
         A volume that is reserved for the claim excludes all others, even if the node cannot use it.
@@ -133,13 +135,13 @@ class Matches(Record):
         return next(
             (
                 volume
-                for volume in self.free.near(labels)
+                for volume in self.free.candidates(labels)
                 if volume.name not in taken and reaches(volume.terms, labels)
             ),
             None,
         )
 
-    def anywhere(self, taken: Collection[str]) -> StaticVolume | None:
+    def volume_for_any_node(self, taken: Collection[str]) -> StaticVolume | None:
         """Return the volume to bind regardless of the node, skipping names in `taken`."""
         volumes = (*self.reserved, *self.free)
         return next((volume for volume in volumes if volume.name not in taken), None)
@@ -194,7 +196,7 @@ class MatchFinder:
         free.sort(key=lambda volume: (storage_nano(volume.spec.capacity), volume.name))
         return Matches(
             tuple(_static(volume) for volume in reserved),
-            LabelIndex((volume, _pin(volume.terms)) for volume in map(_static, free)),
+            LabelIndex((volume, _required_label(volume.terms)) for volume in map(_static, free)),
             len(of_class),
         )
 

@@ -14,12 +14,12 @@ Seconds = Fraction | int
 _EPOCH: Final = "2000-01-01T00:00:00Z"
 
 
-def clock(seconds: Seconds) -> str:
+def format_time(seconds: Seconds) -> str:
     """Format a simulated time, such as "12.5s"."""
     return f"{round(float(seconds), 1):.12g}s"
 
 
-def duration(seconds: Seconds) -> str:
+def format_duration(seconds: Seconds) -> str:
     """Format a duration, such as "45s", "12m30s" or "3h5m"."""
     whole = round(float(seconds))
     if whole < 60:

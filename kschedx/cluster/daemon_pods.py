@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node
 from kschedx.api.pod import Container, Pod, Toleration
+from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated
 from kschedx.cluster.views import ClusterView, NodeView
@@ -73,13 +73,13 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
             )
             running = next((pod for pod in like.pods if _set_of(pod.pod) == key), None)
             priority = running.pod.spec.priority if running is not None else None
-            spec = replaced(item.spec.template.spec, node_name=node.name, priority=priority)
-            yield Pod(metadata=metadata, spec=spec).with_containers(_limits_requested)
+            spec = replace(item.spec.template.spec, node_name=node.name, priority=priority)
+            yield Pod(metadata=metadata, spec=spec).with_containers(_default_requests_to_limits)
     for other in like.pods:
         owner = other.pod.metadata.controller
         if owner is not None and (key := _set_of(other.pod)) and key not in sets:
-            copy = replaced(other.pod.recreated().metadata, name=f"{owner.name}-{node.name}")
-            yield replaced(other.pod.recreated().with_spec(node_name=node.name), metadata=copy)
+            copy = replace(other.pod.as_replacement().metadata, name=f"{owner.name}-{node.name}")
+            yield replace(other.pod.as_replacement().with_spec(node_name=node.name), metadata=copy)
     for pod in static_pods(node, like):
         yield pod.with_spec(node_name=node.name)
 
@@ -89,17 +89,17 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
     for view in like.pods:
         owner = view.pod.metadata.controller
         if owner is not None and owner.kind == "Node":
-            pod = view.pod.recreated()
-            own = replaced(owner, name=node.name, uid=node.metadata.uid)
+            pod = view.pod.as_replacement()
+            own = replace(owner, name=node.name, uid=node.metadata.uid)
             name = f"{pod.name.removesuffix(f'-{like.name}')}-{node.name}"
-            metadata = replaced(pod.metadata, name=name, owner_references=(own,))
-            yield replaced(pod, metadata=metadata)
+            metadata = replace(pod.metadata, name=name, owner_references=(own,))
+            yield replace(pod, metadata=metadata)
 
 
-def _limits_requested(container: Container) -> Container:
+def _default_requests_to_limits(container: Container) -> Container:
     """Default the container's missing requests to its limits, as the API server does."""
     own = container.resources
-    return replaced(container, resources=replaced(own, requests={**own.limits, **own.requests}))
+    return replace(container, resources=replace(own, requests={**own.limits, **own.requests}))
 
 
 def _set_of(pod: Pod) -> str:

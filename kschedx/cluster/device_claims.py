@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kschedx.api.change import replaced
 from kschedx.api.devices import ResourceClaim, ResourceClaimTemplate
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod, PodResourceClaim, PodResourceClaimStatus
+from kschedx.api.record import replace
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -34,8 +34,8 @@ def with_claims(pod: Pod, snapshot: Snapshot) -> tuple[Pod, tuple[ResourceClaim,
         return pod, ()
     names = tuple(PodResourceClaimStatus(entry, claim.name) for entry, claim in made)
     names = (*pod.status.resource_claim_statuses, *names)
-    status = replaced(pod.status, resource_claim_statuses=names)
-    return replaced(pod, status=status), tuple(claim for _, claim in made)
+    status = replace(pod.status, resource_claim_statuses=names)
+    return replace(pod, status=status), tuple(claim for _, claim in made)
 
 
 def _from_templates(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, ResourceClaim]]:
@@ -62,7 +62,7 @@ def _from_templates(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, Resourc
         yield entry.name, ResourceClaim(metadata=metadata, spec=template.spec.spec)
 
 
-def created(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
+def create_device_claims(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with the ResourceClaims that these pods get from their templates."""
     for pod in pods:
         known, claims = with_claims(pod, snapshot)
@@ -71,7 +71,7 @@ def created(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
     return snapshot
 
 
-def given_back(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
+def release_devices(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with the devices released that only these pods used."""
     gone = {(pod.namespace, pod.name, pod.metadata.uid) for pod in pods}
     changed = []
@@ -79,8 +79,8 @@ def given_back(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
         users = claim.status.reserved_for
         left = tuple(each for each in users if (claim.namespace, each.name, each.uid) not in gone)
         if len(left) < len(users):
-            status = replaced(claim.status, reserved_for=left)
+            status = replace(claim.status, reserved_for=left)
             if not left:
-                status = replaced(status, allocation=None, devices=())
-            changed.append(replaced(claim, status=status))
+                status = replace(status, allocation=None, devices=())
+            changed.append(replace(claim, status=status))
     return snapshot.with_objects(changed) if changed else snapshot

@@ -13,16 +13,16 @@ from kschedx.api.selectors import IN, Selector
 
 T = TypeVar("T")
 
-Pin = tuple[str, frozenset[str]]
+RequiredLabel = tuple[str, frozenset[str]]
 """A label key and a set of values. A matching node or pod must have one of these values."""
 
 
-def narrowest(pins: Iterable[Pin]) -> Pin | None:
+def narrowest(pins: Iterable[RequiredLabel]) -> RequiredLabel | None:
     """Return the label requirement with the fewest values, or None if there are none."""
     return min(pins, key=lambda pin: (len(pin[1]), pin[0]), default=None)
 
 
-def pin_of(selector: Selector) -> Pin | None:
+def required_label_of(selector: Selector) -> RequiredLabel | None:
     """Return the selector's label requirement with the fewest values, for indexing, or None."""
     pins = [(key, frozenset((value,))) for key, value in selector.exact]
     pins += [(r.key, r.values) for r in selector.requirements or () if r.operator == IN]
@@ -32,7 +32,7 @@ def pin_of(selector: Selector) -> Pin | None:
 class LabelIndex(Generic[T]):
     """Ordered items, each indexed by one label that it requires, or by None if it needs none."""
 
-    def __init__(self, items: Iterable[tuple[T, Pin | None]]) -> None:
+    def __init__(self, items: Iterable[tuple[T, RequiredLabel | None]]) -> None:
         self._items: list[T] = []
         self._anywhere: list[int] = []
         self._by_label: dict[str, dict[str, list[int]]] = {}
@@ -52,7 +52,7 @@ class LabelIndex(Generic[T]):
     def __iter__(self) -> Iterator[T]:
         return iter(self._items)
 
-    def near(self, labels: Mapping[str, str]) -> Iterator[T]:
+    def candidates(self, labels: Mapping[str, str]) -> Iterator[T]:
         """Yield, in order, the items whose indexed label requirement these labels meet."""
         met = [self._anywhere] if self._anywhere else []
         for key, places in self._by_label.items():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kschedx.api.node import Node, Taint
 from kschedx.api.record import replace
-from kschedx.ecosystem.taints import PASSING, STARTING
+from kschedx.ecosystem.taints import STARTING, TEMPORARY
 
 
 def lasting_taints(node: Node) -> tuple[Taint, ...]:
@@ -13,16 +13,16 @@ def lasting_taints(node: Node) -> tuple[Taint, ...]:
         [
             own
             for own in node.spec.taints
-            if not own.key.startswith(PASSING) and not own.key.endswith(STARTING)
+            if not own.key.startswith(TEMPORARY) and not own.key.endswith(STARTING)
         ]
     )
 
 
-def twin(node: Node, name: str) -> Node:
+def clone_node(node: Node, name: str) -> Node:
     """Return a new, healthy copy of the node with this name and without temporary taints."""
     return replace(
         node,
-        metadata=replace(node.metadata, name=name, uid="", labels=node.labels_as(name)),
+        metadata=replace(node.metadata, name=name, uid="", labels=node.labels_with_hostname(name)),
         spec=replace(node.spec, unschedulable=False, taints=lasting_taints(node)),
         status=replace(node.status, conditions=()),
     )

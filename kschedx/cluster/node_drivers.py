@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kschedx.api.change import replaced
 from kschedx.api.devices import ResourceSlice
+from kschedx.api.record import replace
 from kschedx.api.storage import CSINode
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -19,10 +19,10 @@ def drivers_objects(name: str, like: str, snapshot: Snapshot) -> Iterator[CSINod
         return
     volumes = snapshot.get(CSINode, like)
     if volumes is not None:
-        yield replaced(volumes, metadata=replaced(volumes.metadata, name=name, uid=""))
+        yield replace(volumes, metadata=replace(volumes.metadata, name=name, uid=""))
     for item in snapshot.all(ResourceSlice).values():
         if item.spec.node_name == like:
-            pool = replaced(item.spec.pool, name=f"{item.spec.pool.name}-{name}")
-            spec = replaced(item.spec, node_name=name, pool=pool)
-            metadata = replaced(item.metadata, name=f"{item.name}-{name}", uid="")
-            yield replaced(item, metadata=metadata, spec=spec)
+            pool = replace(item.spec.pool, name=f"{item.spec.pool.name}-{name}")
+            spec = replace(item.spec, node_name=name, pool=pool)
+            metadata = replace(item.metadata, name=f"{item.name}-{name}", uid="")
+            yield replace(item, metadata=metadata, spec=spec)

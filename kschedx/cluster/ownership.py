@@ -84,39 +84,39 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
         return tuple(pod for pod in pods if owner_of(pod.metadata) == owner)
     sets = {Owner.of(item) for item in replica_sets_of(snapshot, workload)}
 
-    def created(pod: Pod) -> bool:
+    def belongs_to_workload(pod: Pod) -> bool:
         by_name = f"{workload.name}-{pod.labels.get(TEMPLATE_HASH_LABEL, '')}"
-        own = owner_of(pod.metadata)
-        return own is not None and (
-            own in sets or own == Owner("ReplicaSet", workload.namespace, by_name)
+        pod_owner = owner_of(pod.metadata)
+        return pod_owner is not None and (
+            pod_owner in sets or pod_owner == Owner("ReplicaSet", workload.namespace, by_name)
         )
 
-    return tuple(pod for pod in pods if created(pod))
+    return tuple(pod for pod in pods if belongs_to_workload(pod))
 
 
 def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
     """Return the pods of every workload in O(pods). Pods without a controller have the key None."""
-    found = defaultdict[Owner | None, list[Pod]](list)
+    by_owner = defaultdict[Owner | None, list[Pod]](list)
     for pod in snapshot.all(Pod).values():
-        own = owner_of(pod.metadata)
-        found[own].append(pod)
-        if own is None or own.kind != "ReplicaSet":
+        owner = owner_of(pod.metadata)
+        by_owner[owner].append(pod)
+        if owner is None or owner.kind != "ReplicaSet":
             continue
-        item = snapshot.get(ReplicaSet, f"{own.namespace}/{own.name}")
-        name = own.name.removesuffix(f"-{pod.labels.get(TEMPLATE_HASH_LABEL, '')}")
-        above = (
-            Owner("Deployment", own.namespace, name) if item is None else owner_of(item.metadata)
+        item = snapshot.get(ReplicaSet, f"{owner.namespace}/{owner.name}")
+        name = owner.name.removesuffix(f"-{pod.labels.get(TEMPLATE_HASH_LABEL, '')}")
+        parent = (
+            Owner("Deployment", owner.namespace, name) if item is None else owner_of(item.metadata)
         )
-        if above is not None:
-            found[above].append(pod)
-    return found
+        if parent is not None:
+            by_owner[parent].append(pod)
+    return by_owner
 
 
 def controllers(pod: Object, snapshot: Snapshot) -> tuple[Templated, ...]:
     """Return the pod's controller and, for a ReplicaSet, its Deployment, if in the snapshot."""
     owner = _templated_owner(pod, snapshot)
-    above = _templated_owner(owner, snapshot) if isinstance(owner, ReplicaSet) else None
-    return tuple(item for item in (owner, above) if item is not None)
+    parent = _templated_owner(owner, snapshot) if isinstance(owner, ReplicaSet) else None
+    return tuple(item for item in (owner, parent) if item is not None)
 
 
 def template_owner(pod: Pod, snapshot: Snapshot) -> Templated | None:
@@ -124,16 +124,16 @@ def template_owner(pod: Pod, snapshot: Snapshot) -> Templated | None:
     return next(reversed(controllers(pod, snapshot)), None)
 
 
-def source_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
+def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
     """Return the pod's topmost controller; None for a pod without a controller.
 
     That controller's manifest is the one to edit, because each controller undoes changes of the
     objects below it. A Deployment that is not in the snapshot is recognized by the name of its
     ReplicaSet.
     """
-    top, passed = pod.metadata.controller, set[str]()
-    while top is not None and top.kind in WORKLOADS_BY_NAME and top.kind not in passed:
-        passed.add(top.kind)
+    top, seen_kinds = pod.metadata.controller, set[str]()
+    while top is not None and top.kind in WORKLOADS_BY_NAME and top.kind not in seen_kinds:
+        seen_kinds.add(top.kind)
         item = snapshot.get(WORKLOADS_BY_NAME[top.kind], f"{pod.namespace}/{top.name}")
         suffix = f"-{pod.labels.get(TEMPLATE_HASH_LABEL, '')}"
         if item is None and top.kind == "ReplicaSet" and len(suffix) > 1:
@@ -180,8 +180,13 @@ def ordinal(pod: Pod) -> int | None:
 
 def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
     """Whether a StatefulSet creates `pod` only after its pod `other` is Ready."""
-    owner, own, others = owner_of(pod.metadata), ordinal(pod), ordinal(other)
-    if owner is None or own is None or others is None or owner != owner_of(other.metadata):
+    owner, pod_ordinal, other_ordinal = owner_of(pod.metadata), ordinal(pod), ordinal(other)
+    if (
+        owner is None
+        or pod_ordinal is None
+        or other_ordinal is None
+        or owner != owner_of(other.metadata)
+    ):
         return False
     item = snapshot.get(WORKLOADS_BY_NAME[owner.kind], f"{owner.namespace}/{owner.name}")
-    return item is not None and item.creates_pods_in_order and others < own
+    return item is not None and item.creates_pods_in_order and other_ordinal < pod_ordinal

@@ -23,9 +23,9 @@ ZONE: Final = "topology.kubernetes.io/zone"
 REGION: Final = "topology.kubernetes.io/region"
 BETA_ZONE: Final = "failure-domain.beta.kubernetes.io/zone"
 BETA_REGION: Final = "failure-domain.beta.kubernetes.io/region"
-CURRENT: Final = {BETA_ZONE: ZONE, BETA_REGION: REGION}
+REPLACEMENT_LABELS: Final = {BETA_ZONE: ZONE, BETA_REGION: REGION}
 """Map from each deprecated topology label to the label that replaced it."""
-SEVERAL: Final = "__"
+ZONE_SEPARATOR: Final = "__"
 """Separator between the zones of a regional volume in one label value."""
 
 

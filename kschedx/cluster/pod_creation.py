@@ -12,7 +12,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import Object
 from kschedx.api.pod import Container, Pod, PodAffinityTerm
 from kschedx.api.policy import (
@@ -22,9 +21,9 @@ from kschedx.api.policy import (
     ScopedResourceSelectorRequirement,
 )
 from kschedx.api.quantity import CPU, MEMORY, PODS, amount, exact, milli, show_each
-from kschedx.api.record import Record
+from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.accounting import (
     Accounting,
     Amounts,
@@ -44,7 +43,7 @@ REPLICA_SETS: Final = "count/replicasets.apps"
 """Name of the quota resource that limits the number of ReplicaSets."""
 
 
-class Refusal(Record):
+class CreationRefusal(Record):
     """A reason why the API server rejects a new pod."""
 
     code: str
@@ -53,7 +52,7 @@ class Refusal(Record):
     message: str
 
 
-class QuotaRefusal(Refusal):
+class QuotaRefusal(CreationRefusal):
     """A rejection because a ResourceQuota does not allow one more object."""
 
     quota: str
@@ -65,13 +64,13 @@ class QuotaRefusal(Refusal):
 
     def hard_for(self, more: int) -> str:
         """Return the spec.hard value that would allow `more` additional objects."""
-        return exact(_unprefixed(self.resource), self.used + self.need * more)
+        return exact(_strip_quota_prefix(self.resource), self.used + self.need * more)
 
 
-def admitted(pod: Pod, admission: Admission, uid: str) -> Pod:
+def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
     """Return the pod as the API server stores it, after defaults and admission."""
     stored, _ = admission.pod(pod_defaults(pod, admission.server))
-    return replaced(stored, metadata=replaced(stored.metadata, uid=uid))
+    return replace(stored, metadata=replace(stored.metadata, uid=uid))
 
 
 def next_pod_of(item: Object, admission: Admission) -> Pod:
@@ -79,11 +78,11 @@ def next_pod_of(item: Object, admission: Admission) -> Pod:
     template = template_of(item)
     metadata = template.metadata
     if not isinstance(item, Pod):
-        metadata = replaced(metadata, name="new", namespace=item.namespace)
-    return admitted(Pod(metadata=metadata, spec=template.spec), admission, "new")
+        metadata = replace(metadata, name="new", namespace=item.namespace)
+    return admit_pod(Pod(metadata=metadata, spec=template.spec), admission, "new")
 
 
-def refusals(pod: Pod, admission: Admission) -> Iterator[Refusal]:
+def refusals(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:
     """Yield the reasons, other than quotas, why the API server rejects this defaulted pod."""
     yield from _missing_classes(pod, admission)
     yield from _invalid_resources(pod)
@@ -95,7 +94,7 @@ def refusals(pod: Pod, admission: Admission) -> Iterator[Refusal]:
                 yield from _outside_limits(pod, limit_range.name, item, accounting)
 
 
-def _missing_classes(pod: Pod, admission: Admission) -> Iterator[Refusal]:
+def _missing_classes(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:
     snapshot, spec = admission.snapshot, pod.spec
     priority, runtime = spec.priority_class_name, spec.runtime_class_name
     if (
@@ -105,21 +104,21 @@ def _missing_classes(pod: Pod, admission: Admission) -> Iterator[Refusal]:
         and snapshot.get(PriorityClass, priority) is None
     ):
         name = f"PriorityClass {priority}"
-        yield Refusal("priority-class-missing", name, f"{name} does not exist")
+        yield CreationRefusal("priority-class-missing", name, f"{name} does not exist")
     if (
         runtime is not None
         and snapshot.read(RuntimeClass)
         and snapshot.get(RuntimeClass, runtime) is None
     ):
         name = f"RuntimeClass {runtime}"
-        yield Refusal("runtime-class-missing", name, f"{name} does not exist")
+        yield CreationRefusal("runtime-class-missing", name, f"{name} does not exist")
 
 
 def _containers(pod: Pod) -> tuple[Container, ...]:
     return (*pod.spec.init_containers, *pod.spec.containers)
 
 
-def _invalid_resources(pod: Pod) -> Iterator[Refusal]:
+def _invalid_resources(pod: Pod) -> Iterator[CreationRefusal]:
     """Yield a rejection for each request that does not agree with its limit.
 
     No request may exceed its limit. For extended resources and huge pages, both must be equal.
@@ -140,12 +139,12 @@ def _invalid_resources(pod: Pod) -> Iterator[Refusal]:
             if problem:
                 about = f"{container.name} {name}"
                 message = f"container {container.name} {problem}"
-                yield Refusal("resources-invalid", about, message)
+                yield CreationRefusal("resources-invalid", about, message)
 
 
 def _outside_limits(
     pod: Pod, limit_range: str, item: LimitRangeItem, accounting: Accounting
-) -> Iterator[Refusal]:
+) -> Iterator[CreationRefusal]:
     """Yield the pod's violations of a LimitRange item. Upstream: PodValidateLimitFunc."""
     checked: list[tuple[str, Amounts, Amounts]] = []
     if item.type == "Container":
@@ -161,7 +160,7 @@ def _outside_limits(
         for bound, name, problem in _violations(item, requests, limits):
             about = f"LimitRange {limit_range} {subject} {bound} {name}"
             message = f"LimitRange {limit_range}: {subject} {problem}"
-            yield Refusal("limit-range-violated", about, message)
+            yield CreationRefusal("limit-range-violated", about, message)
 
 
 def _violations(
@@ -188,16 +187,16 @@ def _violations(
 
 
 def _requests(name: str, thousandths: int | None) -> str:
-    return f"requests {_shown(name, thousandths)} {name}"
+    return f"requests {_format_amount(name, thousandths)} {name}"
 
 
 def _limits(name: str, thousandths: int | None) -> str:
     if thousandths is None:
         return f"has no {name} limit"
-    return f"has a {name} limit of {_shown(name, thousandths)}"
+    return f"has a {name} limit of {_format_amount(name, thousandths)}"
 
 
-def _shown(name: str, thousandths: int | None) -> str:
+def _format_amount(name: str, thousandths: int | None) -> str:
     if thousandths is None:
         return "no"
     return exact(name, thousandths if name == CPU else -(-thousandths // 1000))
@@ -228,11 +227,11 @@ def quota_refusals(
         covered = [] if reported else [other for other in existing if _covers(quota, other.pod)]
         required = [name for name in sorted(quota.spec.hard) if _must_be_set(name, pod)]
         if required:
-            names = listed([f"requests.{r}" if r in (CPU, MEMORY) else r for r in required])
+            names = join_names([f"requests.{r}" if r in (CPU, MEMORY) else r for r in required])
             problem = f" requires every container to set {names}"
             yield _refusal(quota, required[0], problem, 0, 0)
         for resource, quantity in sorted(quota.spec.hard.items()):
-            name = _unprefixed(resource)
+            name = _strip_quota_prefix(resource)
             need, hard = _use(pod, resource), amount(name, quantity)
             if reported:
                 used = amount(name, quota.status.used.get(resource, 0))
@@ -270,7 +269,7 @@ def count_refusal(
     return None
 
 
-def _unprefixed(resource: str) -> str:
+def _strip_quota_prefix(resource: str) -> str:
     """Strip "requests." or "limits." from the name of a quota resource."""
     return resource.removeprefix("requests.").removeprefix("limits.")
 

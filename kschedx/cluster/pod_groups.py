@@ -10,9 +10,9 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod
+from kschedx.api.record import replace
 from kschedx.api.volcano import (
     DEFAULT_QUEUE,
     GROUP_ANNOTATION,
@@ -64,7 +64,7 @@ def new_group(pod: PodView) -> PodGroup:
 def with_group(pod: Pod, name: str) -> Pod:
     """Return a copy of the pod that is a member of this PodGroup."""
     annotations = {**pod.metadata.annotations, GROUP_ANNOTATION: name}
-    return replaced(pod, metadata=replaced(pod.metadata, annotations=annotations))
+    return replace(pod, metadata=replace(pod.metadata, annotations=annotations))
 
 
 def group_of_new_job(job: VolcanoJob, pods: Sequence[PodView]) -> PodGroup:

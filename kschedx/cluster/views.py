@@ -17,7 +17,7 @@ from kschedx.api.record import Record
 from kschedx.api.selectors import Selector
 from kschedx.cluster.accounting import Accounting, Amounts, counted_requests, nonzero_requests
 from kschedx.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms, required_anti_terms
-from kschedx.cluster.device_claims import given_back, with_claims
+from kschedx.cluster.device_claims import release_devices, with_claims
 from kschedx.snapshot.snapshot import Snapshot
 
 EVERY_ADDRESS: Final = "0.0.0.0"
@@ -99,7 +99,7 @@ class PodView(Record, dict=True, eq=False):
         return f"PodView({self.key})"
 
     @cached_property
-    def asked(self) -> Amounts:
+    def spec_requests(self) -> Amounts:
         """Requests that count when the pod is scheduled: from its spec, ignoring any resize."""
         return counted_requests(self.pod, self.accounting, use_status=False)
 
@@ -158,7 +158,7 @@ class NodeView:
     def image_names(self) -> frozenset[str]:
         return frozenset([name for image in self.node.status.images for name in image.names])
 
-    def most_of(self, pod: PodView) -> int:
+    def max_copies_of(self, pod: PodView) -> int:
         """Return how many copies of the pod the node's allocatable resources could hold."""
         needs = {PODS: 1, **pod.requests}
         return min(
@@ -211,7 +211,7 @@ class NodeView:
         """The distinct affinities of the node's pods that have required anti-affinity."""
         return frozenset(pod.affinity for pod in self.pods_with_required_anti_affinity)
 
-    def selected(self, pods: Sequence[PodView], selector: Selector) -> list[PodView]:
+    def select(self, pods: Sequence[PodView], selector: Selector) -> list[PodView]:
         """Return the pods that match the selector. All of `pods` must be on this node."""
         if len(pods) > 1 and not self._pod_labels.issuperset(selector.exact):
             return []
@@ -223,16 +223,16 @@ class NodeView:
 
     def with_pod(self, pod: PodView) -> NodeView:
         """Return a copy of the node view with one more pod."""
-        return self._changed((*self.pods, pod), (pod,), ())
+        return self._with_pods((*self.pods, pod), (pod,), ())
 
     def without(self, pods: Iterable[PodView]) -> NodeView:
         """Return a copy of the node view without these pods, which are matched by key."""
         here = {pod.key for pod in self.pods}
         gone = tuple([pod for pod in pods if pod.key in here])
         keys = {pod.key for pod in gone}
-        return self._changed(tuple(p for p in self.pods if p.key not in keys), (), gone)
+        return self._with_pods(tuple(p for p in self.pods if p.key not in keys), (), gone)
 
-    def _changed(
+    def _with_pods(
         self, pods: tuple[PodView, ...], added: tuple[PodView, ...], gone: tuple[PodView, ...]
     ) -> NodeView:
         """Return a view with `pods`, updating the cached totals instead of recomputing them."""
@@ -359,7 +359,7 @@ class ClusterView:
 
         Every namespaceSelector is assumed to match the pod's namespace.
         """
-        terms = required_anti_terms(self.required_anti_affinities).near(pod.labels)
+        terms = required_anti_terms(self.required_anti_affinities).candidates(pod.labels)
         selecting = {own for term, own in terms if term.may_match(pod.namespace, pod.labels)}
         for node in self.required_anti_affinity_nodes if selecting else ():
             if not selecting.isdisjoint(node.required_anti_affinities):
@@ -423,14 +423,16 @@ class ClusterView:
         """Return a PodView of the pod that uses this cluster's accounting rules."""
         return PodView.of(pod, self.accounting)
 
-    def _replaced(
+    def _replace_nodes(
         self, nodes: Mapping[str, NodeView | None], waiting: dict[str, PodView] | None = None
     ) -> ClusterView:
         """Return a view with these nodes replaced, or removed where the value is None."""
         waiting = self.waiting if waiting is None else waiting
         if not nodes:
             own = self.nodes, waiting, self._by_namespace
-            return self._known_to(ClusterView(self.snapshot, self.accounting, *own), _OF_NODES)
+            return self._copy_cache_to(
+                ClusterView(self.snapshot, self.accounting, *own), _AFFINITY_CACHES
+            )
         changed = dict(self.nodes)
         by_namespace = dict(self._by_namespace)
         touched: dict[str, dict[str, Sequence[PodView]]] = {}
@@ -457,18 +459,18 @@ class ClusterView:
                 by_namespace.pop(namespace, None)
         new = ClusterView(self.snapshot, self.accounting, changed, waiting, by_namespace)
         if waiting is self.waiting:
-            self._known_to(new, ("nominated",))
-        return self._known_to(new, self._unaffected_by(nodes))
+            self._copy_cache_to(new, ("nominated",))
+        return self._copy_cache_to(new, self._unaffected_by(nodes))
 
     def _unaffected_by(self, nodes: Mapping[str, NodeView | None]) -> Iterable[str]:
         """Return the names of the cached properties that stay valid if these nodes change."""
         pairs = [(self.nodes.get(name), view) for name, view in nodes.items()]
         if not any(view and view.pods_with_affinity for pair in pairs for view in pair):
-            return _OF_NODES
+            return _AFFINITY_CACHES
         same = all(_repelling(old) == _repelling(new) for old, new in pairs)
         return ("required_anti_affinities",) if same else ()
 
-    def _known_to(self, new: ClusterView, names: Iterable[str]) -> ClusterView:
+    def _copy_cache_to(self, new: ClusterView, names: Iterable[str]) -> ClusterView:
         """Copy the named cached properties, if already computed, to `new` and return it."""
         for name in self.__dict__.keys() & names:
             new.__dict__[name] = self.__dict__[name]
@@ -476,32 +478,34 @@ class ClusterView:
 
     def with_node(self, view: NodeView) -> ClusterView:
         """Return a cluster view with this node and its pods added or replaced."""
-        return self._replaced({view.name: view})
+        return self._replace_nodes({view.name: view})
 
     def with_nodes(self, views: Iterable[NodeView]) -> ClusterView:
         """Return a cluster view with these nodes and their pods added or replaced."""
-        return self._replaced({view.name: view for view in views})
+        return self._replace_nodes({view.name: view for view in views})
 
     def without_node(self, name: str) -> ClusterView:
         """Return a cluster view without this node and its pods, releasing their devices."""
         ended = [pod.pod for pod in self.nodes[name].pods]
-        return self._replaced({name: None}).with_snapshot(given_back(ended, self.snapshot))
+        return self._replace_nodes({name: None}).with_snapshot(
+            release_devices(ended, self.snapshot)
+        )
 
     def with_pod_on(self, pod: PodView, node: str) -> ClusterView:
         """Return a cluster view with the pod placed on an existing node and no longer pending."""
         return self._without_waiting(pod.key, {node: self.nodes[node].with_pod(pod)})
 
-    def with_successor(self, pod: Pod) -> tuple[PodView, ClusterView]:
+    def with_replacement(self, pod: Pod) -> tuple[PodView, ClusterView]:
         """Return the pod's replacement, and a cluster view with its new ResourceClaims."""
-        successor, claims = with_claims(pod.recreated(), self.snapshot)
+        replacement, claims = with_claims(pod.as_replacement(), self.snapshot)
         cluster = self.with_snapshot(self.snapshot.with_objects(claims)) if claims else self
-        return self.view(successor), cluster
+        return self.view(replacement), cluster
 
     def with_waiting(self, pod: PodView) -> ClusterView:
         """Return a cluster view with this pending pod added, replacing one with the same key."""
-        new = self._replaced({}, {**self.waiting, pod.key: pod})
+        new = self._replace_nodes({}, {**self.waiting, pod.key: pod})
         nominated = pod.pod.status.nominated_node_name or pod.key in self.waiting
-        return new if nominated else self._known_to(new, ("nominated",))
+        return new if nominated else self._copy_cache_to(new, ("nominated",))
 
     def without_waiting(self, name: str) -> ClusterView:
         """Return a cluster view without this pending pod or reservation. O(pending pods)."""
@@ -511,22 +515,22 @@ class ClusterView:
         """Return a view with these nodes replaced, and without the pending pod `name`."""
         others = dict(self.waiting)
         pod = others.pop(name, None)
-        new = self._replaced(nodes, others)
+        new = self._replace_nodes(nodes, others)
         nominated = pod is not None and pod.is_nominated
-        return new if nominated else self._known_to(new, ("nominated",))
+        return new if nominated else self._copy_cache_to(new, ("nominated",))
 
     def with_reservation(self, name: str, pod: PodView) -> ClusterView:
         """Return a cluster view with a pending pod added under `name` instead of its key.
 
         This allows two pending pods with the same key.
         """
-        return self._replaced({}, {**self.waiting, name: pod})
+        return self._replace_nodes({}, {**self.waiting, name: pod})
 
     def without_pods(self, keys: Iterable[str]) -> ClusterView:
         """Return a cluster view without these pods, releasing their devices."""
         gone = set(keys)
         ended = [self.snapshot.all(Pod)[key] for key in gone & self.snapshot.all(Pod).keys()]
-        return self._without(gone).with_snapshot(given_back(ended, self.snapshot))
+        return self._without(gone).with_snapshot(release_devices(ended, self.snapshot))
 
     def _without(self, gone: Collection[str]) -> ClusterView:
         nodes = {
@@ -535,7 +539,7 @@ class ClusterView:
             if any(pod.key in gone for pod in view.pods)
         }
         waiting = {key: view for key, view in self.waiting.items() if key not in gone}
-        return self._replaced(nodes, waiting)
+        return self._replace_nodes(nodes, waiting)
 
     def with_objects(self, items: Iterable[Object]) -> ClusterView:
         """Return a cluster view with these objects added, replacing any of equal kind and key."""
@@ -575,10 +579,10 @@ class ClusterView:
         if snapshot is self.snapshot:
             return self
         new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
-        return self._known_to(new, (*_OF_NODES, "nominated"))
+        return self._copy_cache_to(new, (*_AFFINITY_CACHES, "nominated"))
 
 
-_OF_NODES: Final = (
+_AFFINITY_CACHES: Final = (
     "affinity_nodes",
     "required_anti_affinity_nodes",
     "required_anti_affinities",

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import OwnerReference
 from kschedx.api.pod import Pod
+from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.volcano import (
     GROUP_ANNOTATION,
@@ -20,11 +20,11 @@ from kschedx.api.volcano import (
     PodGroup,
     VolcanoJob,
 )
-from kschedx.cluster.pod_creation import admitted
+from kschedx.cluster.pod_creation import admit_pod
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
 
-MOST_PODS: Final = 1000
+MAX_PODS_PER_TASK: Final = 1000
 """Maximum number of pods generated for one task. A manifest may ask for two billion."""
 _API: Final = "batch.volcano.sh/v1alpha1"
 JOB: Final = "Job.batch.volcano.sh"
@@ -53,10 +53,10 @@ def pods_of_job(
     owner = OwnerReference("Job", job.name, job.metadata.uid, _API, controller=True)
     for task in job.spec.tasks:
         template = task.template
-        for number in range(min(task.replicas, MOST_PODS)):
+        for number in range(min(task.replicas, MAX_PODS_PER_TASK)):
             name = f"{job.name}-{task.name}-{number}"
             own = {GROUP_ANNOTATION: group.name, TASK_ANNOTATION: task.name}
-            metadata = replaced(
+            metadata = replace(
                 template.metadata,
                 name=name,
                 namespace=job.namespace,
@@ -65,4 +65,4 @@ def pods_of_job(
             )
             pod = Pod(metadata=metadata, spec=template.spec)
             pod = pod.with_spec(scheduler_name=job.spec.scheduler_name or VOLCANO)
-            yield admitted(pod, admission, uid=f"new {job.namespace}/{name}")
+            yield admit_pod(pod, admission, uid=f"new {job.namespace}/{name}")

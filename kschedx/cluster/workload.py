@@ -10,7 +10,7 @@ from kschedx.api.policy import ResourceQuota
 from kschedx.api.published import published
 from kschedx.api.record import Record
 from kschedx.api.release import Release
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.accounting import Accounting
@@ -67,7 +67,7 @@ class WorkloadState(Record):
             return ""
         causes = [cause for cause in self.not_created if cause.code != _RECORDED]
         verb = "is" if self.missing == 1 else "are"
-        pods = f"{self.missing} of {counted(self.wanted, 'pod')} {verb} not created"
+        pods = f"{self.missing} of {format_count(self.wanted, 'pod')} {verb} not created"
         return f"{pods}: {(causes or self.not_created)[0].message}"
 
 
@@ -81,7 +81,7 @@ def _state(
 ) -> WorkloadState:
     pods = [pod for pod in all_pods if not pod.terminal]
     living = [pod for pod in pods if not pod.terminating]
-    wanted = _wanted(snapshot, workload)
+    wanted = _desired_pods(snapshot, workload)
     not_created: tuple[NotCreated, ...] = ()
     if wanted > len(living):
         not_created = tuple(dict.fromkeys(_obstacles(snapshot, workload, living, server)))
@@ -100,7 +100,7 @@ def _state(
     )
 
 
-def lacking_pods(
+def workloads_lacking_pods(
     snapshot: Snapshot, namespace: str | None, server: Release
 ) -> Iterator[WorkloadState]:
     """Yield the workloads that lack pods for a reason that the snapshot shows.
@@ -110,26 +110,26 @@ def lacking_pods(
     if not snapshot.read(Pod):
         return
     pods = pods_by_owner(snapshot)
-    rolled = {owner_of(item.metadata) for item in snapshot.all(ReplicaSet).values()}
-    short: dict[Owner, Workload] = {}
+    with_replica_sets = {owner_of(item.metadata) for item in snapshot.all(ReplicaSet).values()}
+    lacking: dict[Owner, Workload] = {}
     for kind in WORKLOADS:
         for item in snapshot.all(kind).values():
             if namespace not in (None, item.namespace):
                 continue
-            own = Owner.of(item)
-            if item.uses_replica_sets and own in rolled:
+            item_owner = Owner.of(item)
+            if item.uses_replica_sets and item_owner in with_replica_sets:
                 continue  # its ReplicaSets say how many pods it lacks
-            living = [p for p in pods.get(own, ()) if not p.terminal and not p.terminating]
-            if _wanted(snapshot, item) > len(living):
+            living = [p for p in pods.get(item_owner, ()) if not p.terminal and not p.terminating]
+            if _desired_pods(snapshot, item) > len(living):
                 top = next(reversed((item, *controllers(item, snapshot))))
-                short.setdefault(Owner.of(top), top)
-    for owner, workload in sorted(short.items()):
+                lacking.setdefault(Owner.of(top), top)
+    for owner, workload in sorted(lacking.items()):
         state = _state(snapshot, workload, pods.get(owner, ()), server)
         if state.missing and any(cause.code not in _EXPECTED for cause in state.not_created):
             yield state
 
 
-def _wanted(snapshot: Snapshot, workload: Workload) -> int:
+def _desired_pods(snapshot: Snapshot, workload: Workload) -> int:
     sets = replica_sets_of(snapshot, workload)
     # In a rollout old and new pods exist side by side.
     return (

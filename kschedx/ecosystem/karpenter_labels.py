@@ -37,7 +37,9 @@ CORE: Final = frozenset(
     }
 )
 """Well-known labels that all Karpenter providers share."""
-OF_TYPES: Final = CORE.union(*(own.type_labels for own in PROVIDERS.values())) - {NODE_POOL}
+INSTANCE_TYPE_LABELS: Final = CORE.union(*(own.type_labels for own in PROVIDERS.values())) - {
+    NODE_POOL
+}
 """Labels that a node has only if its instance type has them."""
 
 

@@ -7,7 +7,7 @@ from typing import Final
 from kschedx.api.record import Record
 
 
-class Service(Record):
+class ManagedService(Record):
     """The default node upgrade settings of one managed Kubernetes service."""
 
     surge: int | str | None
@@ -22,8 +22,8 @@ class Service(Record):
 
 
 SERVICES: Final = {
-    "gke": Service(surge=1, max_unavailable=0, timeout_seconds=3600, by_force=True),
-    "eks": Service(surge=None, max_unavailable=1, timeout_seconds=900, cordon_first=True),
+    "gke": ManagedService(surge=1, max_unavailable=0, timeout_seconds=3600, by_force=True),
+    "eks": ManagedService(surge=None, max_unavailable=1, timeout_seconds=900, cordon_first=True),
     # One page of Microsoft's still says 1; new pools get 10%.
-    "aks": Service(surge="10%", max_unavailable=0, timeout_seconds=1800, keeps_names=True),
+    "aks": ManagedService(surge="10%", max_unavailable=0, timeout_seconds=1800, keeps_names=True),
 }

@@ -21,7 +21,7 @@ LEAVING: Final = {
     "cloud.google.com/impending-node-termination": "the cloud is about to stop the node",
 }
 """Taint keys of nodes that are about to be removed, each with an explanation."""
-PASSING: Final = (
+TEMPORARY: Final = (
     *UNHEALTHY,
     *LEAVING,
     "startup-taint.cluster-autoscaler.kubernetes.io/",

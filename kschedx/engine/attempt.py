@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from functools import cached_property
 
-from kschedx.api.label_syntax import joined
+from kschedx.api.label_syntax import join_errors
 from kschedx.api.published import published
 from kschedx.api.record import Record, field
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.views import PodView
 from kschedx.engine.batch import Batch
 from kschedx.engine.causes.cause import FITS, Cause, FilterFailed, Outcome
@@ -46,7 +46,7 @@ class Candidate(Record):
     """The candidate's value for each of the scheduler's ranking criteria; higher is better."""
     not_checked: tuple[str, ...] = ()
     """Rules that could not be checked: the node may reject the pod even after the evictions."""
-    equals: tuple[PodView, ...] = ()
+    equivalent_pods: tuple[PodView, ...] = ()
     """Spared pods that are as important as a victim, so the scheduler may evict them instead."""
 
 
@@ -56,7 +56,7 @@ class Preemption(Record):
     eligible: bool
     ineligible_reason: str = ""
     """The scheduler's message on why the pod may not preempt; empty if it may."""
-    potential: tuple[str, ...] = ()
+    tried_nodes: tuple[str, ...] = ()
     """Names of the nodes on which preemption was tried in a dry run."""
     candidates: Mapping[str, Candidate] = field(default_factory=dict)
     still_rejected: Mapping[str, NodeTrace] = field(default_factory=dict)
@@ -76,9 +76,9 @@ class Preemption(Record):
 
     If not, no pod is evicted, whatever the dry run finds.
     """
-    sample: int | None = None
+    max_candidates: int | None = None
     """The number of candidates after which the real scheduler stops; None if it ranks all."""
-    given_back: tuple[str, ...] = ()
+    claims_to_deallocate: tuple[str, ...] = ()
     """ResourceClaims ("namespace/name") whose allocation keeps the pod off some node.
 
     The scheduler deallocates one of them.
@@ -97,7 +97,7 @@ class Preemption(Record):
     @property
     def error(self) -> str:
         """The scheduler's error message if preemption fails; otherwise empty."""
-        return joined([each.error for each in self.failures]) if self.failures else ""
+        return join_errors([failure.error for failure in self.failures]) if self.failures else ""
 
     @property
     def nominated(self) -> tuple[str, ...]:
@@ -105,11 +105,13 @@ class Preemption(Record):
         return () if self.undecided_by else self.best
 
     @property
-    def doubt(self) -> str:
+    def unknown_reason(self) -> str:
         """The reason why it is unknown whether pods are evicted; empty if it is known."""
         if not (self.undecided_by and self.best and self.enabled):
             return ""
-        return f"whether pods are evicted depends on {listed(self.undecided_by)}, not checked here"
+        return (
+            f"whether pods are evicted depends on {join_names(self.undecided_by)}, not checked here"
+        )
 
 
 class Attempt(Record, dict=True):
@@ -136,9 +138,9 @@ class Attempt(Record, dict=True):
     """The name and weight of each score plugin, in the scheduler's order."""
     winners: tuple[str, ...] = ()
     """Sorted names of the highest-scoring nodes; the scheduler may choose any of them."""
-    sought: int | None = None
+    nodes_to_find: int | None = None
     """The number of feasible nodes after which the real scheduler stops; None if no limit."""
-    sought_by: str = ""
+    nodes_to_find_setting: str = ""
     """The scheduler setting that limits how many feasible nodes it searches for."""
     preemption: Preemption | None = None
     message: str = ""
@@ -147,16 +149,16 @@ class Attempt(Record, dict=True):
     """Plugins and features that affect the pod but that kschedx does not model."""
     unknown_fields: tuple[str, ...] = ()
     """Fields that the pod sets but the scheduler does not know, such as "spec.overhead"."""
-    writes: Callable[[str], bool] | None = None
+    can_write_reason: Callable[[str], bool] | None = None
     """A test of whether this scheduler can have written a given reason in a recorded message.
 
     None accepts every reason.
     """
     by_nomination: bool = False
     """Whether the pod fits its nominated node, which then wins regardless of scores."""
-    takes_turns: bool = False
+    round_robin: bool = False
     """Whether tied nodes are chosen round-robin, in reverse name order, instead of at random."""
-    may_refuse: tuple[str, ...] = ()
+    may_reject: tuple[str, ...] = ()
     """Unmodelled plugins that may still reject the pod although it has feasible nodes."""
     error: str = ""
     """The scheduler's error message if the cycle or its preemption fails; otherwise empty."""

@@ -48,7 +48,7 @@ class QueueState(Record):
     """The number of PodGroups in each phase (Pending, Inqueue, Running, ...) after the session."""
 
 
-class Member(Record):
+class GroupMember(Record):
     """The state of one pod of a PodGroup after the session."""
 
     pod: str
@@ -65,7 +65,7 @@ class Member(Record):
     """The verdicts that reject the pod, by node, if the scheduler found no node for it."""
 
     @property
-    def has_place(self) -> bool:
+    def has_node(self) -> bool:
         """Whether the pod runs, or fits a node now or after other pods have terminated."""
         return bool(self.node)
 
@@ -82,7 +82,7 @@ class Group(Record):
     min_resources: Amounts | None
     phase_before: str
     phase: str
-    members: tuple[Member, ...] = ()
+    members: tuple[GroupMember, ...] = ()
     """The group's pods, in the snapshot's order."""
     not_admitted: tuple[Cause, ...] = ()
     """Causes that kept the group from being admitted to its queue in this session."""
@@ -94,10 +94,10 @@ class Group(Record):
     @property
     def placed(self) -> int:
         """The number of the group's pods that run or were assigned a node."""
-        return sum(member.has_place for member in self.members)
+        return sum(member.has_node for member in self.members)
 
 
-class Eviction(Record):
+class BatchEviction(Record):
     """A pod that the batch scheduler evicts in this session."""
 
     pod: str
@@ -107,7 +107,7 @@ class Eviction(Record):
     """The pending pod for which this pod is evicted, if any."""
 
 
-class Victim(Record):
+class BatchVictim(Record):
     """A running pod that uses resources which a pending PodGroup could use."""
 
     pod: str
@@ -128,7 +128,7 @@ class Batch(Record):
     """The PodGroups, by "namespace/name"."""
     binds: Mapping[str, str] = field(default_factory=dict)
     """The node to which each pod is bound in this session, by pod key."""
-    evictions: tuple[Eviction, ...] = ()
+    evictions: tuple[BatchEviction, ...] = ()
     by_chance: bool = False
     """Whether the real scheduler may decide differently, because some choices are random."""
     not_modelled: tuple[str, ...] = ()

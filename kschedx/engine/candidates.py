@@ -16,7 +16,7 @@ from kschedx.engine.attempt import Candidate
 from kschedx.engine.causes.cause import NotModelled
 from kschedx.engine.verdict import NodeTrace
 
-_RAISED: Final = 2**31
+_PRIORITY_OFFSET: Final = 2**31
 """An offset added to every priority, so that one more victim always raises the sum."""
 
 Criterion = tuple[str, Callable[[Candidate], float]]
@@ -30,36 +30,36 @@ COMMON_CRITERIA: Final[tuple[Criterion, ...]] = (
     ),
     (
         "smallest sum of its victims' priorities",
-        lambda c: -sum(victim.priority + _RAISED for victim in c.victims),
+        lambda c: -sum(victim.priority + _PRIORITY_OFFSET for victim in c.victims),
     ),
     ("fewest victims", lambda c: -len(c.victims)),
 )
 """The ranking criteria that every kube-scheduler release uses, in the order it applies them."""
 
 
-def ranked(candidate: Candidate, criteria: Sequence[Criterion]) -> Candidate:
+def with_rank(candidate: Candidate, criteria: Sequence[Criterion]) -> Candidate:
     """Return the candidate with `rank` set to its value for each criterion."""
     return replace(candidate, rank=tuple(figure(candidate) for _, figure in criteria))
 
 
-def best(
+def best_candidates(
     candidates: Mapping[str, Candidate], criteria: Sequence[Criterion]
 ) -> tuple[tuple[str, ...], str]:
     """Return the sorted node names of the best candidates, and the criterion that decided."""
-    left = list(candidates.values())
+    remaining = list(candidates.values())
     decided_by = ""
     for index, (name, _) in enumerate(criteria):
-        if len(left) <= 1:
+        if len(remaining) <= 1:
             break
-        highest = max(candidate.rank[index] for candidate in left)
-        kept = [candidate for candidate in left if candidate.rank[index] == highest]
-        if len(kept) < len(left):
+        highest = max(candidate.rank[index] for candidate in remaining)
+        kept = [candidate for candidate in remaining if candidate.rank[index] == highest]
+        if len(kept) < len(remaining):
             decided_by = name
-        left = kept
-    return tuple(sorted(candidate.node for candidate in left)), decided_by
+        remaining = kept
+    return tuple(sorted(candidate.node for candidate in remaining)), decided_by
 
 
-def unchecked(trace: NodeTrace) -> tuple[str, ...]:
+def unchecked_rules(trace: NodeTrace) -> tuple[str, ...]:
     """Return the rules that could not be checked on a node that no other rule rejects."""
     rules = {
         cause.what if isinstance(cause, NotModelled) else f"{verdict.plugin} ({cause.sentence()})"
@@ -69,7 +69,7 @@ def unchecked(trace: NodeTrace) -> tuple[str, ...]:
     return tuple(sorted(rules))
 
 
-def outranked(pod: PodView, node: str, cluster: ClusterView) -> tuple[PodView, ...]:
+def displaced_nominees(pod: PodView, node: str, cluster: ClusterView) -> tuple[PodView, ...]:
     """Return the lower-priority pods that lose their nomination to the node to this pod."""
     nominated = cluster.nominated.get(node, ())
     return tuple(other for other in nominated if other.priority < pod.priority)

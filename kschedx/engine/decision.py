@@ -21,7 +21,7 @@ class Decision(Record):
     """The number of nodes that each cause rules out, by the cause's text, largest first."""
     node_count: int = 0
     preemption: Preemption | None = None
-    doubt: str = ""
+    unknown_reason: str = ""
     """The reason why the scheduler's decision is unknown; empty if it is known."""
 
 
@@ -30,10 +30,10 @@ def decision_of(attempt: Attempt) -> Decision:
     return Decision(
         attempt.winners,
         rejecting_plugins(attempt),
-        texts_by_cause(attempt),
+        node_counts_by_cause(attempt),
         attempt.node_count,
         attempt.preemption,
-        _doubt(attempt),
+        _unknown_reason(attempt),
     )
 
 
@@ -43,29 +43,29 @@ def rejecting_plugins(attempt: Attempt) -> frozenset[str]:
     Upstream: Diagnosis.UnschedulablePlugins.
     """
     if attempt.prefilter is not None:
-        own = {attempt.prefilter.plugin} - {""}
-        return frozenset({*own, *attempt.narrowed_by})
+        prefilter_plugin = {attempt.prefilter.plugin} - {""}
+        return frozenset({*prefilter_plugin, *attempt.narrowed_by})
     first = (trace.first for trace in attempt.traces.values())
     return frozenset({*(v.plugin for v in first if v is not None), *attempt.narrowed_by})
 
 
-def texts_by_cause(attempt: Attempt) -> dict[str, int]:
+def node_counts_by_cause(attempt: Attempt) -> dict[str, int]:
     """Count the nodes that each cause rules out, keyed by the cause's text."""
     if attempt.prefilter is not None:
         sentences = (cause.sentence() for cause in attempt.prefilter.causes)
         return dict.fromkeys(sentences, attempt.node_count)
     rejections = filter(None, (trace.first for trace in attempt.traces.values()))
     subjects = ({cause.subject() for cause in first.causes} for first in rejections)
-    return most_first(Counter(chain.from_iterable(subjects)))
+    return sort_by_count(Counter(chain.from_iterable(subjects)))
 
 
-def most_first(counts: Mapping[str, int]) -> dict[str, int]:
+def sort_by_count(counts: Mapping[str, int]) -> dict[str, int]:
     """Return the counts above 0, sorted by descending count and then by name."""
     counted = [(subject, count) for subject, count in counts.items() if count > 0]
     return dict(sorted(counted, key=lambda item: (-item[1], item[0])))
 
 
-def _doubt(attempt: Attempt) -> str:
+def _unknown_reason(attempt: Attempt) -> str:
     """Return the reason why the attempt's result is unknown, or "" if it is known.
 
     If several rules could not be checked, the first is reported; ties are broken alphabetically.
@@ -73,14 +73,14 @@ def _doubt(attempt: Attempt) -> str:
     if attempt.error:
         return attempt.error
     if attempt.preemption is not None:
-        return attempt.preemption.doubt
+        return attempt.preemption.unknown_reason
     if attempt.winners or attempt.outcome is not Outcome.NOT_CHECKED:
         return ""
-    doubts = (
-        (place, cause.sentence())
+    unchecked = (
+        (position, cause.sentence())
         for trace in attempt.traces.values()
-        for place, verdict in enumerate(trace.verdicts)
+        for position, verdict in enumerate(trace.verdicts)
         for cause in verdict.causes
         if cause.outcome is Outcome.NOT_CHECKED
     )
-    return min(doubts, default=(0, "no rule could be decided"))[1]
+    return min(unchecked, default=(0, "no rule could be decided"))[1]

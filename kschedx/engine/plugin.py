@@ -91,7 +91,7 @@ class FilterPlugin(Plugin):
     needs_prefilter: ClassVar[bool] = False
     """Whether upstream's Filter fails with an error if its PreFilter has not run."""
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         """Return whether filtering a node also reads other nodes, their pods or claims.
 
         The answer may depend only on the pod, the snapshot and `required_anti_affinities`.
@@ -106,11 +106,11 @@ class FilterPlugin(Plugin):
         """Yield the causes that reject the node; none if the pod fits. Has no side effects."""
         raise NotImplementedError
 
-    def detailed(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
+    def add_details(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
         """Return the causes with added details that only an explanation needs."""
         return causes
 
-    def after(
+    def update_state(
         self, state: Any, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
     ) -> Any:
         """Return the plugin's state as if these pods were added to or removed from the node.
@@ -126,7 +126,7 @@ class NodeFilter(FilterPlugin):
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         return False
 
 
@@ -138,7 +138,7 @@ class ClaimFilter(FilterPlugin):
         ephemeral = any(volume.ephemeral is not None for volume in pod.pod.spec.volumes)
         return Reads.NAME if ephemeral else Reads.SPEC
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         return any(v.persistent_volume_claim or v.ephemeral for v in pod.pod.spec.volumes)
 
 
@@ -151,7 +151,7 @@ class ScorePlugin(Plugin):
     """Whether upstream's Score fails with an error if its PreScore has not run."""
     score_since: ClassVar[int] = 0
     """The first Kubernetes minor version in which the plugin scores nodes."""
-    scores_alone: ClassVar[bool] = False
+    score_is_cacheable: ClassVar[bool] = False
     """Whether scores can be cached, as they depend only on node `load` and a hashable state."""
 
     def prepare_score(
@@ -179,10 +179,10 @@ def default_normalize(
     scores: Mapping[str, int], *, reverse: bool, highest: int = MAX_NODE_SCORE
 ) -> dict[str, int]:
     """Scale scores proportionally to 0..`highest`. Upstream: helper.DefaultNormalizeScore."""
-    most = max(scores.values(), default=0)
-    if most == 0:
+    max_score = max(scores.values(), default=0)
+    if max_score == 0:
         return dict.fromkeys(scores, highest if reverse else 0)
-    normalized = {name: highest * score // most for name, score in scores.items()}
+    normalized = {name: highest * score // max_score for name, score in scores.items()}
     if reverse:
         return {name: highest - score for name, score in normalized.items()}
     return normalized

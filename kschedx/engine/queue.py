@@ -66,7 +66,7 @@ class QueuedPod(Record, gc=False):
         return self.pod.key
 
 
-class Queue:
+class SimulatedQueue:
     """The mutable scheduling queue of a simulated scheduler; each simulation run has its own."""
 
     def add(self, pod: PodView, now: Seconds, *, held: bool = False) -> None:
@@ -113,7 +113,7 @@ class Queue:
         """Requeue the pods that the event may make schedulable; return them in queue order."""
         raise NotImplementedError
 
-    def wake_one(self, key: str, now: Seconds) -> None:
+    def requeue(self, key: str, now: Seconds) -> None:
         """Requeue a pod that has lost its nominated node to another pod."""
         raise NotImplementedError
 
@@ -122,7 +122,7 @@ class Queue:
         """Whether any pod is due to be tried, now or after its back-off."""
         raise NotImplementedError
 
-    def age(self) -> None:
+    def expire_backoffs(self) -> None:
         """End the back-off of all pods, as if their failures had happened long ago."""
         raise NotImplementedError
 

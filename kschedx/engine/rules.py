@@ -26,7 +26,7 @@ class Rules:
     """Verdicts of the rules that could not be checked for any node."""
     configured: tuple[str, ...]
     """Names of all the scheduler's filter rules, in the order in which it runs them."""
-    asked: tuple[str, ...]
+    applicable: tuple[str, ...]
     """Names of the filter rules that apply to this pod."""
 
     def trace(
@@ -44,7 +44,7 @@ class Rules:
         """
         raise NotImplementedError
 
-    def again(self, pod: PodView, cluster: ClusterView) -> Rules:
+    def reuse_for(self, pod: PodView, cluster: ClusterView) -> Rules:
         """Reuse these rules for an equivalent pod, in a cluster where only nominations changed."""
         raise NotImplementedError
 
@@ -62,7 +62,7 @@ class Rules:
             nodes = [node for name, node in cluster.nodes.items() if name in names]
         return {node.name: self.trace(node, every=every) for node in nodes}
 
-    def looks_at(self, node: str) -> bool:
+    def evaluates(self, node: str) -> bool:
         """Return whether the scheduler evaluates this node, as PreFilter has not excluded it."""
         return self.narrowed_to is None or node in self.narrowed_to
 
@@ -74,7 +74,7 @@ class Rules:
         added: tuple[PodView, ...] = (),
     ) -> bool:
         """Return whether the pod is known to fit the node, with these pods removed and added."""
-        if self.rejection is not None or not self.looks_at(node.name):
+        if self.rejection is not None or not self.evaluates(node.name):
             return False
         try:
             trace = self.trace(node, removed=removed, added=added, every=False)
@@ -87,7 +87,7 @@ class Rules:
         if self.rejection is not None:
             return (self.rejection,)
         verdicts = self.trace(node).verdicts
-        return verdicts if verdicts or self.looks_at(node.name) else (self._left_out(),)
+        return verdicts if verdicts or self.evaluates(node.name) else (self._excluded_verdict(),)
 
     def drift_on(self, node: NodeView, *, removed: tuple[PodView, ...] = ()) -> tuple[Verdict, ...]:
         """Return the verdicts that would reject a running pod if it were rescheduled to its node.
@@ -99,13 +99,13 @@ class Rules:
             return (self.rejection,)
         trace = self.trace(node, removed=removed)
         verdicts = () if trace.fits_without_nominated else trace.verdicts
-        return verdicts if verdicts or self.looks_at(node.name) else (self._left_out(),)
+        return verdicts if verdicts or self.evaluates(node.name) else (self._excluded_verdict(),)
 
-    def _left_out(self) -> Verdict:
+    def _excluded_verdict(self) -> Verdict:
         return Verdict("", (NodesNotSatisfying(self.narrowed_by),))
 
 
-class Resolved(Record):
+class IgnoredRejection(Record):
     """A verdict that rejects the pod on all nodes, and what is ignored to assume it is fixed."""
 
     rejection: Verdict
@@ -115,10 +115,10 @@ class Resolved(Record):
     """Plugins that are ignored entirely; empty if ignoring the claims is enough."""
 
 
-class Supposition(Record):
+class HypotheticalRules(Record):
     """The pod's filter rules, assuming that every problem which rejects all nodes is fixed."""
 
-    resolved: tuple[Resolved, ...]
+    resolved: tuple[IgnoredRejection, ...]
     """The rejections assumed to be fixed, in the scheduler's order; the actual one is first."""
     rules: Rules | None
     """The remaining filter rules; None if the scheduler's cycle would then end in an error."""
@@ -140,11 +140,11 @@ def without_claims(
         v for v in spec.volumes if f"{pod.namespace}/{claim_name(pod.pod, v)}" not in claims
     )
     devices = tuple(
-        each
-        for each in spec.resource_claims
-        if f"{pod.namespace}/{device_claim_name(pod.pod, each)}" not in claims
+        entry
+        for entry in spec.resource_claims
+        if f"{pod.namespace}/{device_claim_name(pod.pod, entry)}" not in claims
     )
-    nothing = (len(volumes), len(devices)) == (len(spec.volumes), len(spec.resource_claims))
-    if not all(claims) or nothing:
+    unchanged = (len(volumes), len(devices)) == (len(spec.volumes), len(spec.resource_claims))
+    if not all(claims) or unchanged:
         return claims, None
     return claims, cluster.view(pod.pod.with_spec(volumes=volumes, resource_claims=devices))

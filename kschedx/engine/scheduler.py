@@ -12,24 +12,24 @@ from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.batch import Batch, Victim
+from kschedx.engine.batch import Batch, BatchVictim
 from kschedx.engine.decision import Decision, decision_of
 from kschedx.engine.plugin import CycleError
-from kschedx.engine.queue import Queue, Rank
-from kschedx.engine.rules import Rules, Supposition
+from kschedx.engine.queue import Rank, SimulatedQueue
+from kschedx.engine.rules import HypotheticalRules, Rules
 from kschedx.engine.verdict import Verdict
 
 
 class Ability(enum.Enum):
     """An optional ability of a scheduler engine. The value follows "cannot" in an error message."""
 
-    JUDGE_NODES = "check a pod against a single node"
-    """The engine can filter single nodes: it implements `rules` and `suppose_resolved`."""
+    FILTER_NODE = "check a pod against a single node"
+    """The engine can filter single nodes: it implements `rules` and `hypothetical_rules`."""
     PREEMPT = "evict pods"
     """The engine models preemption: it sets `Attempt.preemption` if no node fits."""
     SCORE = "rank nodes"
     """The engine scores nodes: it sets `Attempt.scores` if several nodes fit."""
-    PLAY = "play what happens over time"
+    SIMULATE = "play what happens over time"
     """The engine can be used in simulations: it implements `queue`."""
     BATCH = "decide about queues and groups of pods"
     """The engine schedules queues and PodGroups: it implements `batch` and `victims`."""
@@ -80,7 +80,7 @@ class Scheduler:
         """Try to schedule one pod, as a `session` that contains only this pod."""
         return self.session((pod,), cluster, every_rule=every_rule, dry_runs=dry_runs)[pod.key]
 
-    def held(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
+    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
         """Return the verdict that keeps the pod out of the scheduling queue, if any."""
         return None
 
@@ -96,7 +96,7 @@ class Scheduler:
         """Return the fields that the pod sets but this scheduler does not know and ignores."""
         return ()
 
-    def shape(self, pod: PodView) -> str:
+    def equivalence_key(self, pod: PodView) -> str:
         """Return a key that is equal for pending pods that always get the same result."""
         return pod.key
 
@@ -116,7 +116,7 @@ class Scheduler:
                 hint=hint,
             )
 
-    # JUDGE_NODES
+    # FILTER_NODE
 
     def rules(self, pod: PodView, cluster: ClusterView) -> Rules:
         """Prepare the pod's filter rules for this cluster.
@@ -136,15 +136,15 @@ class Scheduler:
             return None
         return rules if rules.rejection is None else None
 
-    def suppose_resolved(self, pod: PodView, cluster: ClusterView) -> Supposition:
+    def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
         """Prepare the pod's rules, assuming that all problems which reject all nodes are fixed."""
         raise NotImplementedError
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         """Return whether a change on one node can affect the pod's filter result on another."""
         return True
 
-    def bound(self, pod: PodView, cluster: ClusterView, node: str) -> ClusterView:
+    def bind(self, pod: PodView, cluster: ClusterView, node: str) -> ClusterView:
         """Return the cluster with the pod bound to a feasible node and its devices allocated."""
         claims = tuple(self.device_claims(pod, cluster, node))
         if claims:
@@ -163,7 +163,7 @@ class Scheduler:
         """Run one scheduling session over all queues and PodGroups."""
         raise NotImplementedError
 
-    def victims(self, group: str, cluster: ClusterView) -> tuple[Victim, ...]:
+    def victims(self, group: str, cluster: ClusterView) -> tuple[BatchVictim, ...]:
         """Return the pods whose eviction could help a pending PodGroup, and what protects each.
 
         `group` is the PodGroup's "namespace/name".
@@ -172,7 +172,7 @@ class Scheduler:
 
     # PLAY
 
-    def queue(self, rank: Rank) -> Queue:
+    def queue(self, rank: Rank) -> SimulatedQueue:
         """Return an empty scheduling queue for one simulation run."""
         raise NotImplementedError
 
@@ -185,16 +185,16 @@ class Decisions:
 
     def __init__(self, scheduler: Scheduler) -> None:
         self.scheduler = scheduler
-        self.looked_at = 0
+        self.node_evaluations = 0
         """The number of node evaluations so far, which measures work without using a clock."""
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         """Try to schedule these pending pods together; return the decisions by pod key."""
-        self.looked_at += len(pods) * len(cluster.nodes)
+        self.node_evaluations += len(pods) * len(cluster.nodes)
         attempts = self.scheduler.session(pods, cluster, every_rule=False)
         return {key: decision_of(attempt) for key, attempt in attempts.items()}
 
-    def about(self, pod: PodView, cluster: ClusterView) -> Decision:
+    def decide(self, pod: PodView, cluster: ClusterView) -> Decision:
         """Return the scheduler's decision for one pending pod."""
         return self.session((pod,), cluster)[pod.key]
 

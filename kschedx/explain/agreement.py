@@ -12,7 +12,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod, PodCondition
 from kschedx.api.record import Record
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.never_tried import SchedulerNotServed
@@ -53,24 +53,24 @@ class Replayed(Record):
     """Whether this scheduler handles the pod's schedulerName."""
     undecided: bool = False
     """True if it is unknown whether the pod gets a node."""
-    writes: Callable[[str], bool] | None = None
+    can_write_reason: Callable[[str], bool] | None = None
     """A test of whether this scheduler can have written a given reason; None accepts all."""
-    supposed: bool = False
+    has_what_if_changes: bool = False
     """Whether the snapshot has what-if changes, which the recorded message does not reflect."""
 
     @classmethod
-    def of(cls, attempt: Attempt, *, supposed: bool = False) -> Replayed:
+    def of(cls, attempt: Attempt, *, has_what_if_changes: bool = False) -> Replayed:
         return cls(
             attempt.message,
             attempt.winners,
             held=attempt.held is not None,
             served=attempt.held is None
             or not any(isinstance(r, SchedulerNotServed) for r in attempt.held.causes),
-            undecided=bool(attempt.may_refuse)
+            undecided=bool(attempt.may_reject)
             if attempt.winners
             else attempt.outcome is Outcome.NOT_CHECKED,
-            writes=attempt.writes,
-            supposed=supposed,
+            can_write_reason=attempt.can_write_reason,
+            has_what_if_changes=has_what_if_changes,
         )
 
 
@@ -144,8 +144,8 @@ def compare(pod: Pod, replayed: Replayed) -> Agreement:
     condition = pod.condition("PodScheduled")
     if condition is None or condition.status != "False":
         return Agreement(AgreementStatus.NONE_RECORDED)
-    status, difference = _judge(condition, replayed)
-    if replayed.supposed and status is AgreementStatus.DIFFERS:
+    status, difference = _compare_condition(condition, replayed)
+    if replayed.has_what_if_changes and status is AgreementStatus.DIFFERS:
         status = AgreementStatus.NOT_COMPARABLE
         difference = "recorded without the changes of --with and --without"
     return Agreement(status, condition.message, condition.last_transition_time or "", difference)
@@ -160,11 +160,13 @@ def _reasons(condition: PodCondition) -> Iterator[str]:
         yield condition.message
 
 
-def _judge(condition: PodCondition, replayed: Replayed) -> tuple[AgreementStatus, str]:
+def _compare_condition(condition: PodCondition, replayed: Replayed) -> tuple[AgreementStatus, str]:
     if not replayed.served:
         return AgreementStatus.NOT_COMPARABLE, "the message is from another scheduler"
     gated = condition.reason == "SchedulingGated"
-    if replayed.writes is not None and not all(map(replayed.writes, _reasons(condition))):
+    if replayed.can_write_reason is not None and not all(
+        map(replayed.can_write_reason, _reasons(condition))
+    ):
         return AgreementStatus.NOT_COMPARABLE, "the message is from another version"
     if gated and replayed.held:
         # The API server writes this condition, with a message of its own.
@@ -178,7 +180,7 @@ def _judge(condition: PodCondition, replayed: Replayed) -> tuple[AgreementStatus
     if not condition.message:
         return AgreementStatus.NOT_COMPARABLE, "the recorded condition has no message"
     if replayed.winners:
-        nodes = listed(replayed.winners, "or")
+        nodes = join_names(replayed.winners, "or")
         return AgreementStatus.DIFFERS, f"recorded as fitting no node, replayed as fitting {nodes}"
     if condition.message == replayed.message:
         return AgreementStatus.AGREES, ""

@@ -11,7 +11,7 @@ from typing import Final
 
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.causes.claims import (
@@ -31,7 +31,7 @@ from kschedx.engine.causes.devices import (
     RequestNotSupported,
 )
 from kschedx.engine.plugin import CycleError
-from kschedx.engine.rules import Resolved, Supposition
+from kschedx.engine.rules import HypotheticalRules, IgnoredRejection
 from kschedx.explain.blockers import (
     Blocker,
     Combination,
@@ -44,7 +44,7 @@ from kschedx.explain.blockers import (
 )
 from kschedx.explain.topic import Topic, TopicParagraph
 
-_RESOLVED: Final[dict[type[Cause], str]] = {
+_STATE_ONCE_FIXED: Final[dict[type[Cause], str]] = {
     ClaimNotFound: "exists and is bound",
     EphemeralClaimPending: "exists and is bound",
     ClaimOfAnotherPod: "belongs to the pod",
@@ -57,7 +57,7 @@ _RESOLVED: Final[dict[type[Cause], str]] = {
     DeviceClassNotFound: "names a DeviceClass that exists",
     RequestNotSupported: "asks for nothing that the scheduler does not support",
 }
-_MOST_CAUSES: Final = 3
+_MAX_CAUSES: Final = 3
 """The maximum number of causes to name in the message; the rest are only counted."""
 
 
@@ -102,7 +102,7 @@ class AlsoBlocked(Record):
         if self.device_claims:
             yield (
                 Topic.NOT_KNOWN,
-                f"which nodes have devices for claim {listed(self.device_claims)}",
+                f"which nodes have devices for claim {join_names(self.device_claims)}",
             )
 
     def _outcome(self) -> Iterator[str]:
@@ -112,7 +112,7 @@ class AlsoBlocked(Record):
         if self.feasible:
             have = "it has" if len(self.feasible) == 1 else "they have"
             devices = f" if {have} the devices" if self.device_claims else ""
-            yield f"{listed(self.feasible)} would fit{devices}"
+            yield f"{join_names(self.feasible)} would fit{devices}"
         if self.refusing_count:
             nodes = self._how_many(self.refusing_count)
             yield f"{nodes} would still reject the pod: {self._causes()}"
@@ -122,36 +122,40 @@ class AlsoBlocked(Record):
 
     def _how_many(self, count: int) -> str:
         if count < self.node_count:
-            return f"{count} of {counted(self.node_count, 'node')}"
+            return f"{count} of {format_count(self.node_count, 'node')}"
         return {1: "the only node", 2: "both nodes"}.get(count, f"all {count} nodes")
 
     def _causes(self) -> str:
         checked = [blocker for blocker in self.blockers if blocker.checked]
         causes = [
             f"{blocker.subject} on {len(blocker.nodes)}" if len(checked) > 1 else blocker.subject
-            for blocker in checked[:_MOST_CAUSES]
+            for blocker in checked[:_MAX_CAUSES]
         ]
-        more = len(checked) - _MOST_CAUSES
-        return ", ".join([*causes, f"and {counted(more, 'more cause')}"] if more > 0 else causes)
+        more = len(checked) - _MAX_CAUSES
+        return ", ".join(
+            [*causes, f"and {format_count(more, 'more cause')}"] if more > 0 else causes
+        )
 
 
 def also_blocked(
-    supposition: Supposition, pod: PodView, cluster: ClusterView, *, with_nodes: bool = False
+    supposition: HypotheticalRules, pod: PodView, cluster: ClusterView, *, with_nodes: bool = False
 ) -> AlsoBlocked:
     """Run the remaining filter rules on every node to find what else would block the pod."""
     rules, resolved = supposition.rules, supposition.resolved
-    assumed = dict(state for each in resolved for state in _states(each))
-    claims = {claim: _is_of_devices(each) for each in resolved for claim in each.claims}
+    assumed = dict(state for ignored in resolved for state in _assumed_states(ignored))
+    claims = {
+        claim: _is_about_device_claim(ignored) for ignored in resolved for claim in ignored.claims
+    }
     supposes = tuple(f"{name} {state}" for name, state in assumed.items())
     only_claim = len(supposes) == len(claims) == 1
     next_up = AlsoBlocked(
         condition=f"once the claim {next(iter(assumed.values()))}"
         if only_claim
-        else f"once {listed(supposes)}",
+        else f"once {join_names(supposes)}",
         supposes=supposes,
         unknown_claims=tuple(claim for claim, devices in claims.items() if not devices),
         device_claims=tuple(claim for claim, devices in claims.items() if devices),
-        rejection=causes_of(each.rejection for each in resolved[1:]),
+        rejection=causes_of(ignored.rejection for ignored in resolved[1:]),
         node_count=len(cluster.nodes),
         error=supposition.error,
     )
@@ -173,20 +177,20 @@ def also_blocked(
     )
 
 
-def supposed(resolved: Resolved) -> Iterator[str]:
+def assumptions(resolved: IgnoredRejection) -> Iterator[str]:
     """Yield the assumptions made for a rejection, such as "claim default/data is bound"."""
-    for name, state in _states(resolved):
+    for name, state in _assumed_states(resolved):
         yield f"{name} {state}"
 
 
-def _is_of_devices(resolved: Resolved) -> bool:
+def _is_about_device_claim(resolved: IgnoredRejection) -> bool:
     return any(isinstance(cause, DeviceClaimCause) for cause in resolved.rejection.causes)
 
 
-def _states(resolved: Resolved) -> Iterator[tuple[str, str]]:
+def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
     """Yield the name and the assumed state of each ignored claim and each ignored rule."""
     by_claim = {
-        str(cause.facts().get("claim")): _RESOLVED.get(type(cause), "is bound")
+        str(cause.facts().get("claim")): _STATE_ONCE_FIXED.get(type(cause), "is bound")
         for cause in resolved.rejection.causes
     }
     for claim in resolved.claims:

@@ -12,14 +12,14 @@ from typing import Final
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.published import Facts, Hidden, NodeNames
 from kschedx.api.record import Record, field, replace
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt, NodeScore
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, Outcome
 from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.engine.causes.placement import NodeCordoned, NodesNotSatisfying, UntoleratedTaint
 from kschedx.engine.verdict import NodeTrace, Verdict
-from kschedx.explain.room import NodeRoom, room
+from kschedx.explain.room import NodeRoom, node_usage
 
 
 class ReportedCause(Record):
@@ -86,17 +86,19 @@ class Blocker(Record):
     merged_values: Hidden[int] = 0
     """Number of values, if the blocker merges causes that differ only in a value; else 0."""
 
-    def lines(self, most: int = 3) -> list[str]:
+    def lines(self, max_lines: int = 3) -> list[str]:
         """Return the detail lines: the nearest node's shortage, or the details by node group."""
         if not self.details:
             closest = "closest " if len(self.nodes) > 1 else ""
             return [f"{closest}{self.nearest}: {self.cause.message}"]
         lines = [
-            f"{listed(detail.nodes)}: {detail.text}" if detail.text else listed(detail.nodes)
-            for detail in self.details[:most]
+            f"{join_names(detail.nodes)}: {detail.text}"
+            if detail.text
+            else join_names(detail.nodes)
+            for detail in self.details[:max_lines]
         ]
-        rest = sum(len(detail.nodes) for detail in self.details[most:])
-        return [*lines, f"and {counted(rest, 'more node')}"] if rest else lines
+        rest = sum(len(detail.nodes) for detail in self.details[max_lines:])
+        return [*lines, f"and {format_count(rest, 'more node')}"] if rest else lines
 
 
 class Combination(Record):
@@ -133,7 +135,7 @@ def traces_of_all(
         yield NodeTrace(name, excluded) if trace is None else trace
 
 
-_MOST_VALUES: Final = 3
+_MAX_VALUES: Final = 3
 """The maximum number of table rows for causes that differ in only one value."""
 _Key = tuple[str, str]
 """The key by which causes are grouped: their code and subject."""
@@ -161,9 +163,9 @@ def blockers(traces: Iterable[NodeTrace]) -> tuple[tuple[Blocker, ...], tuple[Co
     combined: dict[tuple[_Key, ...], list[str]] = {}
     traces = list(traces)
     by_node = [list(_causes(trace)) for trace in traces]
-    folded = _folded(by_node)
-    for trace, own in zip(traces, by_node, strict=True):
-        causes = [(_key(cause, folded), plugin, cause) for plugin, cause in own]
+    merged = _merged_subjects(by_node)
+    for trace, node_causes in zip(traces, by_node, strict=True):
+        causes = [(_key(cause, merged), plugin, cause) for plugin, cause in node_causes]
         # A rule that could not be checked does not make a certain cause less important.
         certain = [item for item in causes if item[2].outcome is not NOT_CHECKED]
         keys = tuple(dict.fromkeys(key for key, _, _ in certain or causes))
@@ -199,25 +201,25 @@ def blockers_of_all(
     return grouped, combinations
 
 
-def _folded(by_node: Iterable[Iterable[tuple[str, Cause]]]) -> Mapping[_Key, str]:
+def _merged_subjects(by_node: Iterable[Iterable[tuple[str, Cause]]]) -> Mapping[_Key, str]:
     """Map many causes that differ in only one value to a shared subject, so they share a row."""
     subjects: dict[_Key, set[str]] = {}
     for causes in by_node:
         for _, cause in causes:
-            if type(cause).alike is Cause.alike:
+            if type(cause).generic_subject is Cause.generic_subject:
                 continue  # it has no such value
-            subjects.setdefault((cause.code, cause.alike()), set()).add(cause.subject())
+            subjects.setdefault((cause.code, cause.generic_subject()), set()).add(cause.subject())
     return {
         (code, subject): f"{alike} ({len(values)} values)"
         for (code, alike), values in subjects.items()
-        if len(values) > _MOST_VALUES
+        if len(values) > _MAX_VALUES
         for subject in values
     }
 
 
-def _key(cause: Cause, folded: Mapping[_Key, str]) -> _Key:
+def _key(cause: Cause, merged: Mapping[_Key, str]) -> _Key:
     key = cause.code, cause.subject()
-    return (cause.code, folded[key]) if key in folded else key
+    return (cause.code, merged[key]) if key in merged else key
 
 
 def _causes(trace: NodeTrace) -> Iterator[tuple[str, Cause]]:
@@ -284,7 +286,7 @@ def node_results(
     for trace in traces:
         causes, score = causes_of(trace.verdicts), scores.get(trace.node)
         total = score.total if score else None
-        there = room(pod, cluster.nodes[trace.node], cluster)
+        there = node_usage(pod, cluster.nodes[trace.node], cluster)
         rows.append(NodeResult(trace.node, not causes, causes, total, there))
     rows.sort(key=lambda row: (len(row.causes), -(row.score or 0)))
     return tuple(rows)

@@ -9,7 +9,7 @@ from typing import Final
 
 from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplate
 from kschedx.api.quantity import amount
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.daemon_pods import DaemonNodes
@@ -22,9 +22,9 @@ from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.remark import Causes, Remark, remark
 
 _DRIVER: Final = re.compile(r"""device\.driver\s*==\s*['"]([^'"]+)['"]""")
-_FOR_CLAIMS: Final = "dra"
+_DRA_WORD: Final = "dra"
 """The word that marks a DaemonSet's name as that of a Dynamic Resource Allocation driver."""
-_MOST_PODS: Final = 256
+_MAX_PODS_PER_CLAIM: Final = 256
 """The maximum number of pods that can use one claim. Upstream: ResourceClaimReservedForMaxSize."""
 
 
@@ -37,11 +37,13 @@ def device_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> It
     for name, short in causes.on_nodes(InsufficientResource):
         if is_extended(short.resource):
             yield from _unhealthy(cluster.nodes[name], short.resource)
-    for (name, for_claims), nodes in _silent(cluster, causes).items():
-        yield from _agent(name, nodes, cluster, for_claims=for_claims)
+    for (name, for_claims), nodes in _nodes_not_reporting(cluster, causes).items():
+        yield from _daemon_set_remarks(name, nodes, cluster, for_claims=for_claims)
 
 
-def _silent(cluster: ClusterView, causes: Causes) -> dict[tuple[str, bool], list[NodeView]]:
+def _nodes_not_reporting(
+    cluster: ClusterView, causes: Causes
+) -> dict[tuple[str, bool], list[NodeView]]:
     """Return the nodes that do not report a needed extended resource or a driver's devices.
 
     The key is (resource, False) or (driver, True).
@@ -52,8 +54,8 @@ def _silent(cluster: ClusterView, causes: Causes) -> dict[tuple[str, bool], list
         if is_extended(short.resource) and short.resource not in node.node.status.capacity:
             silent.setdefault((short.resource, False), []).append(node)
     for name, cause in causes.on_nodes(TooFewDevices):
-        for each in cause.lacking:
-            for driver in () if each.groups else _drivers(each.device_class, cluster):
+        for request in cause.lacking:
+            for driver in () if request.groups else _drivers(request.device_class, cluster):
                 silent.setdefault((driver, True), []).append(cluster.nodes[name])
     return silent
 
@@ -69,8 +71,8 @@ def _template(cause: DeviceClaimPending, cluster: ClusterView) -> Iterator[Remar
             "the claim within seconds"
         )
     else:
-        own = [item.name for item in templates.values() if item.namespace == namespace]
-        similar = get_close_matches(cause.template, sorted(own), n=1)
+        names = [item.name for item in templates.values() if item.namespace == namespace]
+        similar = get_close_matches(cause.template, sorted(names), n=1)
         hint = f"; did you mean {similar[0]}?" if similar else ""
         message = (
             f"ResourceClaimTemplate {cause.template} does not exist in namespace {namespace}{hint}"
@@ -88,7 +90,9 @@ def _full_claims(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
         key = f"{pod.namespace}/{device_claim_name(pod, entry)}"
         claim = cluster.snapshot.get(ResourceClaim, key)
         users = claim.status.reserved_for if claim is not None else ()
-        if len(users) >= _MOST_PODS and pod.metadata.uid not in {user.uid for user in users}:
+        if len(users) >= _MAX_PODS_PER_CLAIM and pod.metadata.uid not in {
+            user.uid for user in users
+        }:
             yield remark(
                 "device-claim-full",
                 f"claim {key} is used by {len(users)} pods, the maximum: binding will fail",
@@ -100,16 +104,16 @@ def _full_claims(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
 
 def _unhealthy(node: NodeView, resource: str) -> Iterator[Remark]:
     """Yield a remark if the kubelet reports only some of the node's devices as healthy."""
-    there = amount(resource, node.node.status.capacity.get(resource, 0))
+    total = amount(resource, node.node.status.capacity.get(resource, 0))
     healthy = node.allocatable.get(resource, 0)
-    if 0 < healthy < there:
+    if 0 < healthy < total:
         yield remark(
             "unhealthy-devices",
-            f"{node.name} has {there} {resource}, but its kubelet reports only {healthy} as healthy",
+            f"{node.name} has {total} {resource}, but its kubelet reports only {healthy} as healthy",
             node.node,
             node=node.name,
             resource=resource,
-            capacity=there,
+            capacity=total,
             allocatable=healthy,
         )
 
@@ -118,11 +122,11 @@ def _drivers(device_class: str, cluster: ClusterView) -> Iterable[str]:
     """Return the driver names that appear in the selectors of a DeviceClass."""
     item = cluster.snapshot.get(DeviceClass, device_class)
     selectors = item.spec.selectors if item is not None else ()
-    texts = [each.cel.expression for each in selectors if each.cel is not None]
+    texts = [selector.cel.expression for selector in selectors if selector.cel is not None]
     return dict.fromkeys(name for text in texts for name in _DRIVER.findall(text))
 
 
-def _agent(
+def _daemon_set_remarks(
     name: str, nodes: list[NodeView], cluster: ClusterView, *, for_claims: bool
 ) -> Iterator[Remark]:
     """Yield remarks if the DaemonSet that should report the devices is not running on nodes.
@@ -134,14 +138,16 @@ def _agent(
     vendor = domain.split(".")[-2] if "." in domain else domain
     for item in cluster.snapshot.all(DaemonSet).values():
         words = re.split(r"[-.]", item.name)
-        plugin = _FOR_CLAIMS in words if for_claims else "plugin" in words
+        plugin = _DRA_WORD in words if for_claims else "plugin" in words
         if not plugin or not any(word.startswith(vendor) for word in words):
             continue
-        if not for_claims and _FOR_CLAIMS in words:
+        if not for_claims and _DRA_WORD in words:
             continue
         excluded = [node.name for node in nodes if not DaemonNodes(item).include(node)]
         missing = [
-            node.name for node in nodes if node.name not in excluded and not _runs(item, node)
+            node.name
+            for node in nodes
+            if node.name not in excluded and not _has_ready_pod(item, node)
         ]
         # Usually it is meant for some nodes only.
         everywhere = len(nodes) == len(cluster.nodes)
@@ -153,7 +159,7 @@ def _agent(
                 yield remark(
                     "device-plugin-missing",
                     f"DaemonSet {item.namespace}/{item.name} probably reports {name}, but {why} "
-                    f"{listed(where)}",
+                    f"{join_names(where)}",
                     item,
                     daemon_set=f"{item.namespace}/{item.name}",
                     reports=name,
@@ -161,7 +167,7 @@ def _agent(
                 )
 
 
-def _runs(item: DaemonSet, node: NodeView) -> bool:
+def _has_ready_pod(item: DaemonSet, node: NodeView) -> bool:
     """Return whether the DaemonSet has a pod on the node that is Ready or has no such condition."""
     owner = Owner.of(item)
     pods = (view.pod for view in node.pods if owner_of(view.pod.metadata) == owner)

@@ -8,7 +8,7 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record, field, replace
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.references import PodReference
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import STARTING, UNHEALTHY
@@ -158,40 +158,44 @@ class Explanation(Record):
         """Advice on whether waiting helps, ignoring any autoscaler."""
         terminating = self.what_if.after_terminating
         if self.situation is Situation.WAITING_FOR_TERMINATING and terminating is not None:
-            stuck = [p.pod.key for p in terminating.pods if (p.overdue_seconds or 0) > _PATIENCE]
+            stuck = [
+                p.pod.key
+                for p in terminating.pods
+                if (p.overdue_seconds or 0) > _STUCK_AFTER_SECONDS
+            ]
             if stuck:
                 return (
-                    f"Waiting may not help: {listed(stuck)} should have ended long ago; ask whoever "
+                    f"Waiting may not help: {join_names(stuck)} should have ended long ago; ask whoever "
                     f"runs the nodes why the kubelet cannot stop {'it' if len(stuck) == 1 else 'them'}"
                 )
         partners = self._named_in_remarks("partners")
         if partners:
             have = "has" if len(partners) == 1 else "have"
-            return f"Waiting helps once {listed(partners)} {have} a node"
+            return f"Waiting helps once {join_names(partners)} {have} a node"
         missing = self._named_in_remarks("missing_nodes")
         if missing:
-            return f"Waiting helps only if {listed(missing, 'or')} comes back"
-        recovering = sorted({n for b in self.blockers if _recovers(b) for n in b.alone})
+            return f"Waiting helps only if {join_names(missing, 'or')} comes back"
+        recovering = sorted({n for b in self.blockers if _may_recover(b) for n in b.alone})
         if recovering and self.situation is Situation.FULL_NOW:
-            nodes = listed(recovering, "or")
+            nodes = join_names(recovering, "or")
             return f"Waiting helps if {nodes} can be used again, or if other pods end"
         if self.blockers and all(_storage_is_full(blocker) for blocker in self.blockers):
             return "Waiting helps only if volumes are deleted, or storage is added"
         if self.situation in _WAITING:
-            return f"{_WAITING[self.situation]}{self._but_lost}"
+            return f"{_WAITING[self.situation]}{self._lost_pods_warning}"
         if self.situation not in FITS_NO_NODE:
             return ""
         if recovering:
-            return f"Waiting helps if {listed(recovering, 'or')} can be used again"
+            return f"Waiting helps if {join_names(recovering, 'or')} can be used again"
         return _waiting_for_devices(self.blockers) or "Waiting will not help"
 
     @property
-    def _but_lost(self) -> str:
+    def _lost_pods_warning(self) -> str:
         """A warning to append if preemption would evict pods that no controller recreates."""
         if self.situation is not Situation.PREEMPTION_WILL_HELP or self.preemption is None:
             return ""
         lost = [victim.pod.key for victim in self.preemption.victims if not victim.pod.owner]
-        return f", but nothing recreates {listed(lost)}" if lost else ""
+        return f", but nothing recreates {join_names(lost)}" if lost else ""
 
     @property
     def predicate_for_all(self) -> str:
@@ -248,7 +252,7 @@ class Explanation(Record):
             yield Topic.ROLLOUT, f"{stopped.command} simulates it step by step"
 
 
-_PATIENCE: Final = 300
+_STUCK_AFTER_SECONDS: Final = 300
 """Seconds past its grace period after which a terminating pod is considered stuck."""
 _WAITING: Final = {
     Situation.PREEMPTION_WILL_HELP: "Wait: the scheduler makes room by itself",
@@ -273,10 +277,10 @@ def _waiting_for_devices(blockers: Iterable[Blocker]) -> str:
     freed = sorted({cause.facts["claim"] for cause in causes if not cause.facts["pods"]})
     if not freed:
         return ""
-    return f"Waiting may help: the scheduler frees the devices of {listed(freed)} and retries"
+    return f"Waiting may help: the scheduler frees the devices of {join_names(freed)} and retries"
 
 
-def _recovers(blocker: Blocker) -> bool:
+def _may_recover(blocker: Blocker) -> bool:
     """Return whether the cause may be temporary: nodes are cordoned, unhealthy or starting."""
     key = blocker.cause.facts.get("key", "")
     return blocker.cause.code in (NodeCordoned.code, UntoleratedTaint.code) and (
@@ -348,13 +352,13 @@ def explain(
         further.also_blocked,
     )
     situation = situation_of(evidence)
-    supposed = cluster.snapshot.supposed
+    has_what_if_changes = cluster.snapshot.has_what_if_changes
     if situation in _IGNORED:
         volumes = placement.volumes if placement is not None else ()
         return Explanation(
             pods=(PodReference.of(pod),),
             situation=situation,
-            state=state(situation, pod, supposed=supposed),
+            state=state(situation, pod, supposed=has_what_if_changes),
             predicate=volumes[0].message
             if volumes
             else predicate(situation, attempt, (), (), None),
@@ -376,19 +380,21 @@ def explain(
     grouped, combinations = blockers_of_all(by_node, attempt.narrowed_by, names)
     evidence = replace(evidence, blockers=grouped)
     served = situation is not Situation.SCHEDULER_NOT_SERVED
-    waits_for_retry = situation is Situation.FITS_NOW and pod.metadata.uid and not supposed
+    waits_for_retry = (
+        situation is Situation.FITS_NOW and pod.metadata.uid and not has_what_if_changes
+    )
     return Explanation(
         pods=(PodReference.of(pod),),
         situation=situation,
-        state=state(situation, pod, supposed=supposed),
+        state=state(situation, pod, supposed=has_what_if_changes),
         predicate=predicate(situation, attempt, grouped, rejection, nomination),
         scheduler=attempt.scheduler,
         node_count=attempt.node_count,
         summary=summary(situation, evidence),
         feasible=attempt.feasible,
         winners=attempt.winners,
-        sought=attempt.sought,
-        sought_by=attempt.sought_by,
+        sought=attempt.nodes_to_find,
+        sought_by=attempt.nodes_to_find_setting,
         retry=attempt.retry if waits_for_retry else "",
         rejection=rejection,
         blockers=grouped,
@@ -396,7 +402,7 @@ def explain(
         fragmentation=fragmentations(attempt, cluster) if situation in FITS_NO_NODE else (),
         preemption=preemption,
         scheduler_message=attempt.message if served else "",
-        agreement=compare(pod, Replayed.of(attempt, supposed=supposed)),
+        agreement=compare(pod, Replayed.of(attempt, has_what_if_changes=has_what_if_changes)),
         nomination=nomination,
         not_modelled=attempt.not_modelled,
         otherwise=further.otherwise,

@@ -8,17 +8,17 @@ from typing import Final
 
 from kschedx.api.published import published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Preemption
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.plugin import CycleError
-from kschedx.engine.rules import Supposition
+from kschedx.engine.rules import HypotheticalRules
 from kschedx.engine.verdict import Verdict
-from kschedx.explain.also_blocked import supposed
+from kschedx.explain.also_blocked import assumptions
 from kschedx.explain.blockers import ReportedCause, causes_of
 from kschedx.explain.preemption_summary import Victim, victims_of
-from kschedx.explain.room import NodeRoom, room
+from kschedx.explain.room import NodeRoom, node_usage
 from kschedx.explain.topic import Topic, TopicParagraph
 
 
@@ -74,7 +74,7 @@ class PodOnNode(Record):
         if self.error:
             yield Topic.ERROR, self.error
         if self.supposes:
-            yield Topic.ASSUMED, listed(self.supposes)
+            yield Topic.ASSUMED, join_names(self.supposes)
         if self.left_out:
             yield Topic.SKIPPED, "the scheduler does not check this node: the pod is tied to others"
         if self.fits_without_nominated:
@@ -86,16 +86,16 @@ class PodOnNode(Record):
 
 
 def node_report(
-    pod: PodView, node: NodeView, cluster: ClusterView, supposition: Supposition
+    pod: PodView, node: NodeView, cluster: ClusterView, supposition: HypotheticalRules
 ) -> PodOnNode:
     """Check every rule on the node, assuming that causes which reject all nodes are fixed."""
     rejections = tuple(each.rejection for each in supposition.resolved)
     report = PodOnNode(
         node=node.name,
         fits=False,
-        room=room(pod, node, cluster),
+        room=node_usage(pod, node, cluster),
         rules=(),
-        supposes=tuple(text for each in supposition.resolved for text in supposed(each)),
+        supposes=tuple(text for each in supposition.resolved for text in assumptions(each)),
         error=supposition.error,
     )
     rules = supposition.rules
@@ -108,8 +108,8 @@ def node_report(
     return replace(
         report,
         fits=not rejections and not trace.verdicts,
-        rules=_rules([*rejections, *trace.verdicts], rules.configured, rules.asked),
-        left_out=not rules.looks_at(node.name),
+        rules=_rules([*rejections, *trace.verdicts], rules.configured, rules.applicable),
+        left_out=not rules.evaluates(node.name),
         fits_without_nominated=trace.fits_without_nominated,
     )
 
@@ -147,7 +147,7 @@ def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[V
         if node not in preemption.best:
             helps += f"the scheduler would choose {preemption.best[0]} instead"
         else:
-            helps += preemption.doubt or "the scheduler would choose this node"
+            helps += preemption.unknown_reason or "the scheduler would choose this node"
         return helps, victims_of(candidate)
     if node in preemption.no_victims:
         return "no pods of lower priority on this node", ()

@@ -12,7 +12,7 @@ from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, show_each
 from kschedx.api.selectors import parse
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.cluster.affinity import AffinityTerm
 from kschedx.cluster.ownership import is_one_per_node
@@ -23,7 +23,7 @@ from kschedx.engine.causes.neighbours import NoPodToBeNear, RepelledByPod, SkewT
 from kschedx.engine.causes.placement import NodeAffinityMismatch, NodeCordoned, UntoleratedTaint
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.explain.blockers import is_cordon_taint
-from kschedx.explain.remark import Causes, Remark, measured, remark
+from kschedx.explain.remark import Causes, Remark, amount_fact, remark
 
 _CONDITIONS: Final = {
     "node.kubernetes.io/not-ready": ("Ready", "not ready"),
@@ -39,7 +39,7 @@ _KUBELET_RESOURCES: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
 """Resources that every kubelet reports."""
 _SYSTEM_PRIORITY: Final = 2_000_000_000
 """The lowest priority that is reserved for system pods."""
-_MOST_DOMAINS: Final = 12
+_MAX_DOMAINS: Final = 12
 
 
 def placement_remarks(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
@@ -105,7 +105,7 @@ def _similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
         verb = "has" if len(nodes) == 1 else "have"
         yield remark(
             "label-key-unknown",
-            f"no node has label {key}, but {listed([node.name for node in nodes])} {verb} {similar}",
+            f"no node has label {key}, but {join_names([node.name for node in nodes])} {verb} {similar}",
             *(node.node for node in nodes),
             key=key,
             nearest_key=similar,
@@ -130,7 +130,7 @@ def _full_but_idle(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
                 node.node,
                 pods=full.pods,
                 allocatable_pods=full.allocatable,
-                **measured("free_cpu", CPU, free),
+                **amount_fact("free_cpu", CPU, free),
             )
             return
 
@@ -145,7 +145,7 @@ def _unreported_resources(cluster: ClusterView, causes: Causes) -> Iterator[Rema
         kubelets = "its kubelet does" if len(nodes) == 1 else "their kubelets do"
         yield remark(
             "resource-not-reported",
-            f"{listed([node.name for node in nodes])}: {resource} is missing in status.allocatable, "
+            f"{join_names([node.name for node in nodes])}: {resource} is missing in status.allocatable, "
             f"because {kubelets} not report it, not because it is used up",
             *(node.node for node in nodes),
             resource=resource,
@@ -162,7 +162,7 @@ def _taints(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Rema
         yield from _taint(pod, taint, nodes)
 
 
-def _agents(nodes: Sequence[NodeView]) -> str:
+def _unready_daemon_pods(nodes: Sequence[NodeView]) -> str:
     """Return a note that lists the nodes' unready DaemonSet pods; empty if there are none.
 
     One of them may be the agent that has to remove a startup taint.
@@ -176,7 +176,9 @@ def _agents(nodes: Sequence[NodeView]) -> str:
         and ready.status != "True"
     ]
     return (
-        f" ({listed(unready)} {'is' if len(unready) == 1 else 'are'} not Ready)" if unready else ""
+        f" ({join_names(unready)} {'is' if len(unready) == 1 else 'are'} not Ready)"
+        if unready
+        else ""
     )
 
 
@@ -192,7 +194,7 @@ def _taint(pod: PodView, taint: Taint, nodes: Sequence[NodeView]) -> Iterator[Re
     if effects:
         yield remark(
             "tolerated-with-other-effect",
-            f"the pod tolerates {taint.key} only with effect {listed(effects)}, not {taint.effect}",
+            f"the pod tolerates {taint.key} only with effect {join_names(effects)}, not {taint.effect}",
             *(node.node for node in nodes),
             key=taint.key,
             effect=taint.effect,
@@ -206,7 +208,7 @@ def _taint(pod: PodView, taint: Taint, nodes: Sequence[NodeView]) -> Iterator[Re
                 f"the cloud controller manager removes taint {taint} when it initializes the node"
             )
         elif taint.key not in _CONDITIONS:
-            removal = f"an agent removes taint {taint} once it works on the node{_agents(nodes)}"
+            removal = f"an agent removes taint {taint} once it works on the node{_unready_daemon_pods(nodes)}"
         yield remark(
             "taint-of-condition",
             f"{removal}; a toleration would put the pod on a node that does not work",
@@ -251,7 +253,7 @@ def _spreading(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[R
         if skew.domains < skew.min_domains:
             yield remark(
                 "too-few-domains",
-                f"the nodes have {counted(skew.domains, 'domain')} of {key}, but minDomains is "
+                f"the nodes have {format_count(skew.domains, 'domain')} of {key}, but minDomains is "
                 f"{skew.min_domains}, so the minimum counts as 0; a node in another domain would "
                 "change that",
                 topology_key=key,
@@ -294,8 +296,8 @@ def _emptiest_domain(
     tainted = all(any(isinstance(c, UntoleratedTaint) for c in on_node) for on_node in others)
     most = skew.minimum + skew.max_skew
     message = (
-        f"{listed([node.name for node in nodes])} cannot take the pod "
-        f"({listed([cause.subject() for cause in others[0] if not is_cordon_taint(cause)])}) but "
+        f"{join_names([node.name for node in nodes])} cannot take the pod "
+        f"({join_names([cause.subject() for cause in others[0] if not is_cordon_taint(cause)])}) but "
         f"{'counts' if len(nodes) == 1 else 'count'} as the domain with the fewest matching pods "
         f"({skew.minimum}), so no domain may have more than {most}"
     )
@@ -334,7 +336,7 @@ def _pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Re
         None,
     )
     values = {node.labels[key] for node in cluster.nodes.values() if key in node.labels}
-    if selector is None or not 0 < len(values) <= _MOST_DOMAINS:
+    if selector is None or not 0 < len(values) <= _MAX_DOMAINS:
         return
     domains = {value: Counter[str]() for value in sorted(values)}
     matching = parse(selector)
@@ -363,7 +365,7 @@ def _pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Re
 
 def _affinity(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     if causes.on_nodes(NoPodToBeNear):
-        yield from _not_the_first(pod, cluster)
+        yield from _self_affinity(pod, cluster)
     for _, cause in causes.on_nodes(RepelledByPod):
         yield from _other_namespace(pod, cause, cluster)
 
@@ -372,7 +374,7 @@ def _matches(term: AffinityTerm, pod: PodView, cluster: ClusterView) -> bool:
     return term.matches(pod.namespace, pod.labels, cluster.namespace_labels(pod.namespace))
 
 
-def _not_the_first(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
+def _self_affinity(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark if the pod matches its own affinity, but is not the first pod that does.
 
     Only the first such pod may run anywhere.
@@ -394,7 +396,7 @@ def _not_the_first(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
         ]
         yield remark(
             "not-the-first-of-its-kind",
-            f"the pod matches its own affinity rule, but must now run next to {listed(names)}",
+            f"the pod matches its own affinity rule, but must now run next to {join_names(names)}",
             *(other.pod for other in others),
             pod_count=len(others),
             terminating_count=sum(other.terminating for other in others),

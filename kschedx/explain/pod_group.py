@@ -9,8 +9,8 @@ from typing import Final
 from kschedx.api.published import Hidden, published
 from kschedx.api.quantity import show
 from kschedx.api.record import Record
-from kschedx.api.words import counted, listed
-from kschedx.engine.batch import Batch, Group, Member, Victim
+from kschedx.api.words import format_count, join_names
+from kschedx.engine.batch import Batch, BatchVictim, Group, GroupMember
 from kschedx.engine.causes.never_tried import SchedulingGated
 from kschedx.engine.causes.queues import (
     GroupIncomplete,
@@ -22,9 +22,9 @@ from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.blockers import Blocker, ReportedCause, blockers
 from kschedx.explain.topic import Topic, TopicParagraph
 
-_MOST_NAMED: Final = 8
+_MAX_GROUPS_LISTED: Final = 8
 """The maximum number of lines shown for pods that are protected from eviction."""
-_FOLLOWS: Final = (GroupIncomplete.code, GroupNotAdmitted.code, OtherMemberFailed.code)
+_CONSEQUENCE_CODES: Final = (GroupIncomplete.code, GroupNotAdmitted.code, OtherMemberFailed.code)
 """Codes of causes that are only a consequence of another cause that blocks the group."""
 _STARTED: Final = ("Running", "Bound", "Succeeded", "Failed", "Releasing")
 
@@ -80,15 +80,17 @@ class WaitingMember(Record):
     """The causes that block nodes for the pod; empty if the scheduler did not search for one."""
 
     @classmethod
-    def of(cls, member: Member) -> WaitingMember:
-        found = blockers(member.traces.values())[0] if member.traces else ()
+    def of(cls, member: GroupMember) -> WaitingMember:
+        node_blockers = blockers(member.traces.values())[0] if member.traces else ()
         causes = tuple(ReportedCause.of("", cause) for cause in member.causes)
-        return cls(member.pod, member.node, causes, found)
+        return cls(member.pod, member.node, causes, node_blockers)
 
     @property
-    def lack(self) -> str:
+    def shortage_text(self) -> str:
         """The pod's shortage on the closest node, such as "lacks 1 nvidia.com/gpu on n4"."""
-        nearest = max(self.blockers, key=lambda each: (each.short_by is not None, len(each.alone)))
+        nearest = max(
+            self.blockers, key=lambda blocker: (blocker.short_by is not None, len(blocker.alone))
+        )
         if nearest.cause.code == InsufficientResource.code and nearest.short_by is not None:
             resource = nearest.cause.facts["resource"]
             return f"lacks {show(resource, nearest.short_by)} {resource} on {nearest.nearest}"
@@ -106,7 +108,7 @@ class WaitingMember(Record):
 
 
 def _nodes(blocker: Blocker) -> str:
-    return blocker.nodes[0] if len(blocker.nodes) == 1 else counted(len(blocker.nodes), "node")
+    return blocker.nodes[0] if len(blocker.nodes) == 1 else format_count(len(blocker.nodes), "node")
 
 
 class ProtectedPods(Record):
@@ -157,24 +159,24 @@ class GroupExplanation(Record):
         """A short clause that says why the group is pending, or what happens to it now."""
         if self.state is GroupState.STARTS:
             count = len(self.starts)
-            but = f", but {listed(self.may_refuse)} may refuse" if self.may_refuse else ""
-            return f"{counted(count, 'pod')} {'gets' if count == 1 else 'get'} a node now{but}"
+            but = f", but {join_names(self.may_refuse)} may refuse" if self.may_refuse else ""
+            return f"{format_count(count, 'pod')} {'gets' if count == 1 else 'get'} a node now{but}"
         if self.state is GroupState.RUNS:
-            return f"{counted(self.pod_count, 'pod')}, and it needs {self.min_member}"
+            return f"{format_count(self.pod_count, 'pod')}, and it needs {self.min_member}"
         if self.state is GroupState.FINISHED:
             return "its pods have ended"
         if self.state is GroupState.ADMITTED:
             return "its job creates the pods next"
         if self.state is GroupState.MAKES_ROOM:
-            gone = listed(self.evicted) if self.evicted else "pods that terminate"
+            gone = join_names(self.evicted) if self.evicted else "pods that terminate"
             return f"it starts once {gone} {'is' if len(self.evicted) == 1 else 'are'} gone"
         if self.causes:
             return self.causes[0].message
         if self.ahead and not self.placed_count:
-            return f"{listed(self.ahead)} {'comes' if len(self.ahead) == 1 else 'come'} first"
-        return self._members()
+            return f"{join_names(self.ahead)} {'comes' if len(self.ahead) == 1 else 'come'} first"
+        return self._describe_members()
 
-    def _members(self) -> str:
+    def _describe_members(self) -> str:
         """Describe how many of the group's pods fit, and what the next pod lacks."""
         lacking = [member for member in self.waiting if not member.node]
         verb = "fits" if self.placed_count == 1 else "fit"
@@ -182,13 +184,13 @@ class GroupExplanation(Record):
         for member in lacking:
             name = member.pod.rpartition("/")[2]
             if member.blockers:
-                return f"{fit}{name} {member.lack}"
+                return f"{fit}{name} {member.shortage_text}"
             for cause in member.causes:
                 if cause.facts.get("shortages"):
-                    return f"{fit}{name} {_lack_of_all(cause)}"
+                    return f"{fit}{name} {_describe_shortage(cause)}"
                 if cause.code == SchedulingGated.code:
                     return f"{fit}{name} {cause.message}"
-                if cause.code not in _FOLLOWS:
+                if cause.code not in _CONSEQUENCE_CODES:
                     return f"{fit}{cause.message}"
         return f"{self.placed_count} of {self.min_member} members {verb}"
 
@@ -222,16 +224,16 @@ class GroupExplanation(Record):
                 f"Unknown: {running} of the {self.min_member} pods that it needs {runs}",
             )
         if self.ahead:
-            yield Topic.FIRST, f"{listed(self.ahead)} of the same queue"
+            yield Topic.FIRST, f"{join_names(self.ahead)} of the same queue"
         if self.could_go and self.state is not GroupState.MAKES_ROOM:
-            yield Topic.COULD_GO, f"{listed(self.could_go)} may be evicted for it"
-        for group in self.protected[:_MOST_NAMED]:
-            yield Topic.STAYS, f"{listed(group.pods)}: {group.reason}"
+            yield Topic.COULD_GO, f"{join_names(self.could_go)} may be evicted for it"
+        for group in self.protected[:_MAX_GROUPS_LISTED]:
+            yield Topic.STAYS, f"{join_names(group.pods)}: {group.reason}"
         if self.scheduler_message and self.state.finding:
             yield Topic.SCHEDULER, self.scheduler_message
 
 
-def _lack_of_all(cause: ReportedCause) -> str:
+def _describe_shortage(cause: ReportedCause) -> str:
     """Describe a queue or cluster shortage, such as "lacks 1 nvidia.com/gpu: the cluster has 7"."""
     first: Shortage = cause.facts["shortages"][0]
     missing = show(first.resource, first.taken + first.asked - first.limit)
@@ -243,7 +245,7 @@ def _lack_of_all(cause: ReportedCause) -> str:
 
 
 def explain_group(
-    group: Group, batch: Batch, victims: Iterable[Victim], asked: str = ""
+    group: Group, batch: Batch, victims: Iterable[BatchVictim], asked: str = ""
 ) -> GroupExplanation:
     """Build the explanation of one PodGroup from the result of a scheduling session."""
     members = {member.pod for member in group.members}
@@ -256,7 +258,7 @@ def explain_group(
         if not victim.protected_by:
             could_go.append(victim.pod)
         for cause in victim.protected_by[:1]:
-            protected.setdefault(cause.shared(), []).append(victim.pod)
+            protected.setdefault(cause.shared_sentence(), []).append(victim.pod)
     causes = (*group.not_admitted, *group.waits)
     return GroupExplanation(
         name=group.key,
@@ -268,7 +270,7 @@ def explain_group(
         phase=group.phase,
         state=_state(group, starts=bool(starts), evicted=bool(evicted), waiting=waiting),
         causes=tuple(ReportedCause.of("", cause) for cause in causes),
-        waiting=tuple(WaitingMember.of(m) for m in sorted(waiting, key=lambda m: m.has_place)),
+        waiting=tuple(WaitingMember.of(m) for m in sorted(waiting, key=lambda m: m.has_node)),
         starts=starts,
         ahead=tuple(_ahead(group, batch)) if waiting and not starts else (),
         evicted=evicted,
@@ -290,7 +292,9 @@ def _ahead(group: Group, batch: Batch) -> Iterator[str]:
             yield f"PodGroup {key} (priority {other.priority})"
 
 
-def _state(group: Group, *, starts: bool, evicted: bool, waiting: Sequence[Member]) -> GroupState:
+def _state(
+    group: Group, *, starts: bool, evicted: bool, waiting: Sequence[GroupMember]
+) -> GroupState:
     if starts:
         return GroupState.STARTS
     if group.not_admitted:

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record, field
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.references import PodReference
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt, Candidate, Preemption
@@ -40,7 +40,9 @@ class Victim(Record):
     @property
     def text(self) -> str:
         """A description of the victim, such as "prod/web-1 (priority 5), violates prod/web"."""
-        violates = f", violates {listed(self.budgets_violated)}" if self.budgets_violated else ""
+        violates = (
+            f", violates {join_names(self.budgets_violated)}" if self.budgets_violated else ""
+        )
         terminating = ", already terminating" if self.terminating else ""
         return f"{self.pod.key} (priority {self.pod.priority}){violates}{terminating}"
 
@@ -102,12 +104,12 @@ class PreemptionSummary(Record):
     def _evictions(self) -> Iterator[str]:
         node, *others = self.nodes
         victims = [f"{v.pod.key} (priority {v.pod.priority})" for v in self.victims]
-        yield f"would evict {listed(victims)} on {node}{self.or_equals}"
+        yield f"would evict {join_names(victims)} on {node}{self.or_equals}"
         if others:
-            yield f"{listed(others)} {'is' if len(others) == 1 else 'are'} equally good"
+            yield f"{join_names(others)} {'is' if len(others) == 1 else 'are'} equally good"
         violated = sorted({budget for v in self.victims for budget in v.budgets_violated})
         if violated:
-            yield f"violates disruption budget {listed(violated)}"
+            yield f"violates disruption budget {join_names(violated)}"
         elif self.budgets_read:
             yield "violates no disruption budget"
         else:
@@ -118,12 +120,12 @@ class PreemptionSummary(Record):
     def _obstacles(self) -> Iterator[str]:
         if self.nothing_to_evict_count:
             verb = "has" if self.nothing_to_evict_count == 1 else "have"
-            nodes = counted(self.nothing_to_evict_count, "node")
+            nodes = format_count(self.nothing_to_evict_count, "node")
             yield f"{nodes} {verb} no pods of lower priority"
         for subject, count in self.still_rejected.items():
-            yield f"{subject} on {counted(count, 'node')} even without all pods of lower priority"
+            yield f"{subject} on {format_count(count, 'node')} even without all pods of lower priority"
         if self.not_helpful_count:
-            yield f"evicting pods does not help on {counted(self.not_helpful_count, 'node')}"
+            yield f"evicting pods does not help on {format_count(self.not_helpful_count, 'node')}"
 
 
 def summarize(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | None:
@@ -136,8 +138,8 @@ def summarize(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | Non
     if not preemption.eligible:
         why_not = preemption.ineligible_reason.rstrip(".")
         return PreemptionSummary(PreemptionVerdict.NOT_ELIGIBLE, why_not=why_not)
-    if preemption.doubt:
-        return PreemptionSummary(PreemptionVerdict.NOT_CHECKED, why_not=preemption.doubt)
+    if preemption.unknown_reason:
+        return PreemptionSummary(PreemptionVerdict.NOT_CHECKED, why_not=preemption.unknown_reason)
     verdict = PreemptionVerdict.CANNOT_HELP
     victims: tuple[Victim, ...] = ()
     equals: tuple[PodReference, ...] = ()
@@ -145,7 +147,7 @@ def summarize(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | Non
         verdict = PreemptionVerdict.WOULD_EVICT
         chosen = preemption.candidates[preemption.nominated[0]]
         victims = victims_of(chosen)
-        equals = tuple(PodReference.of(pod.pod) for pod in chosen.equals)
+        equals = tuple(PodReference.of(pod.pod) for pod in chosen.equivalent_pods)
     return PreemptionSummary(
         verdict,
         nodes=preemption.nominated,

@@ -13,11 +13,11 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
-from kschedx.api.words import Paragraph, counted
+from kschedx.api.words import Paragraph, format_count
 from kschedx.ecosystem.schedulers import SCHEDULERS, Independent
 from kschedx.explain.agreement import parse_fit_error
 
-_MOST_QUOTED: Final = 300
+_MAX_QUOTE_LENGTH: Final = 300
 _LABELS: Final = "kubectl get nodes --show-labels"
 _DESCRIBE: Final = "kubectl describe nodes"
 _CLAIMS: Final = "kubectl get pvc,pv,storageclass -A"
@@ -249,8 +249,10 @@ class RecordedMessage(Record):
     def summary(self) -> str:
         """The message's first reason, followed by the number of further reasons."""
         first, *others = self.reasons
-        nodes = f" for {first.nodes} of {counted(self.node_count, 'node')}" if first.nodes else ""
-        more = f", and {counted(len(others), 'other reason')}" if others else ""
+        nodes = (
+            f" for {first.nodes} of {format_count(self.node_count, 'node')}" if first.nodes else ""
+        )
+        more = f", and {format_count(len(others), 'other reason')}" if others else ""
         return f'"{first.text}"{nodes}{more}'
 
     @property
@@ -276,7 +278,7 @@ def recorded_message(pod: Pod) -> RecordedMessage | None:
     if parsed is None:
         return RecordedMessage(text, recorded_at, 0, (_reason(text.rstrip("."), 0),), "")
     counts = parsed.reasons or {parsed.prefilter: parsed.node_count}
-    reasons = [_reason(each, nodes) for each, nodes in counts.items() if each]
+    reasons = [_reason(reason_text, nodes) for reason_text, nodes in counts.items() if reason_text]
     reasons.sort(key=lambda reason: (-reason.nodes, reason.text))
     return RecordedMessage(
         text, recorded_at, parsed.node_count, tuple(reasons), _preemption(parsed.tail)
@@ -293,14 +295,14 @@ def quoted_reason(pod: Pod) -> str:
     if parsed is not None and parsed.tail:
         text = text.rpartition(parsed.tail)[0]
     text = text.rstrip(". \n")
-    return f'"{shorten(text, _MOST_QUOTED, placeholder=" ...")}"' if text else ""
+    return f'"{shorten(text, _MAX_QUOTE_LENGTH, placeholder=" ...")}"' if text else ""
 
 
-def of_other_scheduler(pod: Pod) -> str:
+def describe_other_scheduler(pod: Pod) -> str:
     """Describe what an unmodelled scheduler reports about the pod, and the pod's queue."""
     name = pod.spec.scheduler_name
-    known = SCHEDULERS.get(name)
-    queue = pod.labels.get(known.queue_label) if isinstance(known, Independent) else None
+    scheduler = SCHEDULERS.get(name)
+    queue = pod.labels.get(scheduler.queue_label) if isinstance(scheduler, Independent) else None
     waits = f"it waits in queue {queue}, and " if queue else ""
     return f"{waits}its scheduler {name}, which is not replayed, reports {quoted_reason(pod)}"
 
@@ -319,6 +321,6 @@ def _preemption(tail: str) -> str:
     if parsed is None:
         return _NOT_ELIGIBLE.get(text, "")
     return "; ".join(
-        f"{counted(nodes, 'node')}: {_reason(each, nodes).message}"
-        for each, nodes in (parsed.reasons or {}).items()
+        f"{format_count(nodes, 'node')}: {_reason(reason_text, nodes).message}"
+        for reason_text, nodes in (parsed.reasons or {}).items()
     )

@@ -40,18 +40,18 @@ def remark(code: str, message: str, *objects: Object | None, **facts: Any) -> Re
     return Remark(code, message, facts, tuple(dict.fromkeys(map(ObjectIdentity.of, existing))))
 
 
-def ignores(scheduler: str, fields: Sequence[str]) -> str:
+def ignored_fields_sentence(scheduler: str, fields: Sequence[str]) -> str:
     """Return the sentence which says that the scheduler ignores these pod fields."""
     return f"{scheduler} ignores {', '.join(fields)}"
 
 
-def measured(name: str, resource: str, value: int) -> dict[str, int]:
+def amount_fact(name: str, resource: str, value: int) -> dict[str, int]:
     """Return an amount as a fact whose key ends with its unit, such as {"request_milli": 500}."""
     suffix = unit(resource)
     return {f"{name}_{suffix}" if suffix else name: value}
 
 
-def each_once(remarks: Iterable[Remark]) -> tuple[Remark, ...]:
+def deduplicate(remarks: Iterable[Remark]) -> tuple[Remark, ...]:
     """Return the remarks without those that repeat an earlier code and message."""
     by_message: dict[tuple[str, str], Remark] = {}
     for item in remarks:

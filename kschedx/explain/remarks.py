@@ -17,7 +17,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.quantity import exact, show
 from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.api.volcano import PodGroup, Queue
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt
@@ -31,30 +31,30 @@ from kschedx.explain.placement_remarks import placement_remarks
 from kschedx.explain.remark import (
     Causes,
     Remark,
-    each_once,
-    ignores,
-    measured,
+    amount_fact,
+    deduplicate,
+    ignored_fields_sentence,
     remark,
 )
-from kschedx.explain.request_origin import autoscaler_of
+from kschedx.explain.request_origin import vpa_name_of
 from kschedx.explain.requests import resource_request
 from kschedx.explain.volume_remarks import volume_remarks
 from kschedx.fixes.commands import kschedx
 from kschedx.fixes.edits.resources import InitStepsFirst
 from kschedx.snapshot.kinds import ALL
 
-_DEVICES: Final = frozenset(
+_DEVICE_KINDS: Final = frozenset(
     kind.__name__ for kind in (ResourceClaim, ResourceClaimTemplate, ResourceSlice, DeviceClass)
 )
 """Device-related kinds, which are suggested together if the snapshot lacks one of them."""
-_QUEUES: Final = frozenset(kind.__name__ for kind in (PodGroup, Queue))
+_BATCH_KINDS: Final = frozenset(kind.__name__ for kind in (PodGroup, Queue))
 """Batch-scheduling kinds, which are suggested together if the snapshot lacks one of them."""
 
 
 def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
     """Return all remarks about a scheduling attempt, without duplicates."""
     causes = Causes(attempt)
-    return each_once(
+    return deduplicate(
         [
             *_unread(causes),
             *_unknown_fields(attempt),
@@ -64,7 +64,7 @@ def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
             *placement_remarks(attempt.pod, cluster, causes),
             *_never_tried(attempt, cluster),
             *_preemption(attempt, cluster),
-            *_recorded_message(attempt, supposed=cluster.snapshot.supposed),
+            *_recorded_message(attempt, has_what_if_changes=cluster.snapshot.has_what_if_changes),
             *_nomination(attempt.pod, cluster),
             *volume_remarks(attempt, cluster, causes),
             *device_remarks(attempt, cluster, causes),
@@ -75,7 +75,7 @@ def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
 def _unread(causes: Causes) -> Iterator[Remark]:
     """Yield a remark with the kubectl command that fetches the kinds that the snapshot lacks."""
     missing = {cause.kind for cause in causes.all(SnapshotLacks)}
-    for together in (_DEVICES, _QUEUES):
+    for together in (_DEVICE_KINDS, _BATCH_KINDS):
         if missing & together:
             missing |= together
     plurals = [kind.resource for kind in ALL if kind.name in missing]
@@ -92,7 +92,7 @@ def _unknown_fields(attempt: Attempt) -> Iterator[Remark]:
     if attempt.unknown_fields:
         yield remark(
             "unknown-fields",
-            ignores(attempt.scheduler, attempt.unknown_fields),
+            ignored_fields_sentence(attempt.scheduler, attempt.unknown_fields),
             fields=list(attempt.unknown_fields),
         )
 
@@ -124,7 +124,7 @@ def _paused(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
 
 def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
     short = {cause.resource for _, cause in causes.on_nodes(InsufficientResource)}
-    autoscaler = autoscaler_of(pod.pod)
+    autoscaler = vpa_name_of(pod.pod)
     for resource in sorted(short):
         if autoscaler:
             yield remark(
@@ -141,7 +141,7 @@ def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
                 "more than the containers that run after it",
                 resource=resource,
                 init_container=request.init_container,
-                **measured("request", resource, request.amount),
+                **amount_fact("request", resource, request.amount),
             )
         if not request.plain:
             yield from _init_order(pod, resource, request.amount)
@@ -152,18 +152,18 @@ def _init_order(pod: PodView, resource: str, amount: int) -> Iterator[Remark]:
     edit = InitStepsFirst.of(pod.pod)
     if edit is None:
         return
-    less = PodView.of(edit.changed(pod.pod), pod.accounting).asked.get(resource, 0)
+    less = PodView.of(edit.apply_to_pod(pod.pod), pod.accounting).spec_requests.get(resource, 0)
     if less < amount:
         first, then = list(edit.steps), list(edit.sidecars)
         yield remark(
             "init-order",
-            f"with {listed(first)} before {listed(then)} the pod would request only "
+            f"with {join_names(first)} before {join_names(then)} the pod would request only "
             f"{show(resource, less)} {resource}",
             resource=resource,
             init_steps=first,
             sidecars=then,
-            **measured("request", resource, amount),
-            **measured("request_then", resource, less),
+            **amount_fact("request", resource, amount),
+            **amount_fact("request_then", resource, less),
         )
 
 
@@ -176,7 +176,7 @@ def _never_tried(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
             yield remark(
                 "gates-by-owner",
                 "the scheduler does not remove scheduling gates; the controllers that set them have "
-                f"to, here {listed(owners)}",
+                f"to, here {join_names(owners)}",
                 gates=list(cause.gates),
                 owners=owners,
             )
@@ -198,16 +198,18 @@ def _never_tried(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
 
 def _similar_name(cause: SchedulerNotServed, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark if the pod's schedulerName looks like a typo of a name that is in use."""
-    own = cause.scheduler_name
+    wanted = cause.scheduler_name
     pods = cluster.snapshot.all(Pod).values()
-    if any(pod.spec.node_name and pod.spec.scheduler_name == own for pod in pods):
+    if any(pod.spec.node_name and pod.spec.scheduler_name == wanted for pod in pods):
         return
-    known = {pod.spec.scheduler_name for pod in pods}
-    for name in get_close_matches(own, sorted({*known, *cause.served} - {own, ""}), n=1):
+    names_in_use = {pod.spec.scheduler_name for pod in pods}
+    for name in get_close_matches(
+        wanted, sorted({*names_in_use, *cause.served} - {wanted, ""}), n=1
+    ):
         yield remark(
             "similar-scheduler-name",
             f"did you mean schedulerName {name}?",
-            scheduler_name=own,
+            scheduler_name=wanted,
             similar=name,
         )
 
@@ -219,24 +221,24 @@ def _preemption(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     if preemption is None or not preemption.nominated:
         return
     chosen = preemption.candidates[preemption.nominated[0]]
-    if chosen.equals:
-        names = [pod.key for pod in chosen.equals]
+    if chosen.equivalent_pods:
+        names = [pod.key for pod in chosen.equivalent_pods]
         yield remark(
             "victims-are-open",
-            f"{listed(names)} may be evicted instead: equal priority and start time",
-            *(pod.pod for pod in chosen.equals),
+            f"{join_names(names)} may be evicted instead: equal priority and start time",
+            *(pod.pod for pod in chosen.equivalent_pods),
             node=chosen.node,
         )
     if not chosen.violations:
         return
     violated = sorted({key for keys in chosen.violated.values() for key in keys})
     budgets = {key: cluster.snapshot.all(PodDisruptionBudget)[key] for key in violated}
-    allowed = listed([_allowed(key, budget) for key, budget in budgets.items()])
+    allowed = join_names([_allowed(key, budget) for key, budget in budgets.items()])
     message = (
         "preemption tries to respect disruption budgets but may violate them; "
         f"{allowed} (status.disruptionsAllowed, which may lag behind when many pods are evicted)"
     )
-    if preemption.sample is not None:
+    if preemption.max_candidates is not None:
         message += "; the scheduler tries only some of the nodes, and may miss a better one"
     yield remark(
         "budgets-by-status",
@@ -257,23 +259,23 @@ def _outdated(budget: PodDisruptionBudget) -> bool:
 
 def _allowed(key: str, budget: PodDisruptionBudget) -> str:
     outdated = ", according to an outdated status," if _outdated(budget) else ""
-    return f"{key}{outdated} allows {counted(budget.status.disruptions_allowed, 'disruption')}"
+    return f"{key}{outdated} allows {format_count(budget.status.disruptions_allowed, 'disruption')}"
 
 
 def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark if the pod is tied to nodes whose lowest pod priority equals its own."""
     if attempt.narrowed_to is None or attempt.preemption is None:
         return
-    names, own = attempt.preemption.no_victims, attempt.pod.priority
+    names, pod_priority = attempt.preemption.no_victims, attempt.pod.priority
     nodes = [cluster.nodes[name] for name in names]
     priorities = [pod.priority for node in nodes for pod in node.pods]
-    if priorities and min(priorities) == own:
+    if priorities and min(priorities) == pod_priority:
         yield remark(
             "victims-of-equal-priority",
-            f"no pod on {listed(names)} has a lower priority than this one ({own}); preemption does "
+            f"no pod on {join_names(names)} has a lower priority than this one ({pod_priority}); preemption does "
             "not evict pods of equal priority",
             *(node.node for node in nodes),
-            priority=own,
+            priority=pod_priority,
             node_count=len(nodes),
         )
 
@@ -306,23 +308,23 @@ def _nomination(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
         if other.key != pod.key and other.priority <= pod.priority and not other.terminating
     ]
     if others:
-        room = ", ".join(f"{show(name, value)} {name}" for name, value in pod.asked.items())
+        room = ", ".join(f"{show(name, value)} {name}" for name, value in pod.spec_requests.items())
         yield remark(
             "room-held-by-nomination",
             f"{room or 'a pod slot'} on {node.name} is reserved for this pod, and not available to "
-            f"{listed([other.key for other in others])}",
+            f"{join_names([other.key for other in others])}",
             node.node,
             *(other.pod for other in others),
-            held={name: exact(name, value) for name, value in pod.asked.items()},
+            held={name: exact(name, value) for name, value in pod.spec_requests.items()},
             waiting_pod_count=len(others),
         )
 
 
-def _recorded_message(attempt: Attempt, *, supposed: bool) -> Iterator[Remark]:
+def _recorded_message(attempt: Attempt, *, has_what_if_changes: bool) -> Iterator[Remark]:
     """Yield a remark if the pod fits, but its recorded message says that it does not."""
     condition = attempt.pod.pod.condition("PodScheduled")
     recorded = parse_fit_error(condition.message) if condition is not None else None
-    if recorded is None or recorded.reasons is None or not attempt.winners or supposed:
+    if recorded is None or recorded.reasons is None or not attempt.winners or has_what_if_changes:
         return
     rejecting = sum(recorded.reasons.values())
     message = (
@@ -332,7 +334,7 @@ def _recorded_message(attempt: Attempt, *, supposed: bool) -> Iterator[Remark]:
     if rejecting < recorded.node_count:
         message = (
             f"the recorded message mentions only {rejecting} of "
-            f"{counted(recorded.node_count, 'node')}: the scheduler's cache or its profile may "
+            f"{format_count(recorded.node_count, 'node')}: the scheduler's cache or its profile may "
             "differ from what the snapshot shows"
         )
     yield remark(

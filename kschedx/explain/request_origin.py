@@ -11,9 +11,9 @@ from kschedx.api.quantity import amount, show
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.views import ClusterView
 
-_AUTOSCALED: Final = "vpaUpdates"
+_VPA_ANNOTATION: Final = "vpaUpdates"
 """The annotation that the VerticalPodAutoscaler sets: "Pod resources updated by NAME: ..."."""
-_DEFAULTED: Final = "kubernetes.io/limit-ranger"
+_LIMIT_RANGER_ANNOTATION: Final = "kubernetes.io/limit-ranger"
 """The annotation that LimitRanger sets: "... set: cpu, memory request for container NAME"."""
 
 
@@ -43,7 +43,7 @@ def request_origin(pod: Pod, resource: str, cluster: ClusterView) -> str:
     written = next((each for each in template if each.name == container.name), None)
     if written is None or _request(written, resource) == _request(container, resource):
         return ""
-    autoscaler = autoscaler_of(pod)
+    autoscaler = vpa_name_of(pod)
     if autoscaler:
         before = show(resource, _request(written, resource))
         return f"set by VerticalPodAutoscaler {autoscaler}; the template has {before}"
@@ -52,11 +52,11 @@ def request_origin(pod: Pod, resource: str, cluster: ClusterView) -> str:
     return ""
 
 
-def autoscaler_of(pod: Pod) -> str:
+def vpa_name_of(pod: Pod) -> str:
     """Return the name of the VerticalPodAutoscaler that changed the pod's requests, or ""."""
-    text = pod.metadata.annotations.get(_AUTOSCALED, "")
-    found = re.match(r"Pod resources updated by ([^:\s]+):", text)
-    return found[1] if found is not None else ""
+    text = pod.metadata.annotations.get(_VPA_ANNOTATION, "")
+    match = re.match(r"Pod resources updated by ([^:\s]+):", text)
+    return match[1] if match is not None else ""
 
 
 def _request(container: Container, resource: str) -> int:
@@ -64,7 +64,9 @@ def _request(container: Container, resource: str) -> int:
 
 
 def _is_defaulted(pod: Pod, container: Container, resource: str) -> bool:
-    for text in pod.metadata.annotations.get(_DEFAULTED, "").partition("set: ")[2].split("; "):
+    for text in (
+        pod.metadata.annotations.get(_LIMIT_RANGER_ANNOTATION, "").partition("set: ")[2].split("; ")
+    ):
         resources, _, name = text.partition(" request for container ")
         if name == container.name and resource in resources.split(", "):
             return True

@@ -15,8 +15,8 @@ from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 
-_MOST_PARTS: Final = 6
-_MANY_MILLI: Final = 100_000
+_MAX_PARTS_SHOWN: Final = 6
+_ROUND_TO_CORES_FROM_MILLI: Final = 100_000
 
 
 class PartKind(enum.StrEnum):
@@ -66,10 +66,10 @@ class ResourceRequest(Record):
 
         If there are many parts, only the largest are named.
         """
-        if len(self.parts) <= _MOST_PARTS:
+        if len(self.parts) <= _MAX_PARTS_SHOWN:
             return " + ".join(map(self._show, self.parts))
         largest = sorted(self.parts, key=lambda part: -part.amount)
-        shown, others = largest[: _MOST_PARTS - 1], largest[_MOST_PARTS - 1 :]
+        shown, others = largest[: _MAX_PARTS_SHOWN - 1], largest[_MAX_PARTS_SHOWN - 1 :]
         rest = show(self.resource, sum(part.amount for part in others))
         return " + ".join([*map(self._show, shown), f"{rest} in {len(others)} more"])
 
@@ -88,7 +88,9 @@ class ResourceRequest(Record):
 
 def resource_requests(pod: PodView) -> tuple[ResourceRequest, ...]:
     """Return the pod's request for each resource that it needs, sorted by resource name."""
-    return tuple(resource_request(pod, name) for name, value in sorted(pod.asked.items()) if value)
+    return tuple(
+        resource_request(pod, name) for name, value in sorted(pod.spec_requests.items()) if value
+    )
 
 
 def resource_request(pod: PodView, resource: str) -> ResourceRequest:
@@ -110,7 +112,7 @@ def resource_request(pod: PodView, resource: str) -> ResourceRequest:
         parts = [*parts, RequestPart(PartKind.OVERHEAD, spec.runtime_class_name or "", more)]
     return ResourceRequest(
         resource,
-        pod.asked.get(resource, 0),
+        pod.spec_requests.get(resource, 0),
         tuple(part for part in parts if part.amount),
         containers,
         init_container,
@@ -151,7 +153,7 @@ class Fragmentation(Record):
     def message(self) -> str:
         """The needed and the free amounts of the resource, in one sentence."""
         total = self.free_in_total
-        if self.resource == CPU and total >= _MANY_MILLI:
+        if self.resource == CPU and total >= _ROUND_TO_CORES_FROM_MILLI:
             total -= total % 1000
         need, most = show(self.resource, self.need), show(self.resource, self.most_on_one_node)
         return (
@@ -169,7 +171,7 @@ def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentatio
         if all(isinstance(cause, InsufficientResource | TooManyPods) for cause in trace.causes)
     ]
     fragmented = []
-    for resource, need in sorted(attempt.pod.asked.items()):
+    for resource, need in sorted(attempt.pod.spec_requests.items()):
         free = [
             max(0, node.allocatable.get(resource, 0) - node.requested.get(resource, 0))
             for node in nodes

@@ -13,7 +13,7 @@ from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, template
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.room import InsufficientResource
 
-_MOST_HOLDERS: Final = 3
+_MAX_HOLDERS: Final = 3
 """The number of largest resource consumers to name if there are many; the rest are summed."""
 
 
@@ -59,7 +59,7 @@ class NodeRoom(Record):
         }
 
 
-def room(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[NodeRoom, ...]:
+def node_usage(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[NodeRoom, ...]:
     """Return the node's usage of each resource that the pod requests, and of its pod slots."""
     residents, siblings = [], []
     for other in node.pods:
@@ -86,9 +86,9 @@ def room(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[NodeRoom, 
                 has.get(resource, 0),
                 total(residents, resource),
                 total(siblings, resource),
-                sum(other.asked.get(resource, 0) for other in waiting),
+                sum(other.spec_requests.get(resource, 0) for other in waiting),
             )
-            for resource, need in pod.asked.items()
+            for resource, need in pod.spec_requests.items()
             if need > 0
         ),
         NodeRoom(
@@ -102,7 +102,7 @@ def _same_workload(pod: Pod, other: Pod, cluster: ClusterView) -> bool:
     return workload is not None and workload == _workload(other, cluster)
 
 
-def resident(node: NodeView, resource: str) -> int:
+def daemon_requests(node: NodeView, resource: str) -> int:
     """Return the amount that the node's DaemonSet and static pods request.
 
     Other pods can never use this amount.
@@ -110,7 +110,7 @@ def resident(node: NodeView, resource: str) -> int:
     return sum(pod.requests.get(resource, 0) for pod in node.pods if is_one_per_node(pod.pod))
 
 
-def holders(
+def describe_consumers(
     node: NodeView, resource: str, pod: PodView, cluster: ClusterView, *, residents: bool = False
 ) -> str:
     """Describe who uses a resource on the node, such as "2500m DaemonSet log-agent + 1 web-7".
@@ -127,16 +127,16 @@ def holders(
         amounts[key] = amounts.get(key, 0) + other.requests.get(resource, 0)
         names.setdefault(key, []).append(other)
     held = [
-        (amount, _holder(key, names[key], pod.namespace))
+        (amount, _describe_consumer(key, names[key], pod.namespace))
         for key, amount in amounts.items()
         if amount
     ]
     for other in () if residents else cluster.nominated.get(node.name, ()):
         if other.key != pod.key and other.priority >= pod.priority:
-            amount = other.asked.get(resource, 0)
-            held.append((amount, f"reserved for {_short(other.key, pod.namespace)}"))
+            amount = other.spec_requests.get(resource, 0)
+            held.append((amount, f"reserved for {_relative_name(other.key, pod.namespace)}"))
     held.sort(key=lambda item: (-item[0], item[1]))
-    shown = held if len(held) <= _MOST_HOLDERS + 1 else held[:_MOST_HOLDERS]
+    shown = held if len(held) <= _MAX_HOLDERS + 1 else held[:_MAX_HOLDERS]
     parts = [f"{show(resource, amount)} {name}" for amount, name in shown]
     rest = held[len(shown) :]
     if rest:
@@ -150,12 +150,12 @@ def _workload(pod: Pod, cluster: ClusterView) -> Owner | None:
     return Owner.of(item) if item is not None else owner_of(pod.metadata)
 
 
-def _holder(owner: Owner | str, pods: list[PodView], namespace: str) -> str:
+def _describe_consumer(owner: Owner | str, pods: list[PodView], namespace: str) -> str:
     """Name the workload of the pods. A single pod has its own name, unless a DaemonSet owns it."""
     if isinstance(owner, Owner) and (len(pods) > 1 or owner.kind == DaemonSet.__name__):
-        name = f"{owner.kind} {_short(f'{owner.namespace}/{owner.name}', namespace)}"
+        name = f"{owner.kind} {_relative_name(f'{owner.namespace}/{owner.name}', namespace)}"
     else:
-        name = _short(pods[0].key, namespace)
+        name = _relative_name(pods[0].key, namespace)
     states = []
     if any(pod.terminating for pod in pods):
         states.append("terminating")
@@ -184,6 +184,6 @@ def is_resized(pod: Pod) -> bool:
     )
 
 
-def _short(key: str, namespace: str) -> str:
+def _relative_name(key: str, namespace: str) -> str:
     """Return the key without its namespace prefix, if that is the given namespace."""
     return key.removeprefix(f"{namespace}/")

@@ -6,14 +6,14 @@ from typing import Final
 
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.fixes.fix import Fix
 
 KARPENTER: Final = "Karpenter"
 CLUSTER_AUTOSCALER: Final = "Cluster Autoscaler"
 OTHERS: Final = "(others)"
 """The placeholder name for node groups that the snapshot does not show."""
-LEAVES_DAEMONS: Final = "it leaves pods of DaemonSets and static pods alone"
+IGNORES_DAEMON_PODS: Final = "it leaves pods of DaemonSets and static pods alone"
 
 
 class GroupAnswer(Record):
@@ -53,11 +53,11 @@ class NewNode(Record):
             first, *others = self.instance_types
             text += f", {first}"
             if others:
-                text += f" or {counted(len(others), 'other type')}"
+                text += f" or {format_count(len(others), 'other type')}"
         if self.price:
             text += f", from ${self.price:.3g} an hour"
         if self.pods:
-            text += f", together with {listed(self.pods)}"
+            text += f", together with {join_names(self.pods)}"
         return text
 
 
@@ -132,18 +132,18 @@ class ScaleUp(Record):
         if self.reason:  # nobody expects a new node for a pod that is tied to its own
             return (
                 ""
-                if self.reason == LEAVES_DAEMONS
+                if self.reason == IGNORES_DAEMON_PODS
                 else f"{self.autoscaler} adds no node: {self.reason}"
             )
         if not self.answers:
             return f"{self.autoscaler} adds no node: there is no {self.groups}"
         if self.adds is None:
-            open_ = next(own for own in self.answers if not own.decided)
+            open_ = next(answer for answer in self.answers if not answer.decided)
             why = (
                 f"{self.groups} {open_.name}: {open_.reason}"
                 if open_.name != OTHERS
                 else open_.reason
             )
             return f"{self.autoscaler} may or may not add a node ({why})"
-        nearest = max(self.answers, key=lambda own: (bool(own.remedy), own.closeness))
+        nearest = max(self.answers, key=lambda answer: (bool(answer.remedy), answer.closeness))
         return f"{self.autoscaler} adds no node ({self.groups} {nearest.name}: {nearest.reason})"

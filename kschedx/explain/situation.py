@@ -21,7 +21,7 @@ from kschedx.engine.causes.room import (
 )
 from kschedx.engine.verdict import NodeTrace
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.room import resident
+from kschedx.explain.room import daemon_requests
 
 
 class Situation(enum.StrEnum):
@@ -81,7 +81,7 @@ FITS_NO_NODE: Final = (
 )
 """The situations in which every node was evaluated and rejects the pod."""
 
-_ROOM: Final = (
+_CAPACITY_CAUSES: Final = (
     InsufficientResource,
     TooManyPods,
     HostPortTaken,
@@ -91,7 +91,7 @@ _ROOM: Final = (
     StorageExhausted,
 )
 """The causes which mean that something is in use, as opposed to forbidden by a rule."""
-ROOM_CODES: Final = frozenset(cause.code for cause in _ROOM)
+CAPACITY_CODES: Final = frozenset(cause.code for cause in _CAPACITY_CAUSES)
 _HELD: Final[dict[type[Cause], Situation]] = {
     SchedulerNotServed: Situation.SCHEDULER_NOT_SERVED,
     SchedulingGated: Situation.HELD_BY_GATES,
@@ -114,27 +114,27 @@ def situation_of(evidence: Evidence) -> Situation:
             (_HELD[type(cause)] for cause in attempt.held.causes if type(cause) in _HELD),
             Situation.REJECTED_BEFORE_NODES,
         )
-    return _of_tried(evidence)
+    return _classify_tried(evidence)
 
 
-def _of_tried(evidence: Evidence) -> Situation:
+def _classify_tried(evidence: Evidence) -> Situation:
     attempt, nomination = evidence.attempt, evidence.nomination
     if attempt.error:
         return Situation.SCHEDULER_ERROR
     if attempt.node_count == 0:
         return Situation.NO_NODES
     if attempt.winners:
-        return Situation.NOT_CHECKED if attempt.may_refuse else Situation.FITS_NOW
+        return Situation.NOT_CHECKED if attempt.may_reject else Situation.FITS_NOW
     if nomination is not None and nomination.victims and not nomination.then:
         return Situation.WAITING_FOR_TERMINATING
     if attempt.outcome is Outcome.NOT_CHECKED:
         return Situation.NOT_CHECKED
     if attempt.prefilter is not None:
         return Situation.REJECTED_BEFORE_NODES
-    return _without_node(evidence)
+    return _classify_unschedulable(evidence)
 
 
-def _without_node(evidence: Evidence) -> Situation:
+def _classify_unschedulable(evidence: Evidence) -> Situation:
     """Classify a pod that fits no node: by what would help if known, else by what is missing."""
     preemption, what_if = evidence.preemption, evidence.what_if
     if preemption is not None and preemption.nodes:
@@ -145,10 +145,10 @@ def _without_node(evidence: Evidence) -> Situation:
         return Situation.ROLLOUT_DEADLOCK
     if what_if.by_hand is not None:
         return Situation.PREEMPTION_BY_HAND
-    return _lacking(evidence.attempt.traces.values(), evidence.cluster)
+    return _classify_by_causes(evidence.attempt.traces.values(), evidence.cluster)
 
 
-def _lacking(traces: Iterable[NodeTrace], cluster: ClusterView) -> Situation:
+def _classify_by_causes(traces: Iterable[NodeTrace], cluster: ClusterView) -> Situation:
     certain = (
         (
             cluster.nodes[trace.node],
@@ -157,7 +157,9 @@ def _lacking(traces: Iterable[NodeTrace], cluster: ClusterView) -> Situation:
         for trace in traces
     )
     lacking_room = [
-        (node, causes) for node, causes in certain if causes and all(map(_is_room, causes))
+        (node, causes)
+        for node, causes in certain
+        if causes and all(map(_is_capacity_cause, causes))
     ]
     if not lacking_room:
         return Situation.PLACEMENT_EXCLUDES_ALL
@@ -165,12 +167,12 @@ def _lacking(traces: Iterable[NodeTrace], cluster: ClusterView) -> Situation:
     return Situation.TOO_SMALL if too_small else Situation.FULL_NOW
 
 
-def _is_room(cause: Cause) -> bool:
+def _is_capacity_cause(cause: Cause) -> bool:
     if isinstance(cause, StorageExhausted) and not cause.capacities:
         return False  # the capacity is unknown, which does not mean that none is left
     if isinstance(cause, TooFewDevices):
-        return bool(cause.lacking) and all(request.existing for request in cause.lacking)
-    return isinstance(cause, _ROOM)
+        return bool(cause.lacking) and all(request.matching_count for request in cause.lacking)
+    return isinstance(cause, _CAPACITY_CAUSES)
 
 
 def _too_small(node: NodeView, causes: Sequence[Cause]) -> bool:
@@ -178,12 +180,12 @@ def _too_small(node: NodeView, causes: Sequence[Cause]) -> bool:
     return any(
         (
             isinstance(cause, InsufficientResource)
-            and cause.requested > cause.allocatable - resident(node, cause.resource)
+            and cause.requested > cause.allocatable - daemon_requests(node, cause.resource)
         )
         or (isinstance(cause, TooManyPods) and cause.allocatable < 1)
         or (
             isinstance(cause, TooFewDevices)
-            and any(r.existing < (r.count or 1) for r in cause.lacking)
+            and any(r.matching_count < (r.count or 1) for r in cause.lacking)
         )
         or (isinstance(cause, VolumeLimitReached) and cause.adding > cause.limit)
         for cause in causes

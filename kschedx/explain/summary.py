@@ -7,10 +7,10 @@ from typing import Final
 
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
-from kschedx.api.quantity import amount, show, show_each, show_miss
+from kschedx.api.quantity import amount, show, show_each, show_shortfall
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.storage import PersistentVolume
-from kschedx.api.words import MOST_NAMED, counted, listed
+from kschedx.api.words import MAX_NAMES_LISTED, format_count, join_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.attempt import Attempt
@@ -41,11 +41,11 @@ from kschedx.explain.blockers import Blocker, ReportedCause
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.placement import Nomination, Placement
 from kschedx.explain.placement_remarks import invalid_comparisons, node_trouble
-from kschedx.explain.recorded import of_other_scheduler, quoted_reason
+from kschedx.explain.recorded import describe_other_scheduler, quoted_reason
 from kschedx.explain.request_origin import request_origin
 from kschedx.explain.requests import resource_request
-from kschedx.explain.room import holders, resident
-from kschedx.explain.situation import FITS_NO_NODE, ROOM_CODES, Situation
+from kschedx.explain.room import daemon_requests, describe_consumers
+from kschedx.explain.situation import CAPACITY_CODES, FITS_NO_NODE, Situation
 from kschedx.explain.volume_remarks import (
     loses_data,
     missing_hosts,
@@ -53,7 +53,7 @@ from kschedx.explain.volume_remarks import (
     users_of_deleted,
 )
 
-_MOST_CAUSES: Final = 3
+_MAX_CAUSES: Final = 3
 _NO_LABEL: Final = (SpreadLabelMissing.code, AffinityLabelMissing.code)
 _CONTROL_PLANE: Final = "node-role.kubernetes.io/control-plane"
 
@@ -90,7 +90,7 @@ def predicate(
     """Return the reason for the headline, such as "it fits none of 12 nodes"."""
     match situation:
         case Situation.SCHEDULER_NOT_SERVED if quoted_reason(attempt.pod.pod):
-            return of_other_scheduler(attempt.pod.pod)
+            return describe_other_scheduler(attempt.pod.pod)
         case (
             Situation.HELD_BY_GATES
             | Situation.REJECTED_BEFORE_NODES
@@ -108,12 +108,12 @@ def predicate(
             since = attempt.pod.pod.metadata.deletion_timestamp
             return f"it is being deleted since {since}, so the scheduler ignores it"
         case Situation.WAITING_FOR_TERMINATING if nomination is not None:
-            victims = counted(len(nomination.victims), "pod")
+            victims = format_count(len(nomination.victims), "pod")
             return (
                 f"it is nominated to {nomination.node} and waits for {victims} there to terminate"
             )
         case Situation.FITS_NOW:
-            return f"the scheduler would choose {listed(attempt.winners, 'or')}"
+            return f"the scheduler would choose {join_names(attempt.winners, 'or')}"
         case Situation.NO_NODES:
             return "the cluster has no nodes"
         case _:
@@ -122,10 +122,10 @@ def predicate(
 
 def _no_node(attempt: Attempt) -> str:
     allowed = sorted(attempt.narrowed_to or ())
-    if 0 < len(allowed) <= MOST_NAMED and len(allowed) < attempt.node_count:
+    if 0 < len(allowed) <= MAX_NAMES_LISTED and len(allowed) < attempt.node_count:
         owner = attempt.pod.pod.metadata.controller
         why = f" (DaemonSet {owner.name})" if owner and owner.kind == "DaemonSet" else ""
-        only = f"of {attempt.node_count} nodes it may only use {listed(allowed)}{why}"
+        only = f"of {attempt.node_count} nodes it may only use {join_names(allowed)}{why}"
         return f"{only}, and it does not fit there"
     if attempt.node_count == 1:
         return "it does not fit the only node"
@@ -136,13 +136,13 @@ def _undecided(
     attempt: Attempt, blockers: Sequence[Blocker], rejection: Sequence[ReportedCause]
 ) -> str:
     if attempt.winners:
-        winners, plugins = listed(attempt.winners, "or"), listed(attempt.may_refuse)
+        winners, plugins = join_names(attempt.winners, "or"), join_names(attempt.may_reject)
         said = quoted_reason(attempt.pod.pod)
         reported = f"; its scheduler reports {said}" if said else ""
         return f"it fits {winners}, but {plugins} may reject it, which is not replayed{reported}"
     unchecked = [*rejection, *(blocker.cause for blocker in blockers if not blocker.checked)]
     kinds = sorted({c.facts["kind"] for c in unchecked if c.code == SnapshotLacks.code})
-    reasons = [f"the snapshot contains no {listed(kinds, 'and no')} objects"] if kinds else []
+    reasons = [f"the snapshot contains no {join_names(kinds, 'and no')} objects"] if kinds else []
     reasons += [cause.message for cause in unchecked if cause.code != SnapshotLacks.code]
     return "; ".join(dict.fromkeys(reasons))
 
@@ -162,7 +162,7 @@ def summary(situation: Situation, evidence: Evidence) -> str:
     """Return the line below the headline with the main causes, or "" if the headline suffices."""
     nomination = evidence.nomination
     if nomination is not None and nomination.then:
-        causes = "; ".join(map(_with_miss, nomination.then))
+        causes = "; ".join(map(_with_shortfall, nomination.then))
         problem = (
             f"it is nominated to {nomination.node}, but will not fit even after pods there have "
             f"terminated: {causes}"
@@ -178,10 +178,10 @@ def summary(situation: Situation, evidence: Evidence) -> str:
         return "; ".join([*_SOLUTIONS[situation](evidence), *_causes(situation, evidence, most=1)])
     if situation not in _PROBLEMS:
         return ""
-    apart = _volumes_apart(evidence)
+    apart = _conflicting_volumes(evidence)
     if apart:
         return apart
-    causes = "; ".join(_causes(situation, evidence, most=_MOST_CAUSES)) or _missing_nodes(evidence)
+    causes = "; ".join(_causes(situation, evidence, most=_MAX_CAUSES)) or _missing_nodes(evidence)
     first = evidence.blockers[0] if evidence.blockers else None
     if (
         first is not None
@@ -204,7 +204,7 @@ def _data_at_risk(evidence: Evidence) -> Iterator[str]:
         users = [pod.key for pod in users_of_deleted(cause, cluster)]
         if isinstance(cause, ClaimBeingDeleted) and users and loses_data(cause.claim, cluster):
             verb = "ends" if len(users) == 1 else "end"
-            yield f"copy its data before {listed(users)} {verb}, or it is lost"
+            yield f"copy its data before {join_names(users)} {verb}, or it is lost"
 
 
 _PROBLEMS: Final = {
@@ -214,31 +214,29 @@ _PROBLEMS: Final = {
 }
 
 
-def _with_miss(cause: ReportedCause) -> str:
+def _with_shortfall(cause: ReportedCause) -> str:
     """Return the cause's message, with the shortfall if a resource is insufficient."""
     if cause.code != InsufficientResource.code:
         return cause.message
     facts = cause.facts
     missing = facts["requested"] - (facts["allocatable"] - facts["used"])
-    return (
-        f"{cause.message} (short by {show_miss(facts['resource'], missing, facts['allocatable'])})"
-    )
+    return f"{cause.message} (short by {show_shortfall(facts['resource'], missing, facts['allocatable'])})"
 
 
 def _missing_nodes(evidence: Evidence) -> str:
     """Return a phrase if the pod is restricted to nodes that do not exist, else ""."""
     allowed = sorted(evidence.attempt.narrowed_to or ())
     if allowed and not any(name in evidence.cluster.nodes for name in allowed):
-        return f"it may only run on {listed(allowed, 'or')}, which does not exist"
+        return f"it may only run on {join_names(allowed, 'or')}, which does not exist"
     return ""
 
 
 def _terminating(evidence: Evidence) -> Iterator[str]:
     after = evidence.what_if.after_terminating
     if after is not None:
-        pods = listed([pod.pod.key for pod in after.pods])
+        pods = join_names([pod.pod.key for pod in after.pods])
         verb = "has" if len(after.pods) == 1 else "have"
-        yield f"it will fit {listed(after.nodes, 'or')} once {pods} {verb} terminated"
+        yield f"it will fit {join_names(after.nodes, 'or')} once {pods} {verb} terminated"
 
 
 def _rollout(evidence: Evidence) -> Iterator[str]:
@@ -250,7 +248,7 @@ def _rollout(evidence: Evidence) -> Iterator[str]:
 def _evictions(evidence: Evidence) -> Iterator[str]:
     preemption = evidence.preemption
     if preemption is not None and preemption.nodes:
-        victims = listed([victim.pod.key for victim in preemption.victims])
+        victims = join_names([victim.pod.key for victim in preemption.victims])
         where = f"{preemption.nodes[0]}{preemption.or_equals}"
         yield f"the scheduler can make room by evicting {victims} on {where}"
 
@@ -260,7 +258,7 @@ def _by_hand(evidence: Evidence) -> Iterator[str]:
     if by_hand is not None:
         them = "that pod" if len(by_hand.pods) == 1 else "them"
         yield (
-            f"it would fit {listed(by_hand.nodes, 'or')} without {listed(by_hand.pods)}, but the "
+            f"it would fit {join_names(by_hand.nodes, 'or')} without {join_names(by_hand.pods)}, but the "
             f"scheduler does not evict {them}: {_why_no_eviction(evidence)}"
         )
 
@@ -275,12 +273,12 @@ def _why_no_eviction(evidence: Evidence) -> str:
     if by_hand is not None and by_hand.near:
         return (
             "its dry run first removes all pods of lower priority, including "
-            f"{listed(by_hand.near)}, which this pod must run next to"
+            f"{join_names(by_hand.near)}, which this pod must run next to"
         )
     if any(blocker.cause.code == NoDevices.code for blocker in evidence.blockers):
         return "it never takes devices from running pods"
     if preemption is not None and preemption.still_rejected:
-        subjects = listed(list(preemption.still_rejected))
+        subjects = join_names(list(preemption.still_rejected))
         return f"even without all pods of lower priority the pod is rejected: {subjects}"
     return "it only looks for victims on the node itself"
 
@@ -296,11 +294,11 @@ _SOLUTIONS: Final[Mapping[Situation, Callable[[Evidence], Iterator[str]]]] = {
 def _causes(situation: Situation, evidence: Evidence, *, most: int) -> Iterator[str]:
     blockers = [b for b in evidence.blockers if b.cause.code != NodesNotSatisfying.code]
     if situation in (Situation.FULL_NOW, Situation.TOO_SMALL):
-        blockers.sort(key=lambda blocker: blocker.cause.code not in ROOM_CODES)
+        blockers.sort(key=lambda blocker: blocker.cause.code not in CAPACITY_CODES)
     for blocker in blockers[:most]:
         yield _PHRASES.get(blocker.cause.code, _plain)(blocker, evidence)
     if len(blockers) > most > 1:
-        yield f"and {counted(len(blockers) - most, 'more cause')}"
+        yield f"and {format_count(len(blockers) - most, 'more cause')}"
 
 
 # One phrase for each cause. They differ from the cause's own message, which is about one node.
@@ -308,7 +306,7 @@ def _causes(situation: Situation, evidence: Evidence, *, most: int) -> Iterator[
 
 def _nodes(blocker: Blocker, one: str = "", several: str = "") -> str:
     """List the blocker's nodes, followed by the singular or plural verb."""
-    return f"{listed(blocker.nodes)} {one if len(blocker.nodes) == 1 else several}".rstrip()
+    return f"{join_names(blocker.nodes)} {one if len(blocker.nodes) == 1 else several}".rstrip()
 
 
 def _on_nodes(blocker: Blocker, evidence: Evidence) -> Iterator[tuple[str, Cause]]:
@@ -338,14 +336,17 @@ def _resource(blocker: Blocker, evidence: Evidence) -> str:
         needs = _needs(resource, show(resource, need), evidence)
         return f"{needs}; {unhealthy.name} has {capacity}, but its kubelet reports none as healthy"
     if all(
-        node.allocatable.get(resource, 0) < need or _most(node, resource) < need for node in nodes
+        node.allocatable.get(resource, 0) < need or _max_for_one_pod(node, resource) < need
+        for node in nodes
     ):
         alone = frozenset(blocker.alone)
-        largest = max(nodes, key=lambda node: (_most(node, resource), node.name in alone))
-        most = _most(largest, resource)
+        largest = max(
+            nodes, key=lambda node: (_max_for_one_pod(node, resource), node.name in alone)
+        )
+        most = _max_for_one_pod(largest, resource)
         needed, total = show_each(resource, need, most)
-        missing, have = show_miss(resource, need - most, most), f"has only {total}"
-        held = _held(largest, blocker, evidence, residents=True)
+        missing, have = show_shortfall(resource, need - most, most), f"has only {total}"
+        held = _in_use_suffix(largest, blocker, evidence, residents=True)
         if held:
             have += f" of {show(resource, largest.allocatable.get(resource, 0))} for such pods"
         which = largest.name
@@ -356,26 +357,28 @@ def _resource(blocker: Blocker, evidence: Evidence) -> str:
     else:
         free = facts["allocatable"] - facts["used"]
         needed, left, total = show_each(resource, need, free, facts["allocatable"])
-        missing = show_miss(resource, need - free, facts["allocatable"])
+        missing = show_shortfall(resource, need - free, facts["allocatable"])
         have = f"has {left} of {total} free"
         if free < 0:
             have = f"uses {show(resource, facts['used'])} of {total}"
         which = f"the closest node, {blocker.nearest}," if len(nodes) > 1 else blocker.nearest
-        held = _held(evidence.cluster.nodes[blocker.nearest], blocker, evidence)
+        held = _in_use_suffix(evidence.cluster.nodes[blocker.nearest], blocker, evidence)
     needs = _needs(resource, needed, evidence)
     return f"{needs}, but {which} {have} (short by {missing}{held})"
 
 
-def _held(node: NodeView, blocker: Blocker, evidence: Evidence, *, residents: bool = False) -> str:
+def _in_use_suffix(
+    node: NodeView, blocker: Blocker, evidence: Evidence, *, residents: bool = False
+) -> str:
     """Return a suffix that names the pods which use the resource on the node, or ""."""
     pod, resource = evidence.attempt.pod, blocker.cause.facts["resource"]
-    held = holders(node, resource, pod, evidence.cluster, residents=residents)
+    held = describe_consumers(node, resource, pod, evidence.cluster, residents=residents)
     return f"; in use: {held}" if held else ""
 
 
-def _most(node: NodeView, resource: str) -> int:
+def _max_for_one_pod(node: NodeView, resource: str) -> int:
     """Return the node's allocatable amount minus the requests of DaemonSet and static pods."""
-    return node.allocatable.get(resource, 0) - resident(node, resource)
+    return node.allocatable.get(resource, 0) - daemon_requests(node, resource)
 
 
 def _unhealthy(node: NodeView, resource: str) -> bool:
@@ -392,7 +395,7 @@ def _needs(resource: str, amount: str, evidence: Evidence) -> str:
     return f"the pod needs {amount} {resource}{f' ({notes})' if notes else ''}"
 
 
-def _slots(blocker: Blocker, evidence: Evidence) -> str:
+def _too_many_pods(blocker: Blocker, evidence: Evidence) -> str:
     facts = blocker.cause.facts
     where = f" on {blocker.nearest}" if len(blocker.nodes) > 1 else ""
     numbers = f"{facts['pods']} of {facts['allocatable']}{where}"
@@ -427,7 +430,7 @@ def _affinity(blocker: Blocker, evidence: Evidence) -> str:
     nodes = evidence.cluster.nodes.values()
     unknown = sorted({key for key in keys if not any(key in node.labels for node in nodes)})
     if unknown:
-        return f"the pod {blocker.subject}, but no node has label {listed(unknown)}"
+        return f"the pod {blocker.subject}, but no node has label {join_names(unknown)}"
     found = {evidence.cluster.nodes[name].labels.get(keys[0]) for name in blocker.nodes}
     if len(keys) == len(found) == 1 and None not in found:
         return f"the pod {blocker.subject}, but {_nodes(blocker, 'has', 'have')} {found.pop()}"
@@ -447,28 +450,32 @@ def _skew(blocker: Blocker, evidence: Evidence) -> str:
     return f"{_nodes(blocker)} would exceed maxSkew: {blocker.cause.message}"
 
 
-def _near(blocker: Blocker, evidence: Evidence) -> str:
+def _pod_affinity(blocker: Blocker, evidence: Evidence) -> str:
     facts = blocker.cause.facts
     same, partner = facts["topology_key"], facts["selector"]
     must = f"the pod must run in the same {same} as a pod matching {partner}"
     waiting = evidence.cluster.waiting_partners(evidence.attempt.pod)
     if waiting:
-        return f"{must}, but {listed(waiting)} {'is' if len(waiting) == 1 else 'are'} Pending too"
+        return (
+            f"{must}, but {join_names(waiting)} {'is' if len(waiting) == 1 else 'are'} Pending too"
+        )
     return f"{must}, but {_nodes(blocker, 'has', 'have')} none"
 
 
 def _holders(blocker: Blocker, evidence: Evidence, attribute: str) -> str:
     """List the conflicting pods with their nodes, such as "prod/a on n1 and prod/b on n2"."""
     causes = _on_nodes(blocker, evidence)
-    return listed(list(dict.fromkeys(f"{getattr(c, attribute)} on {node}" for node, c in causes)))
+    return join_names(
+        list(dict.fromkeys(f"{getattr(c, attribute)} on {node}" for node, c in causes))
+    )
 
 
-def _apart(blocker: Blocker, evidence: Evidence) -> str:
+def _pod_anti_affinity(blocker: Blocker, evidence: Evidence) -> str:
     selector, pods = blocker.cause.facts["selector"], _holders(blocker, evidence, "pod")
     return f"its anti-affinity to {selector} excludes {_nodes(blocker)}: {pods}"
 
 
-def _repelled(blocker: Blocker, evidence: Evidence) -> str:
+def _anti_affinity_of_others(blocker: Blocker, evidence: Evidence) -> str:
     selector, pods = blocker.cause.facts["selector"], _holders(blocker, evidence, "pod")
     return f"running pods have anti-affinity to {selector}: {pods}"
 
@@ -477,7 +484,7 @@ def _port(blocker: Blocker, evidence: Evidence) -> str:
     return f"{blocker.subject} by {_holders(blocker, evidence, 'holder')}"
 
 
-def _volumes_apart(evidence: Evidence) -> str:
+def _conflicting_volumes(evidence: Evidence) -> str:
     """Return a phrase if no single node can access all of the pod's volumes, else ""."""
     out_of_reach = {
         (name, cause.claim, cause.volume)
@@ -492,7 +499,7 @@ def _volumes_apart(evidence: Evidence) -> str:
         places[claim.partition("/")[2]] = _place(volume, evidence.cluster)
     if len(set(places.values())) == 1:
         return ""
-    where = listed([f"{claim} in {place}" for claim, place in places.items()])
+    where = join_names([f"{claim} in {place}" for claim, place in places.items()])
     return f"no node can access all of its volumes: {where}"
 
 
@@ -501,7 +508,7 @@ def _place(volume: str, cluster: ClusterView) -> str:
     affinity = cluster.snapshot.all(PersistentVolume)[volume].spec.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
     values = [value for term in terms for each in term.match_expressions for value in each.values]
-    return listed(values, "or")
+    return join_names(values, "or")
 
 
 def _volume(blocker: Blocker, evidence: Evidence) -> str:
@@ -525,10 +532,10 @@ def _devices(blocker: Blocker, evidence: Evidence) -> str:
     node, cause = min(causes, key=lambda item: item[1].distance())
     if len({cause.detail() for _, cause in causes}) == 1:
         nodes = [name for name, _ in causes]
-        found = cause.on(listed(nodes), "has" if len(nodes) == 1 else "have")
+        found = cause.describe_on(join_names(nodes), "has" if len(nodes) == 1 else "have")
     else:
-        found = cause.on(f"the closest node, {node},")
-    return f"the pod needs {cause.needed()}, but {found}"
+        found = cause.describe_on(f"the closest node, {node},")
+    return f"the pod needs {cause.describe_requests()}, but {found}"
 
 
 def _no_volume(blocker: Blocker, evidence: Evidence) -> str:
@@ -537,23 +544,23 @@ def _no_volume(blocker: Blocker, evidence: Evidence) -> str:
     for _, cause in _on_nodes(blocker, evidence):
         if isinstance(cause, NoVolumeToBind) and not cause.suitable and not cause.reserved:
             for volume, differences in nearest_volumes(cause, evidence.cluster):
-                return f"{phrase}: {volume.name} {listed([text for text, _ in differences])}"
+                return f"{phrase}: {volume.name} {join_names([text for text, _ in differences])}"
         break
     return phrase
 
 
 _PHRASES: Final[Mapping[str, Callable[[Blocker, Evidence], str]]] = {
     InsufficientResource.code: _resource,
-    TooManyPods.code: _slots,
+    TooManyPods.code: _too_many_pods,
     NodeCordoned.code: _cordoned,
     UntoleratedTaint.code: _taint,
     NodeAffinityMismatch.code: _affinity,
     SpreadLabelMissing.code: _no_label,
     AffinityLabelMissing.code: _no_label,
     SkewTooLarge.code: _skew,
-    NoPodToBeNear.code: _near,
-    PodToBeApartFrom.code: _apart,
-    RepelledByPod.code: _repelled,
+    NoPodToBeNear.code: _pod_affinity,
+    PodToBeApartFrom.code: _pod_anti_affinity,
+    RepelledByPod.code: _anti_affinity_of_others,
     HostPortTaken.code: _port,
     VolumeOutOfReach.code: _volume,
     ClaimInUse.code: lambda blocker, _: blocker.cause.message,

@@ -17,8 +17,8 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import listed
-from kschedx.cluster.attachments import unattachable
+from kschedx.api.words import join_names
+from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.claims import (
     bound_volumes,
     claim_name,
@@ -43,7 +43,7 @@ from kschedx.explain.blockers import is_cordon_taint
 from kschedx.explain.remark import NAMED_OBJECTS, Causes, Remark, remark
 from kschedx.snapshot.snapshot import Snapshot
 
-_MOST_VOLUMES: Final = 3
+_MAX_VOLUMES: Final = 3
 
 
 def volume_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
@@ -100,12 +100,14 @@ def _claims(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVolum
 def _unbound_claims(attempt: Attempt, causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark listing the StorageClasses, if a claim has no class or an unknown one."""
     classes = cluster.snapshot.all(StorageClass)
-    existing = f"StorageClasses in the snapshot: {listed(sorted(classes)) or 'none'}"
+    existing = f"StorageClasses in the snapshot: {join_names(sorted(classes)) or 'none'}"
     for cause in causes.all(ClaimNotBound):
         objects = (cluster.snapshot.get(PersistentVolumeClaim, cause.claim), *classes.values())
         if not cause.storage_class and not cause.volume:
             defaults = sorted(item.name for item in classes.values() if item.is_default)
-            default = f"the default is {listed(defaults)}" if defaults else "none is the default"
+            default = (
+                f"the default is {join_names(defaults)}" if defaults else "none is the default"
+            )
             yield remark(
                 "default-class",
                 f"{existing}; {default}",
@@ -159,8 +161,8 @@ def _inaccessible_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Rema
         if excluded and not set(allowed) & set(accessible):
             yield remark(
                 "no-common-node",
-                f"the pod's own rules allow {listed(allowed) or 'no node'}, but the volume of claim "
-                f"{cause.claim} is only accessible from {listed(accessible) or 'no node'}",
+                f"the pod's own rules allow {join_names(allowed) or 'no node'}, but the volume of claim "
+                f"{cause.claim} is only accessible from {join_names(accessible) or 'no node'}",
                 *objects,
                 volume=volume,
                 claim=cause.claim,
@@ -171,10 +173,10 @@ def _inaccessible_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Rema
             )
         elif any(not isinstance(other, VolumeOutOfReach) for other in others):
             reject = "rejects" if len(accessible) == 1 else "reject"
-            subjects = listed(sorted({other.subject() for other in others}))
+            subjects = join_names(sorted({other.subject() for other in others}))
             yield remark(
                 "volume-place-closed",
-                f"the volume of claim {cause.claim} is accessible from {listed(accessible)}, which "
+                f"the volume of claim {cause.claim} is accessible from {join_names(accessible)}, which "
                 f"{reject} the pod: {subjects}",
                 *objects,
                 *(cluster.nodes[name].node for name in accessible),
@@ -235,7 +237,7 @@ def _differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Iter
         yield f"has volumeMode {mode}, the claim needs {wanted}", facts
     modes = [m for m in claim.spec.access_modes if m not in volume.spec.access_modes]
     if modes:
-        yield f"lacks access mode {listed(modes)}", {"missing_access_modes": modes}
+        yield f"lacks access mode {join_names(modes)}", {"missing_access_modes": modes}
     size, need = storage_bytes(volume.spec.capacity), storage_bytes(claim.spec.resources.requests)
     if size < need:
         has, needs = show_each(STORAGE, size, need)
@@ -253,7 +255,7 @@ def _deleted_claims(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
     for cause in causes.all(ClaimBeingDeleted):
         users = users_of_deleted(cause, cluster)
         if users:
-            names = listed([f"{pod.key} on {pod.spec.node_name}" for pod in users])
+            names = join_names([f"{pod.key} on {pod.spec.node_name}" for pod in users])
             yield remark(
                 "deleted-claim-in-use",
                 f"claim {cause.claim} exists until {names} no longer uses it",
@@ -291,7 +293,7 @@ def _lost_disks(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
             volume = cluster.snapshot.get(PersistentVolume, cause.volume)
             yield remark(
                 "volume-on-missing-node",
-                f"the data of claim {cause.claim} is on a disk of {listed(missing, 'or')}; without "
+                f"the data of claim {cause.claim} is on a disk of {join_names(missing, 'or')}; without "
                 "that node, only a backup or another replica has it",
                 volume,
                 claim=cause.claim,
@@ -312,11 +314,11 @@ def missing_hosts(volume: str, cluster: ClusterView) -> tuple[str, ...]:
 def _similar_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
     for cause in dict.fromkeys(causes.all(NoVolumeToBind)):
         claim = cluster.snapshot.get(PersistentVolumeClaim, cause.claim)
-        for volume, differences in islice(nearest_volumes(cause, cluster), _MOST_VOLUMES):
+        for volume, differences in islice(nearest_volumes(cause, cluster), _MAX_VOLUMES):
             facts = {name: value for _, each in differences for name, value in each.items()}
             yield remark(
                 "nearest-volume",
-                f"PersistentVolume {volume.name} {listed([text for text, _ in differences])}",
+                f"PersistentVolume {volume.name} {join_names([text for text, _ in differences])}",
                 volume,
                 claim,
                 volume=volume.name,
@@ -356,10 +358,10 @@ def _used_on_another_node(attempt: Attempt, cluster: ClusterView) -> Iterator[Re
 
     The scheduler ignores attachments, so the pod would be scheduled but could not start.
     """
-    found = unattachable(attempt.pod.pod, attempt.winners, cluster)
-    if not found or len(found) < len(attempt.winners):
+    blocking_volumes = unattachable_nodes(attempt.pod.pod, attempt.winners, cluster)
+    if not blocking_volumes or len(blocking_volumes) < len(attempt.winners):
         return
-    volume, snapshot = found[attempt.winners[0]], cluster.snapshot
+    volume, snapshot = blocking_volumes[attempt.winners[0]], cluster.snapshot
     yield remark(
         "volume-in-use-on-another-node",
         f"the scheduler ignores where volumes are attached, but the pod could not start: {volume.message}",
@@ -389,10 +391,10 @@ def _unregistered_drivers(attempt: Attempt, cluster: ClusterView) -> Iterator[Re
     }
     for driver in drivers:
         nodes = [name for name in attempt.winners if (driver, name) not in registered]
-        if nodes and any(driver == known for known, _ in registered):
+        if nodes and any(driver == registered_driver for registered_driver, _ in registered):
             yield remark(
                 "driver-not-registered",
-                f"driver {driver} is not registered on {listed(nodes)} (CSINode), so the scheduler "
+                f"driver {driver} is not registered on {join_names(nodes)} (CSINode), so the scheduler "
                 "knows no volume limit there; above the real limit the pod would hang in "
                 "ContainerCreating",
                 *(cluster.nodes[name].node for name in nodes),

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from kschedx.api.pod import Pod
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.cluster.ownership import owner_of, pods_of, template_owner
 from kschedx.cluster.references import ObjectName, PodReference, TerminatingPod
@@ -18,7 +18,7 @@ from kschedx.fixes.commands import kschedx
 from kschedx.fixes.edits.deletions import DeletePods
 from kschedx.fixes.fix import Fixes
 
-Place = Callable[[PodView, ClusterView], tuple[str, ...]]
+TrySchedule = Callable[[PodView, ClusterView], tuple[str, ...]]
 """A function that schedules a pod on a modified cluster and returns its best nodes, if any."""
 
 
@@ -46,7 +46,7 @@ class Deadlock(Record):
     def message(self) -> str:
         """The rollout deadlock, described in one sentence."""
         older = "pod" if len(self.pods) == 1 else "pods"
-        names = listed([pod.key for pod in self.pods])
+        names = join_names([pod.key for pod in self.pods])
         used_up = ", used up" if self.max_unavailable else ""
         return (
             f"it fits only without the older {older} {names}, which Deployment "
@@ -57,7 +57,7 @@ class Deadlock(Record):
     @published
     def command(self) -> str:
         """The kschedx command that simulates the rollout step by step."""
-        return simulation(self.workload)
+        return rollout_command(self.workload)
 
 
 class Outdated(Record):
@@ -82,21 +82,21 @@ class Outdated(Record):
             return (
                 f"StatefulSet {self.workload.name} keeps it at the old revision {self.revision} "
                 f"(partition {self.partition}); revision {self.current_revision} fits "
-                f"{listed(self.nodes, 'or')}"
+                f"{join_names(self.nodes, 'or')}"
             )
         return (
             f"it has the old revision {self.revision}; StatefulSet {self.workload.name} recreates "
-            f"it with revision {self.current_revision}, which fits {listed(self.nodes, 'or')}, "
+            f"it with revision {self.current_revision}, which fits {join_names(self.nodes, 'or')}, "
             "only once it is Ready or deleted"
         )
 
     @published
     def command(self) -> str:
         """The kschedx command that simulates the rollout step by step."""
-        return simulation(self.workload)
+        return rollout_command(self.workload)
 
 
-def simulation(workload: ObjectName) -> str:
+def rollout_command(workload: ObjectName) -> str:
     """Return the kschedx command that simulates a workload's rollout."""
     place = f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
     return kschedx("simulate-upgrade", place)
@@ -128,7 +128,7 @@ class WhatIf(Record):
 NOTHING = WhatIf()
 
 
-def what_if(attempt: Attempt, cluster: ClusterView, place: Place) -> WhatIf:
+def what_if(attempt: Attempt, cluster: ClusterView, place: TrySchedule) -> WhatIf:
     """Try to schedule the pod without terminating pods, and without its workload's old pods."""
     if attempt.held is not None or attempt.prefilter is not None or attempt.winners:
         return NOTHING
@@ -138,7 +138,9 @@ def what_if(attempt: Attempt, cluster: ClusterView, place: Place) -> WhatIf:
     )
 
 
-def _after_terminating(pod: PodView, cluster: ClusterView, place: Place) -> AfterTerminating | None:
+def _after_terminating(
+    pod: PodView, cluster: ClusterView, place: TrySchedule
+) -> AfterTerminating | None:
     leaving = cluster.terminating
     nodes = place(pod, cluster.without_pods(p.key for p in leaving)) if leaving else ()
     if not nodes:
@@ -149,19 +151,19 @@ def _after_terminating(pod: PodView, cluster: ClusterView, place: Place) -> Afte
     return AfterTerminating(tuple(TerminatingPod.of(p.pod, taken_at) for p in there), nodes)
 
 
-def _deadlock(pod: PodView, cluster: ClusterView, place: Place) -> Deadlock | None:
+def _deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> Deadlock | None:
     snapshot = cluster.snapshot
-    deployment, own = template_owner(pod.pod, snapshot), owner_of(pod.pod.metadata)
+    deployment, replica_set = template_owner(pod.pod, snapshot), owner_of(pod.pod.metadata)
     if not isinstance(deployment, Deployment) or deployment.recreates:
         return None
-    running = [each for each in pods_of(snapshot, deployment) if cluster.runs(each)]
-    older = [each for each in running if owner_of(each.metadata) != own]
+    running = [other for other in pods_of(snapshot, deployment) if cluster.runs(other)]
+    older = [other for other in running if owner_of(other.metadata) != replica_set]
     unavailable = deployment.limits.max_unavailable
-    available = sum(not _unready(each) for each in running)
+    available = sum(not _unready(other) for other in running)
     # With more pods available than necessary, the controller deletes one by itself.
     if not older or available > deployment.replicas - unavailable:
         return None
-    nodes = place(pod, cluster.without_pods(each.key for each in older))
+    nodes = place(pod, cluster.without_pods(other.key for other in older))
     if not nodes:
         return None
     references = tuple(map(PodReference.of, older))

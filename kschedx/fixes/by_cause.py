@@ -72,12 +72,12 @@ from kschedx.fixes.edits.resources import (
     largest_request,
 )
 
-_MOST_DELETED: Final = 3
-_MOST_CONTAINERS: Final = 10
+_MAX_DELETED_PODS: Final = 3
+_MAX_CONTAINERS: Final = 10
 """Maximum number of containers for which a lower request is tried, the largest requests first."""
-_MOST_YOUNG: Final = 2
+_MAX_YOUNGEST_PODS: Final = 2
 """Maximum number of pods in an overfull topology domain whose deletion is tried, one at a time."""
-_MOST_VALUES: Final = 8
+_MAX_LABEL_VALUES: Final = 8
 """Maximum number of distinct values in an edit that adds a missing label, to keep it readable."""
 _WIDER_KEYS: Final = {HOSTNAME: (ZONE, REGION), ZONE: (REGION,), REGION: ()}
 """Keys of the larger domains for each topology key, the smallest first.
@@ -99,7 +99,7 @@ _SAME_LABELS: Final = {
 """Labels that have the same value as each topology key, the most common first."""
 
 
-class Blocked(Record):
+class PodAndRejectingNode(Record):
     """A pending pod and one node that rejects it."""
 
     pod: PodView
@@ -107,7 +107,7 @@ class Blocked(Record):
     cluster: ClusterView
 
 
-def edits_for(cause: Cause, on: Blocked) -> Iterator[Edit]:
+def edits_for(cause: Cause, on: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield single edits that could remove the cause on this node, the cheapest first."""
     propose = _EDITS.get(type(cause))
     return iter(()) if propose is None else propose(cause, on)
@@ -116,11 +116,11 @@ def edits_for(cause: Cause, on: Blocked) -> Iterator[Edit]:
 # Rules about nodes
 
 
-def _cordon_edits(cause: NodeCordoned, on: Blocked) -> Iterator[Edit]:
+def _cordon_edits(cause: NodeCordoned, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield Uncordon(on.node.name)
 
 
-def _taint_edits(cause: UntoleratedTaint, on: Blocked) -> Iterator[Edit]:
+def _taint_edits(cause: UntoleratedTaint, on: PodAndRejectingNode) -> Iterator[Edit]:
     if cause.key == UNSCHEDULABLE.key:
         yield Uncordon(on.node.name)
     elif not cause.key.startswith(UNHEALTHY):  # a pod on an unhealthy node would not run
@@ -128,7 +128,7 @@ def _taint_edits(cause: UntoleratedTaint, on: Blocked) -> Iterator[Edit]:
         yield RemoveTaint(on.node.name, cause.key, cause.value, cause.effect)
 
 
-def _node_affinity_edits(cause: NodeAffinityMismatch, on: Blocked) -> Iterator[Edit]:
+def _node_affinity_edits(cause: NodeAffinityMismatch, on: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield edits for a node affinity or nodeSelector mismatch, one for each label that fails."""
     pod = on.pod.pod
     selector = pod.spec.node_selector
@@ -170,10 +170,10 @@ def _largest_containers(pod: Pod, resource: str) -> list[Container]:
         amount(resource, container.resources.requests.get(resource, 0)) for container in containers
     ]
     places = sorted(range(len(containers)), key=lambda place: -requested[place])
-    return [containers[place] for place in sorted(places[:_MOST_CONTAINERS])]
+    return [containers[place] for place in sorted(places[:_MAX_CONTAINERS])]
 
 
-def _resource_edits(cause: InsufficientResource, on: Blocked) -> Iterator[Edit]:
+def _resource_edits(cause: InsufficientResource, on: PodAndRejectingNode) -> Iterator[Edit]:
     free = cause.allocatable - cause.used
     pod = on.pod.pod
     yield from _device_class_edits(cause.resource, on)
@@ -192,7 +192,7 @@ def _resource_edits(cause: InsufficientResource, on: Blocked) -> Iterator[Edit]:
                 pod,
                 container,
                 cause.resource,
-                lambda tried: on.cluster.view(tried).asked.get(cause.resource, 0) <= free,
+                lambda tried: on.cluster.view(tried).spec_requests.get(cause.resource, 0) <= free,
             )
             if edit is not None:
                 yield edit
@@ -204,7 +204,7 @@ def _resource_edits(cause: InsufficientResource, on: Blocked) -> Iterator[Edit]:
         )
 
 
-def _device_class_edits(resource: str, on: Blocked) -> Iterator[Edit]:
+def _device_class_edits(resource: str, on: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield edits that let a DeviceClass of the same vendor serve a resource that no node reports."""
     vendor = resource.partition("/")[0].split(".")[-2:]
     if any(resource in node.node.status.capacity for node in on.cluster.nodes.values()):
@@ -214,14 +214,14 @@ def _device_class_edits(resource: str, on: Blocked) -> Iterator[Edit]:
             yield ServeResource(name, resource)
 
 
-def _pod_limit_edits(cause: TooManyPods, on: Blocked) -> Iterator[Edit]:
+def _pod_limit_edits(cause: TooManyPods, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield from _deletions_that_free(on, len, cause.pods + 1 - cause.allocatable)
     if cause.allocatable > 0:
         yield RaiseMaxPods(on.node.name, cause.allocatable, cause.pods + 1)
 
 
 def _deletions_that_free(
-    on: Blocked, freed: Callable[[list[PodView]], int], needed: int
+    on: PodAndRejectingNode, freed: Callable[[list[PodView]], int], needed: int
 ) -> Iterator[Edit]:
     """Yield deletions of pods that free the needed amount on the node.
 
@@ -231,7 +231,7 @@ def _deletions_that_free(
     pods = sorted(_deletable(on), key=lambda pod: (freed([pod]), pod.key))
     alone = [pod for pod in pods if freed([pod]) >= needed]
     # A terminating pod first: deleting it disturbs nobody.
-    for pod in sorted(alone, key=lambda pod: not pod.terminating)[:_MOST_DELETED]:
+    for pod in sorted(alone, key=lambda pod: not pod.terminating)[:_MAX_DELETED_PODS]:
         yield DeletePods(on.node.name, (pod.key,))
     if not alone:
         chosen: list[PodView] = []
@@ -239,15 +239,15 @@ def _deletions_that_free(
             chosen.append(pod)
             if freed(chosen) >= needed:
                 break
-        if len(chosen) <= _MOST_DELETED and freed(chosen) >= needed:
+        if len(chosen) <= _MAX_DELETED_PODS and freed(chosen) >= needed:
             yield DeletePods(on.node.name, tuple(sorted(p.key for p in chosen)))
 
 
-def _deletable(on: Blocked) -> list[PodView]:
+def _deletable(on: PodAndRejectingNode) -> list[PodView]:
     return [pod for pod in on.node.pods if _may_be_deleted(pod, on)]
 
 
-def _may_be_deleted(pod: PodView, on: Blocked) -> bool:
+def _may_be_deleted(pod: PodView, on: PodAndRejectingNode) -> bool:
     """Return whether a pod may be deleted to free capacity for the pending pod.
 
     It must not have a higher priority, and must not be a DaemonSet pod or a static pod.
@@ -255,7 +255,7 @@ def _may_be_deleted(pod: PodView, on: Blocked) -> bool:
     return pod.priority <= on.pod.priority and not is_one_per_node(pod.pod)
 
 
-def _host_port_edits(cause: HostPortTaken, on: Blocked) -> Iterator[Edit]:
+def _host_port_edits(cause: HostPortTaken, on: PodAndRejectingNode) -> Iterator[Edit]:
     # On the host's network every port is a host port: one cannot be removed alone.
     on_host = on.pod.pod.spec.host_network
     yield LeaveHostNetwork() if on_host else DropHostPort(cause.port, cause.protocol)
@@ -265,32 +265,34 @@ def _host_port_edits(cause: HostPortTaken, on: Blocked) -> Iterator[Edit]:
         for pod in on.node.pods
         if any(ports_overlap(wanted, held) for held in pod.host_ports)
     }
-    if len(holders) <= _MOST_DELETED and holders <= {pod.key for pod in _deletable(on)}:
+    if len(holders) <= _MAX_DELETED_PODS and holders <= {pod.key for pod in _deletable(on)}:
         yield DeletePods(on.node.name, tuple(sorted(holders)))
 
 
-def _volume_limit_edits(cause: VolumeLimitReached, on: Blocked) -> Iterator[Edit]:
+def _volume_limit_edits(cause: VolumeLimitReached, on: PodAndRejectingNode) -> Iterator[Edit]:
     with_volumes = [pod for pod in _deletable(on) if pod.pod.spec.volumes]
     for pod in sorted(with_volumes, key=lambda pod: (not pod.terminating, pod.key)):
         yield DeletePods(on.node.name, (pod.key,))
 
 
-def _claim_in_use_edits(cause: ClaimInUse, on: Blocked) -> Iterator[Edit]:
+def _claim_in_use_edits(cause: ClaimInUse, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield from _delete_only_conflict(cause.pods, len(cause.pods), on)
 
 
-def _disk_in_use_edits(cause: DiskInUse, on: Blocked) -> Iterator[Edit]:
+def _disk_in_use_edits(cause: DiskInUse, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield from _delete_only_conflict((cause.pod,), 1, on)
 
 
-def _delete_only_conflict(pods: Sequence[str], count: int, on: Blocked) -> Iterator[Edit]:
+def _delete_only_conflict(
+    pods: Sequence[str], count: int, on: PodAndRejectingNode
+) -> Iterator[Edit]:
     """Yield the deletion of the conflicting pod, if it is the only one and has no higher priority."""
     pod = on.cluster.find(pods[0]) if count == 1 else None
     if pod is not None and pod.priority <= on.pod.priority:
         yield DeletePods(pod.pod.spec.node_name or on.node.name, (pod.key,))
 
 
-def _unreachable_volume_edits(cause: VolumeOutOfReach, on: Blocked) -> Iterator[Edit]:
+def _unreachable_volume_edits(cause: VolumeOutOfReach, on: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield the edit that recreates a claim whose volume the node cannot reach.
 
     The claim's data may be lost, so no other pod may be using it.
@@ -307,7 +309,7 @@ def _unreachable_volume_edits(cause: VolumeOutOfReach, on: Blocked) -> Iterator[
         yield edit
 
 
-def _selected_node_edits(cause: ProvisionedElsewhere, on: Blocked) -> Iterator[Edit]:
+def _selected_node_edits(cause: ProvisionedElsewhere, on: PodAndRejectingNode) -> Iterator[Edit]:
     if cause.node not in on.cluster.nodes:
         yield ForgetNode(cause.claim, cause.node)
 
@@ -315,7 +317,7 @@ def _selected_node_edits(cause: ProvisionedElsewhere, on: Blocked) -> Iterator[E
 # Devices
 
 
-def _device_edits(cause: NoDevices, on: Blocked) -> Iterator[Edit]:
+def _device_edits(cause: NoDevices, on: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield edits for a node that lacks devices, if exactly one request is not satisfied."""
     if cause.stopped_at is not None or len(cause.lacking) != 1:
         return
@@ -355,7 +357,7 @@ def _device_edits(cause: NoDevices, on: Blocked) -> Iterator[Edit]:
 # Neighbours
 
 
-def _skew_edits(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
+def _skew_edits(cause: SkewTooLarge, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield HonorTaints(cause.topology_key)
     if TEMPLATE_HASH_LABEL in on.pod.labels:
         yield CountOwnRevision(cause.topology_key)
@@ -363,10 +365,10 @@ def _skew_edits(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
     yield from _skew_deletions(cause, on)
 
 
-def _skew_deletions(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
+def _skew_deletions(cause: SkewTooLarge, on: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield deletions of as few pods as possible in the overfull domain, the youngest first."""
     needed = cause.short_by()
-    if needed > _MOST_DELETED:
+    if needed > _MAX_DELETED_PODS:
         return
     try:
         selector = parse_selector_text(cause.selector)
@@ -381,7 +383,7 @@ def _skew_deletions(cause: SkewTooLarge, on: Blocked) -> Iterator[Edit]:
     ]
     youngest = sorted(sorted(counted, key=lambda pod: pod.key), key=_creation_order, reverse=True)
     if needed == 1:
-        for pod in youngest[:_MOST_YOUNG]:
+        for pod in youngest[:_MAX_YOUNGEST_PODS]:
             yield DeletePods(pod.pod.spec.node_name, (pod.key,))
         return
     chosen = youngest[:needed]
@@ -396,28 +398,28 @@ def _creation_order(pod: PodView) -> tuple[str, int]:
     return pod.pod.metadata.creation_timestamp or "", -1 if number is None else number
 
 
-def _pod_affinity_edits(cause: NoPodToBeNear, on: Blocked) -> Iterator[Edit]:
+def _pod_affinity_edits(cause: NoPodToBeNear, on: PodAndRejectingNode) -> Iterator[Edit]:
     for wider in _WIDER_KEYS.get(cause.topology_key, (ZONE, REGION)):
         if wider in on.node.labels:
             yield WidenPodAffinity(cause.topology_key, wider, cause.selector)
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
 
 
-def _anti_affinity_edits(cause: PodToBeApartFrom, on: Blocked) -> Iterator[Edit]:
+def _anti_affinity_edits(cause: PodToBeApartFrom, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=True)
     yield from _delete_only_conflict((cause.pod,), cause.count, on)
 
 
-def _existing_anti_affinity_edits(cause: RepelledByPod, on: Blocked) -> Iterator[Edit]:
+def _existing_anti_affinity_edits(cause: RepelledByPod, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield from _delete_only_conflict((cause.pod,), cause.count, on)
 
 
-def _spread_label_edits(cause: SpreadLabelMissing, on: Blocked) -> Iterator[Edit]:
+def _spread_label_edits(cause: SpreadLabelMissing, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield SpreadIfPossible(cause.topology_key)
     yield from missing_labels(cause.topology_key, on.cluster)
 
 
-def _affinity_label_edits(cause: AffinityLabelMissing, on: Blocked) -> Iterator[Edit]:
+def _affinity_label_edits(cause: AffinityLabelMissing, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield DropPodAffinity(cause.topology_key, cause.selector, anti=False)
     yield from missing_labels(cause.topology_key, on.cluster)
 
@@ -433,11 +435,11 @@ def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
         if copied:
             source, values = label, copied
             break
-    if 0 < len({value for _, value in values}) <= _MOST_VALUES:
+    if 0 < len({value for _, value in values}) <= _MAX_LABEL_VALUES:
         yield LabelNodes(key, values, source)
 
 
-_EDITS: Final[dict[type[Cause], Callable[[Any, Blocked], Iterator[Edit]]]] = {
+_EDITS: Final[dict[type[Cause], Callable[[Any, PodAndRejectingNode], Iterator[Edit]]]] = {
     NodeCordoned: _cordon_edits,
     UntoleratedTaint: _taint_edits,
     NodeAffinityMismatch: _node_affinity_edits,

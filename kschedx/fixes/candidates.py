@@ -27,7 +27,7 @@ from kschedx.engine.causes.claims import ClaimNotBound, ClaimNotFound
 from kschedx.engine.causes.devices import DeviceClassNotFound, SelectorFailed
 from kschedx.engine.causes.neighbours import NoPodToBeNear, SkewTooLarge
 from kschedx.engine.verdict import NodeTrace
-from kschedx.fixes.by_cause import Blocked, edits_for, without_node_affinity
+from kschedx.fixes.by_cause import PodAndRejectingNode, edits_for, without_node_affinity
 from kschedx.fixes.edits.claims import ProvideClaim
 from kschedx.fixes.edits.deletions import DeletePods
 from kschedx.fixes.edits.devices import CheckAttribute, CheckAttributeInClass, UseDeviceClass
@@ -35,9 +35,9 @@ from kschedx.fixes.edits.edit import Edit, Edits, PodEdit
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
 
-MOST_PRIORITY: Final = 1_000_000_000
+MAX_USER_PRIORITY: Final = 1_000_000_000
 """Maximum value of a user-defined PriorityClass. Higher values are reserved for the system."""
-_MOST_CAUSES: Final = 3
+_MAX_CAUSES: Final = 3
 """Maximum number of causes on a node for which edits are combined. Nodes with more are skipped."""
 _MAX_GROUPS: Final = 12
 """Maximum number of groups of nodes that are tried. The nodes of a group have the same causes."""
@@ -48,7 +48,7 @@ _MAX_CLASSES: Final = 3
 _ROLE: Final = "node-role.kubernetes.io/"
 
 
-def fixable(attempt: Attempt) -> bool:
+def is_fixable(attempt: Attempt) -> bool:
     """Return whether the pod fits no node, for a reason that some edit could remove."""
     if attempt.winners:
         return False
@@ -113,7 +113,7 @@ def _per_node(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
         yield from ((edit,) for edit in without_node_affinity(attempt.pod.pod))
     for group in _groups(attempt)[:_MAX_GROUPS]:
         for trace in sorted(group, key=_shortfall)[:_MAX_NODES_PER_GROUP]:
-            on = Blocked(attempt.pod, cluster.nodes[trace.node], cluster)
+            on = PodAndRejectingNode(attempt.pod, cluster.nodes[trace.node], cluster)
             options = [list(edits_for(cause, on)) for cause in _causes(trace)]
             if all(options):
                 sets = (_merge_edits(chosen) for chosen in product(*options))
@@ -150,7 +150,7 @@ def _groups(attempt: Attempt) -> list[list[NodeTrace]]:
     groups: dict[tuple[tuple[str, str], ...], list[NodeTrace]] = {}
     for trace in attempt.traces.values():
         causes = tuple((cause.code, cause.subject()) for cause in _causes(trace))
-        if 0 < len(causes) <= _MOST_CAUSES:
+        if 0 < len(causes) <= _MAX_CAUSES:
             groups.setdefault(causes, []).append(trace)
     ordered = sorted(groups.items(), key=lambda item: (len(item[0]), -len(item[1])))
     return [members for _, members in ordered]
@@ -176,7 +176,7 @@ def _new_nodes(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
     by_shape: dict[object, NodeView] = {}
     for node in cluster.nodes.values():
         amounts = frozenset(node.allocatable.items())
-        labels = frozenset(node.node.labels_as("").items())
+        labels = frozenset(node.node.labels_with_hostname("").items())
         node_devices = tuple(sorted(devices.get(node.name, ())))
         by_shape.setdefault((amounts, labels, lasting_taints(node.node), node_devices), node)
     new = [_add_node_like(node, pod, needed, cluster) for node in by_shape.values()]
@@ -225,7 +225,9 @@ def _add_node_like(
     """Return the edit that adds a node like this one, adjusted so that the pod can run on it."""
     reserved = untolerated(lasting_taints(node.node), pod.pod.spec.tolerations)
     labels = tuple((k, v) for k, v in sorted(needed.items()) if node.labels.get(k) != v)
-    return AddNode.of(node, labels, untainted=bool(reserved)).with_room_for(pod.asked, cluster)
+    return AddNode.of(node, labels, untainted=bool(reserved)).with_capacity_for(
+        pod.spec_requests, cluster
+    )
 
 
 def _new_domains(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
@@ -235,7 +237,7 @@ def _new_domains(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
             if isinstance(cause, SkewTooLarge) and cause.domains < cause.min_domains:
                 domain = (cause.topology_key, f"another-than-{cause.domain}")
                 edit = AddNode.of(cluster.nodes[trace.node], (domain,))
-                yield (edit.with_room_for(attempt.pod.asked, cluster),)
+                yield (edit.with_capacity_for(attempt.pod.spec_requests, cluster),)
                 return
 
 
@@ -301,13 +303,13 @@ def _priority_edits(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
         if item.preemption_policy != PREEMPT_NEVER and item.value >= pod.priority
     )
     if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
-        if classes or pod.priority <= MOST_PRIORITY:
+        if classes or pod.priority <= MAX_USER_PRIORITY:
             yield (AllowPreemption(*(classes[0] if classes else (pod.priority, ""))),)
         return
     higher = [each for each in classes if each[0] > pod.priority]
     if not higher:
         others = {o.priority for node in cluster.nodes.values() for o in node.pods}
-        higher = [(p + 1, "") for p in sorted(others) if pod.priority <= p < MOST_PRIORITY]
+        higher = [(p + 1, "") for p in sorted(others) if pod.priority <= p < MAX_USER_PRIORITY]
     # If the highest does not help, none does.
     yield from (
         (RaisePriority(*each),) for each in [*higher[:_MAX_CLASSES], *higher[_MAX_CLASSES:][-1:]]

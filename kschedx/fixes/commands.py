@@ -53,7 +53,7 @@ def check_output_of(arguments: Sequence[str], options: Sequence[str] = ()) -> st
     return f"{shlex.join(arguments)} | {shlex.join(('kschedx', 'check', '-', *options))}"
 
 
-def in_order(commands: Iterable[str], separator: str = " && ") -> str:
+def join_commands(commands: Iterable[str], separator: str = " && ") -> str:
     """Join commands into one line, by default with &&. Return an empty string if any is empty."""
     parts = tuple(commands)
     return separator.join(parts) if all(parts) else ""
@@ -62,7 +62,7 @@ def in_order(commands: Iterable[str], separator: str = " && ") -> str:
 def patch_command(kind: str, namespace: str, name: str, patch: Sequence[Operation]) -> str:
     """Return the kubectl command that applies a JSON patch to an object."""
     item = f"{kind.lower()}/{name}"
-    return kubectl("patch", item, "-n", namespace, "--type=json", "-p", compact(patch))
+    return kubectl("patch", item, "-n", namespace, "--type=json", "-p", compact_json(patch))
 
 
 def replace_command(item: Sequence[str], patch: Sequence[Operation]) -> str:
@@ -70,11 +70,19 @@ def replace_command(item: Sequence[str], patch: Sequence[Operation]) -> str:
 
     `item` are kubectl's arguments, such as ("pod", "web-0", "-n", "default").
     """
-    return in_order(
+    return join_commands(
         (
             kubectl("get", *item, "-o", "json"),
             kubectl(
-                "patch", "--local", "-f", "-", "--type=json", "-p", compact(patch), "-o", "json"
+                "patch",
+                "--local",
+                "-f",
+                "-",
+                "--type=json",
+                "-p",
+                compact_json(patch),
+                "-o",
+                "json",
             ),
             kubectl("replace", "--force", "-f", "-"),
         ),
@@ -84,12 +92,12 @@ def replace_command(item: Sequence[str], patch: Sequence[Operation]) -> str:
 
 def delete_command(pods: Iterable[str]) -> str:
     """Return the command line that deletes these pods, given as "namespace/name"."""
-    return in_order(
+    return join_commands(
         kubectl("delete", "pod", "-n", namespace, name)
         for namespace, _, name in (key.partition("/") for key in pods)
     )
 
 
-def compact(value: object) -> str:
+def compact_json(value: object) -> str:
     """Return a value as JSON without spaces."""
     return json.dumps(value, separators=(",", ":"))

@@ -8,7 +8,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.deletions import RecreatePods
@@ -62,9 +62,11 @@ class Fix(Record):
         """
         asks = {edit.ask for edit in self.edits}
         if self.evicts:
-            asks.add(f"the owner of {listed(self.evicts)}")
+            asks.add(f"the owner of {join_names(self.evicts)}")
         # "whoever runs the nodes" says less than "whoever runs the nodes whether ...".
-        return listed(sorted(a for a in asks if not any(b != a and b.startswith(a) for b in asks)))
+        return join_names(
+            sorted(a for a in asks if not any(b != a and b.startswith(a) for b in asks))
+        )
 
     @property
     def codes(self) -> tuple[str, ...]:
@@ -107,10 +109,10 @@ class Fixes(Record):
         return "What would help: no fix is known for these causes"
 
 
-def numbered(fixes: Sequence[Fix], number: int) -> Fix:
+def fix_by_number(fixes: Sequence[Fix], number: int) -> Fix:
     """Return the fix with this number, counted from 1. Raise KschedxError if there is none."""
     if number > len(fixes):
-        found = counted(len(fixes), "fix").replace("fixs", "fixes")
+        found = format_count(len(fixes), "fix").replace("fixs", "fixes")
         raise KschedxError("no-such-fix", f"there is no fix {number}, only {found}")
     return fixes[number - 1]
 
@@ -123,8 +125,8 @@ def steps(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, 
         if isinstance(edit, PodEdit):
             workload = template_owner(pod, cluster.snapshot)
             if workload is not None:
-                cluster = cluster.with_objects([edit.in_workload(workload)])
-            pod = edit.changed(pod)
+                cluster = cluster.with_objects([edit.apply_to_workload(workload)])
+            pod = edit.apply_to_pod(pod)
     workload = template_owner(waiting, cluster.snapshot)
     patched = any(step.command and step.patch for step in made)
     if (

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.placement import untolerated
@@ -71,7 +71,7 @@ def preemption_harm(victims: Sequence[Pod], fit_elsewhere: Callable[[], bool]) -
 
     `fit_elsewhere` replays whether all their replacement pods get a node.
     """
-    evicts = f"it would evict {listed([victim.key for victim in victims])}"
+    evicts = f"it would evict {join_names([victim.key for victim in victims])}"
     owned = [victim.metadata.controller is not None for victim in victims]
     if all(owned) and fit_elsewhere():
         return evicts
@@ -83,7 +83,7 @@ def preemption_harm(victims: Sequence[Pod], fit_elsewhere: Callable[[], bool]) -
 def reservation_harm(nominated: Iterable[PodView], before: int, after: int) -> str:
     """Return the harm of raising a priority above that of pods nominated to the same node."""
     names = [pod.key for pod in nominated if before <= pod.priority < after]
-    return f"it would take the room reserved for {listed(names)}" if names else ""
+    return f"it would take the room reserved for {join_names(names)}" if names else ""
 
 
 def group_harm(edit: Edit, group: str, before: Batch, after: Batch) -> str:
@@ -105,10 +105,10 @@ def group_harm(edit: Edit, group: str, before: Batch, after: Batch) -> str:
         and key in after.groups
     ]
     if displaced:
-        return f"{listed(displaced)} would wait instead"
+        return f"{join_names(displaced)} would wait instead"
     anyway = {eviction.pod for eviction in before.evictions}
     evicted = [eviction.pod for eviction in after.evictions if eviction.pod not in anyway]
-    return f"it would evict {listed(evicted)}" if evicted else ""
+    return f"it would evict {join_names(evicted)}" if evicted else ""
 
 
 def rollout_harm(
@@ -129,7 +129,7 @@ def rollout_harm(
     bare = [victim.key for victim in evicted if victim.metadata.controller is None]
     if lost := [key for key in bare if key not in evicted_anyway]:
         them = "it" if len(lost) == 1 else "them"
-        reasons.append(f"it evicts {listed(lost)}, and nothing recreates {them}")
+        reasons.append(f"it evicts {join_names(lost)}, and nothing recreates {them}")
     for edit in edits:
         if isinstance(edit, ScaleDown) and not edit.replicas:
             reasons.append(f"{edit.workload} would not run any more")
@@ -164,7 +164,7 @@ def drain_harm(
 
 
 def _join(reasons: Iterable[str]) -> str:
-    return listed(list(dict.fromkeys(filter(None, reasons))))
+    return join_names(list(dict.fromkeys(filter(None, reasons))))
 
 
 # Rules for single edits
@@ -230,7 +230,7 @@ def _overhead_harm(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Itera
 def _pod_affinity_harm(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     waiting = () if edit.anti else cluster.waiting_partners(cluster.view(pod))
     if waiting:
-        yield f"{listed(waiting)} should run beside it, and only {_wait(waiting)} for a node"
+        yield f"{join_names(waiting)} should run beside it, and only {_wait(waiting)} for a node"
 
 
 def _wait(pods: Sequence[str]) -> str:
@@ -256,7 +256,7 @@ def _label_harm(edit: LabelNode, pod: Pod, cluster: ClusterView) -> Iterator[str
 
 
 def _deletion_harm(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    yield f"nothing recreates {listed(edit.pods)}"
+    yield f"nothing recreates {join_names(edit.pods)}"
 
 
 def _forced_deletion_harm(edit: EndDeletion, pod: Pod, cluster: ClusterView) -> Iterator[str]:
@@ -278,9 +278,9 @@ def _move_harm(edit: MovePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
 def _empty_volume_harm(
     edit: MovePodsWithoutClaims, pod: Pod, cluster: ClusterView
 ) -> Iterator[str]:
-    yield f"{listed(edit.pods)} would start with an empty volume"
+    yield f"{join_names(edit.pods)} would start with an empty volume"
     if edit.lost:
-        yield f"the data of {listed(edit.claims)} would be lost"
+        yield f"the data of {join_names(edit.claims)} would be lost"
 
 
 def _new_claim_harm(edit: RecreateClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:

@@ -10,13 +10,12 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.volcano import PodGroup, Queue
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.volcano_jobs import job_of, pods_of_job
 from kschedx.engine.batch import Batch, Group
@@ -32,7 +31,7 @@ from kschedx.engine.causes.queues import (
     TooFewPods,
 )
 from kschedx.engine.scheduler import Scheduler
-from kschedx.fixes.by_cause import Blocked, edits_for
+from kschedx.fixes.by_cause import PodAndRejectingNode, edits_for
 from kschedx.fixes.edits.edit import Edit, PodEdit
 from kschedx.fixes.edits.nodes import AddNode, NodeEdit
 from kschedx.fixes.edits.queues import (
@@ -56,11 +55,11 @@ _MAX_POD_NODE_PAIRS: Final = 100_000_000
 
 A large cluster therefore gets fewer sessions.
 """
-MOST_WEIGHT: Final = 1024
+MAX_QUEUE_WEIGHT: Final = 1024
 _CAPACITY_CAUSES: Final = (BeyondDeserved, ClusterFull, ClusterOvercommitted, QueueFull)
 """Causes that a larger cluster may remove."""
-_MOST_NODES: Final = 8
-_MOST_OTHERS: Final = 3
+_MAX_NODES: Final = 8
+_MAX_OTHER_GROUPS: Final = 3
 """Maximum number of other groups whose suspension is tried, one at a time."""
 
 
@@ -115,7 +114,7 @@ class _GroupProblem(FixProblem[Trial]):
         outcome = self._outcome(edit)
         if outcome is None:
             return None
-        pods = counted(outcome.pods, "pod")
+        pods = format_count(outcome.pods, "pod")
         result = f"{pods} of {key} {'starts' if outcome.pods == 1 else 'start'}"
         reason = group_harm(edit, key, self.batch, outcome.batch)
         reason = reason or harm(trial.edits, self._member(), self.cluster)
@@ -171,7 +170,7 @@ class _GroupProblem(FixProblem[Trial]):
 
     def _scale_to_all_members(self, shortages: tuple[Shortage, ...]) -> tuple[Shortage, ...]:
         """Scale the shortages of one member to the needs of all members that have no node."""
-        waiting = [m for m in self.group.members if not m.has_place]
+        waiting = [m for m in self.group.members if not m.has_node]
         return tuple(replace(each, asked=each.asked * max(1, len(waiting))) for each in shortages)
 
     def _find_weight(self, queue: Queue) -> Edit | None:
@@ -179,7 +178,7 @@ class _GroupProblem(FixProblem[Trial]):
         before = queue.spec.weight
         low, high = before, max(2, before * 2)
         while not self._starts(RaiseWeight(queue.name, before, high)):
-            if high >= MOST_WEIGHT or self.work >= self.max_sessions // 2:
+            if high >= MAX_QUEUE_WEIGHT or self.work >= self.max_sessions // 2:
                 return None
             low, high = high, high * 2
         while high - low > 1 and self.work < self.max_sessions // 2:
@@ -192,16 +191,16 @@ class _GroupProblem(FixProblem[Trial]):
 
     def _placement_edits(self) -> Iterator[Edit]:
         """Yield edits of nodes or of the pod spec that get the first unplaced member a node."""
-        member = next((m for m in self.group.members if m.traces and not m.has_place), None)
+        member = next((m for m in self.group.members if m.traces and not m.has_node), None)
         pod = self.cluster.waiting.get(member.pod) if member is not None else None
         if member is None or pod is None:
             return
         # Every pod without a controller would need a change of its own.
         one_template = pod.pod.metadata.controller is not None or len(self.group.members) == 1
         kinds = (NodeEdit, PodEdit) if one_template else (NodeEdit,)
-        for name, trace in list(member.traces.items())[:_MOST_NODES]:
+        for name, trace in list(member.traces.items())[:_MAX_NODES]:
             if len(trace.causes) == 1:
-                blocked = Blocked(pod, self.cluster.nodes[name], self.cluster)
+                blocked = PodAndRejectingNode(pod, self.cluster.nodes[name], self.cluster)
                 found = edits_for(trace.causes[0], blocked)
                 yield from (e for e in found if isinstance(e, kinds))
 
@@ -255,7 +254,7 @@ class _GroupProblem(FixProblem[Trial]):
         for key, other in self.batch.groups.items():
             item = self.cluster.snapshot.get(PodGroup, key)
             holds = other.queue == self.group.queue and other.phase_before == "Inqueue"
-            if key == self.group.key or item is None or not holds or found == _MOST_OTHERS:
+            if key == self.group.key or item is None or not holds or found == _MAX_OTHER_GROUPS:
                 continue
             job = job_of(item, self.cluster.snapshot)
             if job is not None:
@@ -296,7 +295,7 @@ class _GroupProblem(FixProblem[Trial]):
         cluster = edit.apply_to_cluster(self.cluster)
         if isinstance(edit, PodEdit):
             waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
-            changed = [edit.changed(view.pod) for view in waiting if view is not None]
+            changed = [edit.apply_to_pod(view.pod) for view in waiting if view is not None]
             cluster = cluster.with_objects(changed)
         batch = self._session(cluster)
         group = batch.groups.get(self.group.key)
@@ -323,7 +322,7 @@ class _GroupProblem(FixProblem[Trial]):
         job = job_of(group, cluster.snapshot)
         if job is None:
             return None
-        admitted = replaced(group, status=replaced(group.status, phase="Inqueue"))
+        admitted = replace(group, status=replace(group.status, phase="Inqueue"))
         pods = pods_of_job(job, group, cluster.snapshot, self.server)
         return cluster.with_objects([admitted, *pods])
 

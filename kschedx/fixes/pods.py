@@ -8,8 +8,8 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.words import listed
-from kschedx.cluster.attachments import unattachable
+from kschedx.api.words import join_names
+from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.ownership import waits_for
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt
@@ -132,9 +132,9 @@ class _PodProblem(FixProblem[Trial]):
         preempts = any(isinstance(edit, RaisePriority) for edit in edits)
         attempt = self._attempt(cluster.view(pod), cluster, dry_runs=preempts)
         if attempt.winners and attempt.outcome is Outcome.FITS:
-            if unattachable(pod, attempt.winners, cluster):
+            if unattachable_nodes(pod, attempt.winners, cluster):
                 return None
-            placed = self.scheduler.bound(attempt.pod, cluster, attempt.winners[0])
+            placed = self.scheduler.bind(attempt.pod, cluster, attempt.winners[0])
             resolved = [self._resolve_deletion(edit, placed) for edit in edits]
             if None in resolved:
                 return None
@@ -148,7 +148,7 @@ class _PodProblem(FixProblem[Trial]):
         if self._evicts_sibling(best.victims) or all(each.terminating for each in best.victims):
             return None
         after = cluster.without_pods(victim.key for victim in best.victims)
-        after = self.scheduler.bound(cluster.view(pod), after, best.node)
+        after = self.scheduler.bind(cluster.view(pod), after, best.node)
         victims = [victim.pod for victim in best.victims]
         return Fix(
             edits,
@@ -208,12 +208,12 @@ class _PodProblem(FixProblem[Trial]):
         """Schedule replacements of the pods in order and return their nodes; None if one fails."""
         places: list[str] = []
         for pod in pods:
-            view, cluster = cluster.with_successor(pod)
+            view, cluster = cluster.with_replacement(pod)
             winners = self._attempt(view, cluster).winners
             if not winners:
                 return None
             places.append(winners[0])
-            cluster = self.scheduler.bound(view, cluster, winners[0])
+            cluster = self.scheduler.bind(view, cluster, winners[0])
         return tuple(places)
 
     def _loses_to_replacements(self, pods: Sequence[Pod], node: str, placed: ClusterView) -> bool:
@@ -225,10 +225,10 @@ class _PodProblem(FixProblem[Trial]):
         for pod in pods:
             if waits_for(pod, self.pod, cluster.snapshot):
                 continue
-            view, cluster = cluster.with_successor(pod)
+            view, cluster = cluster.with_replacement(pod)
             winners = self._attempt(view, cluster).winners
             if winners:
-                cluster = self.scheduler.bound(
+                cluster = self.scheduler.bind(
                     view, cluster, node if node in winners else winners[0]
                 )
         waiting = placed.find(self.pod.key)
@@ -238,7 +238,7 @@ class _PodProblem(FixProblem[Trial]):
     def describe(self, fix: Fix) -> Fix:
         new = {edit.name for edit in fix.edits if isinstance(edit, AddNode)}
         nodes = ["the new node" if name in new else name for name in fix.nodes]
-        result = f"fits {listed(nodes, 'or')}"
+        result = f"fits {join_names(nodes, 'or')}"
         owner = self.pod.metadata.controller
         if self.siblings and owner is not None:
             waiting, placed = len(self.siblings) + 1, self._count_placed(fix.edits)
@@ -267,5 +267,5 @@ class _PodProblem(FixProblem[Trial]):
             winners = self._attempt(view, cluster).winners
             if winners:
                 placed += 1
-                cluster = self.scheduler.bound(view, cluster, winners[0])
+                cluster = self.scheduler.bind(view, cluster, winners[0])
         return placed

@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
@@ -19,7 +18,7 @@ from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.pod_creation import Refusal, admitted, next_pod_of, refusals
+from kschedx.cluster.pod_creation import CreationRefusal, admit_pod, next_pod_of, refusals
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.delivery import Delivery
 from kschedx.gate.targets import (
@@ -28,20 +27,20 @@ from kschedx.gate.targets import (
     SAME,
     SCALED,
     WITH_PODS,
-    Target,
+    CheckTarget,
     changes_only_images,
     only_grows,
     workloads_of,
 )
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.simulate.scenarios.rollout.on_delete import change_and_delete
-from kschedx.simulate.scenarios.rollout.room_to_spare import RoomToSpare
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
 from kschedx.snapshot import kinds
 from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.admission.defaults import defaulted, with_defaults
+from kschedx.snapshot.admission.defaults import apply_defaults, with_defaults
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -64,7 +63,7 @@ class Applied(Record, dict=True):
     delivery: Delivery
     with_non_workloads: Snapshot
     """The cluster after the deletions, with the manifests' objects except workloads and claims."""
-    refused: Mapping[ObjectName, tuple[Refusal, ...]]
+    refused: Mapping[ObjectName, tuple[CreationRefusal, ...]]
     """The workloads whose pods the API server rejects, with the reasons."""
     world: World
     """The simulated cluster in its final state. It must not be changed."""
@@ -79,40 +78,40 @@ class Applied(Record, dict=True):
         return self.delivery.before
 
     @property
-    def targets(self) -> tuple[Target, ...]:
+    def targets(self) -> tuple[CheckTarget, ...]:
         return self.delivery.targets
 
     @property
     def manifest_budgets(self) -> tuple[PodDisruptionBudget, ...]:
         return tuple(self.delivery.manifests.objects.all(PodDisruptionBudget).values())
 
-    def pods(self, target: Target) -> list[LivePod]:
+    def pods(self, target: CheckTarget) -> list[LivePod]:
         """Return the workload's pods at the end of the simulation, sorted by name."""
-        if target.pod:
+        if target.is_bare_pod:
             live = self.world.store.pods.get(key_of(target.item))
             return [] if live is None else [live]
         return self.world.store.pods_of_workload(target.owner)
 
     @cached_property
-    def by_pod(self) -> Mapping[str, Target]:
+    def by_pod(self) -> Mapping[str, CheckTarget]:
         """The workload of the manifests that each pod belongs to, by the pod's key."""
         return {live.key: target for target in self.targets for live in self.pods(target)}
 
     @property
-    def new_or_scaled(self) -> Iterator[Target]:
+    def new_or_scaled(self) -> Iterator[CheckTarget]:
         """The new and scaled-up workloads, if their pods are accepted and simulated."""
         for target in self.targets:
             if target.change in (NEW, SCALED) and self._can_simulate(target):
                 yield target
 
     @property
-    def changed(self) -> Iterator[Target]:
+    def changed(self) -> Iterator[CheckTarget]:
         """The workloads that need a rollout, if their pods are accepted and simulated."""
         for target in self.targets:
             if target.change == CHANGED and self._can_simulate(target):
                 yield target
 
-    def _can_simulate(self, target: Target) -> bool:
+    def _can_simulate(self, target: CheckTarget) -> bool:
         return target.shown not in self.refused and not target.why_not_simulated
 
     @cached_property
@@ -142,7 +141,7 @@ class Applied(Record, dict=True):
             return self
         return self.rolled_out if self.rolled_out._all_run(self.changed) else self
 
-    def _all_run(self, targets: Iterable[Target]) -> bool:
+    def _all_run(self, targets: Iterable[CheckTarget]) -> bool:
         """Return whether all pods of these workloads exist and are Ready."""
         blocked = set(map(self.world.store.top_owner, self.world.blocked.reasons))
         return all(
@@ -151,9 +150,9 @@ class Applied(Record, dict=True):
         )
 
     @cached_property
-    def room_to_spare(self) -> RoomToSpare:
+    def room_to_spare(self) -> CapacityProof:
         """A shortcut that proves without a simulation that a rollout completes."""
-        return RoomToSpare(self.control_plane, self.after)
+        return CapacityProof(self.control_plane, self.after)
 
 
 def _as_stored(live: LivePod) -> Pod:
@@ -162,13 +161,13 @@ def _as_stored(live: LivePod) -> Pod:
     condition = pod.condition("Ready")
     if not live.ready or condition is None or condition.status == "True":
         return pod
-    return replaced(pod, status=replaced(pod.status, conditions=()))
+    return replace(pod, status=replace(pod.status, conditions=()))
 
 
 def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool = True) -> Applied:
     """Apply the manifests to a simulated cluster, and run it until nothing changes any more."""
     release = control_plane.server
-    cluster = with_objects_of(delivery, release)
+    cluster = apply_non_workloads(delivery, release)
     admission = Admission(cluster, release)
     refused = {}
     for target in delivery.targets:
@@ -183,14 +182,14 @@ def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool =
     return _simulate(start)
 
 
-def _simulate(start: Applied, rolling: Sequence[Target] = ()) -> Applied:
+def _simulate(start: Applied, rolling: Sequence[CheckTarget] = ()) -> Applied:
     """Create and scale the workloads in a simulation, then roll out those in `rolling`."""
     control_plane, release = start.control_plane, start.control_plane.server
     world = (
         _AppliedWorld(control_plane, start.with_non_workloads, Timing()) if rolling else start.world
     )
     claims = start.delivery.manifests.objects.all(PersistentVolumeClaim).values()
-    world.create_claims(defaulted(claim, release) for claim in claims)
+    world.create_claims(apply_defaults(claim, release) for claim in claims)
     simulation = Simulation(world)
     simulation.start()
     new = list(start.new_or_scaled)
@@ -198,9 +197,9 @@ def _simulate(start: Applied, rolling: Sequence[Target] = ()) -> Applied:
     admission = Admission(start.with_non_workloads, release)
     for target in new:
         if isinstance(target.item, Pod):
-            world.create(admitted(target.item, admission, f"applied-{target.item.key}"), None)
+            world.create(admit_pod(target.item, admission, f"applied-{target.item.key}"), None)
     smaller = [t for t in start.targets if t.change == SAME and t.item is not t.before]
-    simulation.change(workloads_of((*smaller, *new)))
+    simulation.apply_workloads(workloads_of((*smaller, *new)))
     simulation.run()
     if rolling:
         change_and_delete(simulation, workloads_of(rolling))
@@ -208,7 +207,7 @@ def _simulate(start: Applied, rolling: Sequence[Target] = ()) -> Applied:
     return replace(start, world=world, settled=simulation.settled)
 
 
-def with_objects_of(delivery: Delivery, server: Release) -> Snapshot:
+def apply_non_workloads(delivery: Delivery, server: Release) -> Snapshot:
     """Return the cluster after the deletions, with the manifests' objects applied.
 
     Workloads, pods and volume claims are left out, because the simulation creates them.
@@ -230,8 +229,8 @@ def _apply_over(before: Object | None, item: Object) -> Object:
     """
     if before is None:
         if isinstance(item, PersistentVolume) and not item.status.phase:
-            return replaced(item, status=PersistentVolumeStatus(phase="Available"))
+            return replace(item, status=PersistentVolumeStatus(phase="Available"))
         return item
     if isinstance(item, PodDisruptionBudget | ResourceQuota) and type(item) is type(before):
-        return replaced(before, spec=item.spec)
+        return replace(before, spec=item.spec)
     return before if hasattr(item, "status") else item

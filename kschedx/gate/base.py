@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from kschedx.api.record import replace
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
-from kschedx.gate.delivery import Delivery, ManifestChange, deliver
+from kschedx.gate.delivery import Delivery, ManifestChange, plan_delivery
 from kschedx.gate.findings import Finding, worse_than
 from kschedx.gate.rules.table import RULE, is_error
 from kschedx.gate.targets import CHANGED
@@ -24,7 +24,7 @@ def compare_with_base(
     """Split the findings into new ones and those that are no worse than with the base manifests."""
     if change.base is None:
         return list(findings), []
-    base = deliver(ManifestChange(change.base), delivery.before, delivery.applier.server)
+    base = plan_delivery(ManifestChange(change.base), delivery.before, delivery.applier.server)
     of_base, with_base = find(base, with_fixes=False)
     new = worse_than(findings, _hiding_findings(of_base, base, delivery.manifests))
     excused = [finding for finding in findings if finding not in new]
@@ -69,7 +69,7 @@ def _on_top_of_base(
     if not only_in_base:
         return []
     server = with_base.control_plane.server
-    delivery = deliver(change, with_base.after, server, assume_removal=True)
+    delivery = plan_delivery(change, with_base.after, server, assume_removal=True)
     if not any(
         t.shown in only_in_base and (t.change == CHANGED or t.refused) for t in delivery.targets
     ):

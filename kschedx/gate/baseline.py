@@ -13,7 +13,7 @@ API_VERSION: Final = "kschedx.io/v1"
 KIND: Final = "CheckBaseline"
 
 
-def written(findings: Iterable[Finding]) -> dict[str, Any]:
+def to_document(findings: Iterable[Finding]) -> dict[str, Any]:
     """Return the content of a baseline file for these findings, without places and messages."""
     return {
         "apiVersion": API_VERSION,

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from kschedx.api.record import Record, replace
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied, apply
-from kschedx.gate.delivery import Delivery, Doubt
+from kschedx.gate.delivery import Delivery, UnknownRemovals
 from kschedx.gate.findings import Finding
 from kschedx.gate.hooks import check_hooks
 from kschedx.gate.next_rollout import NEXT_ROLLOUT
@@ -46,7 +46,7 @@ def run_rules(
 
 
 def merge_both_cases(
-    keeping: Sequence[Finding], removing: Sequence[Finding], removals: Doubt
+    keeping: Sequence[Finding], removing: Sequence[Finding], removals: UnknownRemovals
 ) -> list[Finding]:
     """Merge the findings for a change that may keep or remove what the manifests no longer have.
 

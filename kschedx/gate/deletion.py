@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
@@ -40,6 +39,6 @@ def delete_objects(cluster: Snapshot, items: Sequence[Object]) -> Snapshot:
         if owner_of(pod.metadata) not in owners:
             pods[key] = pod
         elif pod.spec.node_name and not pod.terminal:
-            metadata = replaced(pod.metadata, deletion_timestamp=now, finalizers=())
-            pods[key] = pod if pod.terminating else replaced(pod, metadata=metadata)
+            metadata = replace(pod.metadata, deletion_timestamp=now, finalizers=())
+            pods[key] = pod if pod.terminating else replace(pod, metadata=metadata)
     return replace(cluster, objects={**objects, Pod: pods})

@@ -13,12 +13,12 @@ from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.api.workloads.job import Job
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.deliverers import ARGO_CD, ARGO_CD_HOOK, UNKNOWN, has_option, release_of
+from kschedx.ecosystem.deploy_tools import ARGO_CD, ARGO_CD_HOOK, UNKNOWN, has_option, release_of
 from kschedx.gate.deletion import delete_objects
-from kschedx.gate.targets import SAME, Target, targets
+from kschedx.gate.targets import SAME, CheckTarget, targets
 from kschedx.snapshot.admission.apply import Applier, has_all_fields
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners
 from kschedx.snapshot.files.hooks import Hook, HookRules
@@ -59,7 +59,7 @@ class Delivery(Record, dict=True):
     before: Snapshot
     manifests: Manifests
     applier: Applier
-    targets: tuple[Target, ...]
+    targets: tuple[CheckTarget, ...]
     pruned: tuple[Object, ...] = ()
     """The objects in the cluster that are deleted because the manifests no longer have them."""
     release: FieldOwners = field(default_factory=FieldOwners)
@@ -99,7 +99,7 @@ class Delivery(Record, dict=True):
         yield from deletions(sorted(map(ObjectName.of, self.pruned)))
         if names := list(map(str, self.seem_unchanged)):
             yield (
-                f"{listed(names)} {'does' if len(names) == 1 else 'do'} not roll out: the snapshot "
+                f"{join_names(names)} {'does' if len(names) == 1 else 'do'} not roll out: the snapshot "
                 f"has no environment variables, commands or probes, so only --base shows a change "
                 f"of them"
             )
@@ -107,10 +107,10 @@ class Delivery(Record, dict=True):
 
 def deletions(names: Sequence[ObjectName]) -> tuple[str, ...]:
     """Return a sentence that names the objects which a change deletes, if there are any."""
-    return (f"the change deletes {listed(list(map(str, names)))}",) if names else ()
+    return (f"the change deletes {join_names(list(map(str, names)))}",) if names else ()
 
 
-def deliver(
+def plan_delivery(
     change: ManifestChange, cluster: Snapshot, server: Release, *, assume_removal: bool = False
 ) -> Delivery:
     """Work out which objects the change writes to the cluster, and which it deletes.
@@ -125,8 +125,8 @@ def deliver(
         and (before := cluster.get(type(item), key_of(item))) is not None
     ]
     owners = (field_owners(item, cluster) for item in stored)
-    release = next((owner for owner in owners if owner.deliverer is not UNKNOWN), FieldOwners())
-    deliverer = release.deliverer
+    release = next((owner for owner in owners if owner.deploy_tool is not UNKNOWN), FieldOwners())
+    deliverer = release.deploy_tool
     if deliverer is UNKNOWN and any(
         ARGO_CD_HOOK in item.metadata.annotations for item in change.manifests.items
     ):
@@ -167,16 +167,16 @@ def _pruned(change: ManifestChange, last: Sequence[Object], delivery: Delivery) 
         ):
             continue
         owners = field_owners(stored, delivery.before)
-        deliverer = (owners if isinstance(stored, APPLIED) else delivery.release).deliverer
+        deliverer = (owners if isinstance(stored, APPLIED) else delivery.release).deploy_tool
         # Without a base, the manifests may be only a part of their release.
         certain = deliverer.keeps_releases and change.base is not None
-        by_default = certain or delivery.applier.removes_in_doubt
+        by_default = certain or delivery.applier.removes_if_owner_unknown
         kept = owners.kept or has_option(item, *deliverer.keep)
         if not kept and (by_default if change.prune is None else change.prune):
             yield stored
 
 
-class Doubt(Record):
+class UnknownRemovals(Record):
     """A change for which it is unknown whether fields or objects are removed from the cluster."""
 
     removing: Delivery
@@ -185,9 +185,9 @@ class Doubt(Record):
     """Sentences that say what is unknown, and how the user can provide it."""
 
 
-def doubt_about(keeping: Delivery, change: ManifestChange) -> Doubt | None:
+def find_unknown_removals(keeping: Delivery, change: ManifestChange) -> UnknownRemovals | None:
     """Return the removals that the change may or may not make, or None if all are certain."""
-    removing = deliver(change, keeping.before, keeping.applier.server, assume_removal=True)
+    removing = plan_delivery(change, keeping.before, keeping.applier.server, assume_removal=True)
     pairs = zip(keeping.targets, removing.targets, strict=False)
     changed = [str(one.shown) for one, other in pairs if one != other]
     pruned = [str(ObjectName.of(item)) for item in removing.pruned if item not in keeping.pruned]
@@ -195,13 +195,13 @@ def doubt_about(keeping: Delivery, change: ManifestChange) -> Doubt | None:
     if changed:
         remedy = "A new snapshot or the live cluster" if change.base else "--base"
         reasons.append(
-            f"It is not known which fields of {listed(changed)} were applied last, or how. "
+            f"It is not known which fields of {join_names(changed)} were applied last, or how. "
             f"{remedy} shows that."
         )
     if pruned:
         reasons.append(
-            f"It is not known whether {keeping.release.deliverer.name} deletes {listed(pruned)}, "
+            f"It is not known whether {keeping.release.deploy_tool.name} deletes {join_names(pruned)}, "
             f"which the manifests no longer have. Use {'' if change.base else '--base, '}--prune or "
             f"--no-prune."
         )
-    return Doubt(removing, reasons) if reasons else None
+    return UnknownRemovals(removing, reasons) if reasons else None

@@ -9,7 +9,7 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.record import replace
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.deliverers import UNKNOWN
+from kschedx.ecosystem.deploy_tools import UNKNOWN
 from kschedx.gate.applied import apply
 from kschedx.gate.deletion import delete_objects
 from kschedx.gate.delivery import Delivery

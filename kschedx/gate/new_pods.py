@@ -6,16 +6,16 @@ from collections.abc import Sequence
 from functools import cached_property
 
 from kschedx.api.record import Record
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.situation import Situation
 from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import Applied
-from kschedx.gate.explained import Diagnosis, diagnose
+from kschedx.gate.diagnosis import Diagnosis, diagnose
 from kschedx.gate.findings import Finding, part_of
-from kschedx.gate.targets import Target
-from kschedx.simulate.autoscaler import node_doubt, why_no_node
+from kschedx.gate.targets import CheckTarget
+from kschedx.simulate.autoscaler import why_no_node, why_scale_up_is_unknown
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.live_pod import LivePod
 
@@ -23,7 +23,7 @@ from kschedx.simulate.live_pod import LivePod
 class PendingPods(Record):
     """The pods of one workload that have no node when the simulation ends."""
 
-    target: Target
+    target: CheckTarget
     pods: Sequence[LivePod]
     scheduler: Scheduler
     diagnosis: Diagnosis
@@ -51,7 +51,7 @@ class PendingPods(Record):
 class PartlySimulated(Record):
     """A workload with more pods than the simulation creates. All simulated pods got a node."""
 
-    target: Target
+    target: CheckTarget
     simulated: int
     wanted: int
     capacity: int
@@ -61,7 +61,7 @@ class PartlySimulated(Record):
 class BlockedVolume(Record):
     """A volume that keeps pods of a workload from starting, because another node uses it."""
 
-    target: Target
+    target: CheckTarget
     volume: AttachedElsewhere
     blocked: int
     """The number of the workload's pods that wait for a volume on another node."""
@@ -95,10 +95,12 @@ class NewPods(Record, dict=True):
         """The workloads that were too large to simulate fully and have no Pending pod."""
         applied, workloads = self.applied, []
         for target in applied.new_or_scaled:
-            pods = applied.pods(target) if applied.world.not_simulated(target.owner) else []
+            pods = (
+                applied.pods(target) if applied.world.count_unsimulated_pods(target.owner) else []
+            )
             if pods and not self._without_node(target):
                 nodes = applied.world.cluster.nodes.values()
-                capacity = sum(node.most_of(pods[0].view) for node in nodes)
+                capacity = sum(node.max_copies_of(pods[0].view) for node in nodes)
                 wanted = wanted_pods(applied, target)
                 workloads.append(PartlySimulated(target, len(pods), wanted, capacity))
         return workloads
@@ -126,7 +128,7 @@ class NewPods(Record, dict=True):
         if workload is None:
             effect = "the pod gets no node"
         elif workload.one_per_node:
-            effect = f"its pod does not fit {missing} of {counted(wanted, 'node')}"
+            effect = f"its pod does not fit {missing} of {format_count(wanted, 'node')}"
         else:
             missing += _not_created_yet(self.applied, target, wanted)
             verb = "gets" if missing == 1 else "get"
@@ -136,7 +138,7 @@ class NewPods(Record, dict=True):
         if no_node := why_no_node(self.applied.world, list(pending.pods)):
             lines.append(no_node)
         if workload is not None and workload.has_ordinals and len(pending.pods) != missing:
-            names = listed([live.pod.name for live in pending.pods])
+            names = join_names([live.pod.name for live in pending.pods])
             lines.insert(0, f"the other pods are only created once {names} is Ready")
         message = f"{effect}: {diagnosis.explanation.predicate or diagnosis.attempt.error}"
         return Finding(
@@ -150,33 +152,33 @@ class NewPods(Record, dict=True):
             cause=cause,
         )
 
-    def _without_node(self, target: Target) -> list[LivePod]:
+    def _without_node(self, target: CheckTarget) -> list[LivePod]:
         return [live for live in self.applied.pods(target) if not live.node and not live.terminal]
 
-    def _diagnose(self, target: Target, pods: Sequence[LivePod]) -> PendingPods:
+    def _diagnose(self, target: CheckTarget, pods: Sequence[LivePod]) -> PendingPods:
         world, first = self.applied.world, pods[0]
         scheduler = self.applied.control_plane.scheduler_for(first.pod)
         diagnosis = diagnose(first.view, world.cluster, scheduler)
         unknown_reason = (
             world.not_checked.get(first.key)
             or diagnosis.unknown_reason
-            or node_doubt(world, first.view)
+            or why_scale_up_is_unknown(world, first.view)
         )
         return PendingPods(target, pods, scheduler, diagnosis, unknown_reason)
 
 
-def wanted_pods(applied: Applied, target: Target) -> int:
+def wanted_pods(applied: Applied, target: CheckTarget) -> int:
     """Return the number of pods that the workload should have."""
-    return 1 if target.pod else controller_of(applied.world, target.owner).desired_pods()
+    return 1 if target.is_bare_pod else controller_of(applied.world, target.owner).desired_pods()
 
 
-def _not_created_yet(applied: Applied, target: Target, wanted: int) -> int:
+def _not_created_yet(applied: Applied, target: CheckTarget, wanted: int) -> int:
     """Return the number of the workload's pods that the simulation has not created.
 
     A StatefulSet waits for its Pending pod. Other workloads may have too many pods to simulate.
     """
     if target.workload is None or not target.workload.has_ordinals:
-        return applied.world.not_simulated(target.owner)
+        return applied.world.count_unsimulated_pods(target.owner)
     if target.owner in applied.world.blocked.reasons:
         return 0
     return max(wanted - len(applied.pods(target)), 0)

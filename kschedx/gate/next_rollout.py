@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, Volume
 from kschedx.api.record import Record, replace
@@ -21,9 +20,9 @@ from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding
 from kschedx.gate.rollouts import Simulate, first_complete_fix, is_certain_to_roll
-from kschedx.gate.targets import CHANGED, SAME, Target, strategy_of
-from kschedx.simulate.autoscaler import node_doubt, scale_up
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.gate.targets import CHANGED, SAME, CheckTarget, strategy_of
+from kschedx.simulate.autoscaler import scale_up, why_scale_up_is_unknown
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
@@ -35,7 +34,7 @@ NEXT_ROLLOUT: Final = "next rollout"
 class NextRolloutProblem(Record):
     """A workload whose pods run, but that lacks the capacity for the extra pod of a rollout."""
 
-    target: Target
+    target: CheckTarget
     outcome: RolloutOutcome
     """DEADLOCK if the rollout stops even without other workloads, else AT_RISK or NOT_CHECKED."""
     reason: str
@@ -66,9 +65,9 @@ def next_rollout_problems(
 
 
 def _check_next_rollout(
-    applied: Applied, target: Target, item: Rollable, simulate: Simulate
+    applied: Applied, target: CheckTarget, item: Rollable, simulate: Simulate
 ) -> Iterator[NextRolloutProblem]:
-    steps = [touched(item)]
+    steps = [with_restart_annotation(item)]
     if target.change == CHANGED:
         steps.insert(0, item)
         if is_certain_to_roll(applied.room_to_spare, target):
@@ -94,24 +93,24 @@ def _has_claim(volume: Volume) -> bool:
     return volume.persistent_volume_claim is not None or volume.ephemeral is not None
 
 
-def _extra_pod(applied: Applied, target: Target) -> Iterator[PodView]:
+def _extra_pod(applied: Applied, target: CheckTarget) -> Iterator[PodView]:
     """Yield one additional pod like the workload's existing pods, or nothing if it has none."""
     for live in applied.pods(target)[:1]:
-        pod = live.pod.recreated()
-        metadata = replaced(pod.metadata, name=f"{pod.name}-next", uid="next")
-        yield applied.world.cluster.view(replaced(pod, metadata=metadata))
+        pod = live.pod.as_replacement()
+        metadata = replace(pod.metadata, name=f"{pod.name}-next", uid="next")
+        yield applied.world.cluster.view(replace(pod, metadata=metadata))
 
 
-def _why_new_node_is_unknown(applied: Applied, target: Target) -> str:
+def _why_new_node_is_unknown(applied: Applied, target: CheckTarget) -> str:
     """Return why it is unknown whether an autoscaler adds a node for an extra pod, or ""."""
     world = applied.world
     created = (
         view for view in _extra_pod(applied, target) if world.admission.quota_refusal(view) is None
     )
-    return next((node_doubt(world, view) for view in created), "")
+    return next((why_scale_up_is_unknown(world, view) for view in created), "")
 
 
-def _why_no_extra_pod(applied: Applied, target: Target) -> str:
+def _why_no_extra_pod(applied: Applied, target: CheckTarget) -> str:
     """Return why an extra pod of the workload is not created or gets no node, or "" if it runs."""
     world, scheduler = applied.world, applied.control_plane.scheduler
     for view in _extra_pod(applied, target):

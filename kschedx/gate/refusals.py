@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kschedx.api.validation import InvalidField
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.delivery import Delivery
-from kschedx.gate.targets import WITH_PODS, Target
-from kschedx.snapshot.admission.validation import immutable_in_other, invalid
+from kschedx.gate.targets import WITH_PODS, CheckTarget
+from kschedx.snapshot.admission.validation import immutable_in_other, invalid_fields
 from kschedx.snapshot.snapshot import key_of
 
 
@@ -21,7 +21,7 @@ def refused_fields(delivery: Delivery) -> Iterator[tuple[ObjectName, InvalidFiel
     for item in delivery.manifests.items:
         if not isinstance(item, WITH_PODS) and not hook_rules.events(item):
             before = delivery.before.get(type(item), key_of(item))
-            refused = (*invalid(item), *(immutable_in_other(before, item) if before else ()))
+            refused = (*invalid_fields(item), *(immutable_in_other(before, item) if before else ()))
             yield from ((ObjectName.of(item), field) for field in refused)
 
 
@@ -30,9 +30,9 @@ def refusal_message(refused: InvalidField) -> str:
     return f"the API server refuses it: {refused.field} {refused.why}"
 
 
-def conflict_message(target: Target) -> str:
+def conflict_message(target: CheckTarget) -> str:
     """Return the sentence that says why a server-side apply of the workload fails."""
-    fields = listed([f"spec.{field}" for field in target.overwrites])
+    fields = join_names([f"spec.{field}" for field in target.overwrites])
     return (
         f"helm upgrade fails unless it has --force-conflicts: the manifest changes {fields}, "
         f"which somebody else has set since, such as an autoscaler or kubectl"

@@ -9,12 +9,12 @@ from kschedx.api.record import Record
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import Applied
-from kschedx.gate.explained import for_manifests
+from kschedx.gate.diagnosis import for_manifests
 from kschedx.gate.findings import Finding
-from kschedx.gate.targets import CHANGED, SAME, Target, changes_only_images, workloads_of
+from kschedx.gate.targets import CHANGED, SAME, CheckTarget, changes_only_images, workloads_of
+from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.simulate.scenarios.rollout.on_delete import waits_for_deletion
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
-from kschedx.simulate.scenarios.rollout.room_to_spare import RoomToSpare
 from kschedx.snapshot.admission.apply import CHANGED_FIELDS
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -53,7 +53,7 @@ class Simulate(Protocol):
 class RolloutProblem(Record):
     """A changed workload whose rollout stops, may stop or could not be decided."""
 
-    target: Target
+    target: CheckTarget
     result: RolloutResult
 
     def finding(self, code: str, headline: str) -> Finding:
@@ -83,7 +83,7 @@ def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutPr
             yield RolloutProblem(target, result)
 
 
-def _completes_in_manifest_order(applied: Applied, target: Target, simulate: Simulate) -> bool:
+def _completes_in_manifest_order(applied: Applied, target: CheckTarget, simulate: Simulate) -> bool:
     """Return whether the rollout completes if everything is applied in the order of the manifests.
 
     In `applied` all new pods are created first, even those that the manifests list after the
@@ -93,14 +93,14 @@ def _completes_in_manifest_order(applied: Applied, target: Target, simulate: Sim
         t for t in applied.targets if t.item is not t.before and t.shown not in applied.refused
     ]
     later = in_order[in_order.index(target) :]
-    if all(t.change in (CHANGED, SAME) for t in later) or any(t.pod for t in in_order):
+    if all(t.change in (CHANGED, SAME) for t in later) or any(t.is_bare_pod for t in in_order):
         return False
     assert target.rollable is not None
     report = simulate(applied.with_non_workloads, target.rollable, also=workloads_of(in_order))
     return report.outcome is RolloutOutcome.COMPLETES and not report.worst.displaced
 
 
-def is_certain_to_roll(spare: RoomToSpare, target: Target) -> bool:
+def is_certain_to_roll(spare: CapacityProof, target: CheckTarget) -> bool:
     """Return whether a changed workload is certain to complete this and later rollouts."""
     item = target.rollable
     return item is not None and changes_only_images(target) and spare.proves(item)
@@ -118,7 +118,7 @@ def _lines(run: RolloutRun) -> Iterator[str]:
         yield run.undo.message
 
 
-def _trigger(target: Target) -> Iterator[str]:
+def _trigger(target: CheckTarget) -> Iterator[str]:
     """Yield a line that names the changed fields if the user may not expect a rollout."""
     if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
         yield f"it rolls out only because these fields of its template change: {fields}"

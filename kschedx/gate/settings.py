@@ -16,7 +16,7 @@ _FIELDS: Final = ("severity", "disable", "failOn", "baseline", "nodeLoss")
 _HINT: Final = f"{FILE} holds check: with {', '.join(_FIELDS)}"
 
 
-class Settings(Record):
+class CheckSettings(Record):
     """The settings that say which findings are reported, and which make the check fail."""
 
     severities: Mapping[str, Severity] = field(default_factory=dict)
@@ -43,7 +43,7 @@ class Settings(Record):
         baseline: str | None = None,
         *,
         node_loss: bool = False,
-    ) -> Settings:
+    ) -> CheckSettings:
         """Return the settings overridden by these options. Raises UsageError for a bad value."""
         given = dict(_parse_severity(text) for text in severities)
         off = {_rule(name, "--disable", UsageError) for name in disabled}
@@ -57,7 +57,7 @@ class Settings(Record):
         )
 
 
-def settings_from(value: Any, name: str) -> Settings:
+def settings_from(value: Any, name: str) -> CheckSettings:
     """Parse the content of the settings file called `name`.
 
     Raises KschedxError if it is invalid.
@@ -70,7 +70,7 @@ def settings_from(value: Any, name: str) -> Settings:
         if key not in _FIELDS:
             near = difflib.get_close_matches(str(key), _FIELDS, n=1)
             raise _wrong(name, f"check.{key} is not known", near[0] if near else None)
-    return Settings(
+    return CheckSettings(
         severities=_severities(check.get("severity", {}), name),
         disabled=_disabled(check.get("disable", []), name),
         fail_on=_fail_on(check.get("failOn", FailOn.ERROR), name),

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final, Literal
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.quantity import nano
@@ -22,14 +21,14 @@ from kschedx.api.workloads.workload import (
 )
 from kschedx.cluster.ownership import Owner, replicas_of, template_of
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.deliverers import has_option
+from kschedx.ecosystem.deploy_tools import has_option
 from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.snapshot.admission.apply import Applier, Update
-from kschedx.snapshot.admission.defaults import defaulted
+from kschedx.snapshot.admission.defaults import apply_defaults
 from kschedx.snapshot.admission.validation import (
     immutable_in_pod,
     immutable_in_workload,
-    invalid,
+    invalid_fields,
 )
 from kschedx.snapshot.files.custom_resources import ReplicaRange
 from kschedx.snapshot.files.manifests import Manifests
@@ -44,7 +43,7 @@ SAME: Final = "same"
 WITH_PODS: Final[tuple[type[Object], ...]] = (*WORKLOADS, Pod)
 
 
-class Target(Record):
+class CheckTarget(Record):
     """A workload or a bare pod in the manifests, compared with its version in the cluster."""
 
     item: Object
@@ -69,7 +68,7 @@ class Target(Record):
         return Owner.of(self.item)
 
     @property
-    def pod(self) -> bool:
+    def is_bare_pod(self) -> bool:
         """Whether the target is a bare pod."""
         return isinstance(self.item, Pod)
 
@@ -93,7 +92,7 @@ class Target(Record):
         return "" if self.workload is None else why_not_simulated(self.workload)
 
 
-def targets(manifests: Manifests, applier: Applier) -> tuple[Target, ...]:
+def targets(manifests: Manifests, applier: Applier) -> tuple[CheckTarget, ...]:
     """Return all workloads and bare pods of the manifests, in the order of the manifests."""
     ranges = {Owner(r.kind, r.namespace, r.name): r for r in manifests.replica_ranges}
     workloads = [
@@ -106,7 +105,7 @@ def targets(manifests: Manifests, applier: Applier) -> tuple[Target, ...]:
     return tuple(sorted(workloads, key=lambda target: places.get(_key(target.shown), 0)))
 
 
-def workloads_of(targets: Iterable[Target]) -> list[Workload]:
+def workloads_of(targets: Iterable[CheckTarget]) -> list[Workload]:
     """Return the items of these targets, without the bare pods."""
     return [target.workload for target in targets if target.workload is not None]
 
@@ -115,11 +114,11 @@ def _key(name: ObjectName) -> tuple[str, str]:
     return name.kind, f"{name.namespace}/{name.name}"
 
 
-def _target(manifest: Object, manifests: Manifests, applier: Applier) -> Target:
-    before = applier.today.get(type(manifest), key_of(manifest))
-    item = defaulted(manifest, applier.server)
+def _target(manifest: Object, manifests: Manifests, applier: Applier) -> CheckTarget:
+    before = applier.stored.get(type(manifest), key_of(manifest))
+    item = apply_defaults(manifest, applier.server)
     name, place = ObjectName.of(manifest), manifests.source(manifest)
-    new = Target(item, None, name, place, NEW, tuple(invalid(item)), replaces=before)
+    new = CheckTarget(item, None, name, place, NEW, tuple(invalid_fields(item)), replaces=before)
     if before is None or manifests.hook_rules.deletes_first(manifest):
         return new
     if isinstance(manifest, Pod):
@@ -128,8 +127,8 @@ def _target(manifest: Object, manifests: Manifests, applier: Applier) -> Target:
     else:
         update = applier.update(before, manifest)
         refused = tuple(immutable_in_workload(before, update))
-        refused += tuple(invalid(update.item) if update.item is not before else ())
-    deliverer = update.owners.deliverer
+        refused += tuple(invalid_fields(update.item) if update.item is not before else ())
+    deliverer = update.owners.deploy_tool
     if has_option(manifest, deliverer.force) and (
         refused or has_option(manifest, deliverer.replace)
     ):
@@ -137,10 +136,10 @@ def _target(manifest: Object, manifests: Manifests, applier: Applier) -> Target:
     item = before if runs_to_completion(before) else update.item  # its pods stay as they are
     stops = deliverer.stops_at_conflicts and update.owners.server_side and update.overwrites
     change = _change(before, item)
-    return Target(item, before, name, place, change, refused, update.overwrites, bool(stops))
+    return CheckTarget(item, before, name, place, change, refused, update.overwrites, bool(stops))
 
 
-def _scale_to_range(target: Target, limits: ReplicaRange | None) -> Target:
+def _scale_to_range(target: CheckTarget, limits: ReplicaRange | None) -> CheckTarget:
     """Return the target with its replicas limited to the range of its autoscaler, if it has one."""
     item, before = target.item, target.before
     if limits is None or not isinstance(item, Scalable):
@@ -176,24 +175,24 @@ def _is_rolling(item: Object) -> bool:
     return rollable is not None and rollable.is_rolling_out
 
 
-def _next_jobs(manifests: Manifests, server: Release) -> Iterator[Target]:
+def _next_jobs(manifests: Manifests, server: Release) -> Iterator[CheckTarget]:
     """Yield the next Job of each CronJob that is not suspended."""
     for cron in manifests.cron_jobs:
         if cron.spec.suspend:
             continue
         name = f"{cron.name}-next-run"
-        metadata = replaced(cron.metadata, name=name)
-        job = defaulted(Job(metadata=metadata, spec=cron.spec.job_template.spec), server)
+        metadata = replace(cron.metadata, name=name)
+        job = apply_defaults(Job(metadata=metadata, spec=cron.spec.job_template.spec), server)
         shown = ObjectName("CronJob", cron.namespace, cron.name)
-        yield Target(job, None, shown, manifests.source(cron), NEW)
+        yield CheckTarget(job, None, shown, manifests.source(cron), NEW)
 
 
-def changes_only_images(target: Target) -> bool:
+def changes_only_images(target: CheckTarget) -> bool:
     """Return whether only the images change. No scheduler plugin but ImageLocality reads them."""
     return _differs_at_most_in(target, "image")
 
 
-def only_grows(target: Target) -> bool:
+def only_grows(target: CheckTarget) -> bool:
     """Return whether only images and resources change, and no request gets smaller."""
     if target.before is None or not _differs_at_most_in(target, "image", "resources"):
         return False
@@ -205,7 +204,7 @@ def only_grows(target: Target) -> bool:
     )
 
 
-def _differs_at_most_in(target: Target, *fields: str) -> bool:
+def _differs_at_most_in(target: CheckTarget, *fields: str) -> bool:
     """Return whether the replicas and the pod template change only in these container fields."""
     before = target.before
     if before is None or _is_rolling(before) or replicas_of(before) != replicas_of(target.item):
@@ -214,8 +213,8 @@ def _differs_at_most_in(target: Target, *fields: str) -> bool:
     if len(old.spec.containers) != len(new.spec.containers):
         return False
     containers = tuple(
-        replaced(one, **{field: getattr(other, field) for field in fields})
+        replace(one, **{field: getattr(other, field) for field in fields})
         for one, other in zip(new.spec.containers, old.spec.containers, strict=True)
     )
-    same_pods = replaced(new.spec, containers=containers) == old.spec
+    same_pods = replace(new.spec, containers=containers) == old.spec
     return same_pods and old.metadata.labels == new.metadata.labels

@@ -11,7 +11,7 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.api.volcano import PodGroup, VolcanoJob
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.pod_groups import group_of_new_job, unread_kinds
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.volcano_jobs import pods_of_job
@@ -54,7 +54,7 @@ def schedule_new_jobs(applied: Applied) -> list[JobOutcome]:
     if Ability.BATCH not in scheduler.abilities:
         reason = f"{scheduler.name} cannot {Ability.BATCH.value}"
     elif unread := unread_kinds(cluster.snapshot):
-        reason = f"the snapshot contains no {listed(unread)} objects"
+        reason = f"the snapshot contains no {join_names(unread)} objects"
     if reason:
         return [JobOutcome(ObjectName.of(job), None, reason) for job in jobs]
     batch = scheduler.batch(cluster.with_objects(objects))

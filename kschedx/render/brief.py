@@ -13,7 +13,7 @@ import msgspec
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.record import Record
-from kschedx.api.words import counted, listed, printable, visible_json
+from kschedx.api.words import format_count, join_names, printable, visible_json
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.fix import Fix
@@ -26,13 +26,13 @@ from kschedx.reports.printable import printable_report
 from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.reports.why import WhyReport
 
-MOST_CHARACTERS: Final = 6000
+MAX_ANSWER_LENGTH: Final = 6000
 """Maximum length of an answer. It stays below 2,000 tokens, even with names that tokenize badly."""
-_MOST_OF_A_TEXT: Final = 600
-_MOST_OF_A_COMMAND: Final = 1200
+_MAX_TEXT_LENGTH: Final = 600
+_MAX_COMMAND_LENGTH: Final = 1200
 """Maximum length of a statement's commands. Longer ones are omitted, as cutting them is unsafe."""
-_MOST_CAUSES: Final = 6
-_MOST_FIXES: Final = 3
+_MAX_CAUSES: Final = 6
+_MAX_FIXES: Final = 3
 _LENGTHS: Final = (20, 10, 5, 3, 1)
 """Lengths to which the lists in a proof are cut, tried in order until the proof is short enough."""
 
@@ -48,7 +48,7 @@ BriefReport = (
 )
 
 
-class Statement(Record):
+class BriefStatement(Record):
     """One fact of an answer."""
 
     code: str
@@ -71,17 +71,17 @@ def render_brief(report: BriefReport, cluster: str = "") -> str:
         "scheduler": report.scheduler_name,
         "statements": [],
     }
-    left, left_out = MOST_CHARACTERS - len(_encoded(answer)), 0
+    left, left_out = MAX_ANSWER_LENGTH - len(_encode(answer)), 0
     for statement in _statements(report):
         value = _plain(statement)
-        left -= len(_encoded(value)) + 1
+        left -= len(_encode(value)) + 1
         if left < 0:
             left_out += 1
         else:
             answer["statements"].append(value)
     if left_out:
-        answer["leftOut"] = f"{counted(left_out, 'statement')}: ask about less at a time"
-    return _encoded(answer)
+        answer["leftOut"] = f"{format_count(left_out, 'statement')}: ask about less at a time"
+    return _encode(answer)
 
 
 def render_proof(report: BriefReport, pointer: str) -> str:
@@ -100,43 +100,43 @@ def render_proof(report: BriefReport, pointer: str) -> str:
                 hint="use the proof of a statement of the same answer",
             ) from None
     for most in _LENGTHS:
-        text = _encoded({"proof": pointer, "value": _shortened(value, most)})
-        if len(text) <= MOST_CHARACTERS:
+        text = _encode({"proof": pointer, "value": _shorten(value, most)})
+        if len(text) <= MAX_ANSWER_LENGTH:
             return text
     names = value if isinstance(value, Mapping) else range(len(value))
     parts = [f"{pointer.rstrip('/')}/{name}" for name in list(names)[: _LENGTHS[0]]]
-    return _encoded({"proof": pointer, "tooLong": "ask for one of its parts", "parts": parts})
+    return _encode({"proof": pointer, "tooLong": "ask for one of its parts", "parts": parts})
 
 
-def _encoded(value: object) -> str:
+def _encode(value: object) -> str:
     return visible_json(msgspec.json.encode(value).decode())
 
 
 def _cut(text: str) -> str:
-    return text if len(text) <= _MOST_OF_A_TEXT else f"{text[: _MOST_OF_A_TEXT - 1]}…"
+    return text if len(text) <= _MAX_TEXT_LENGTH else f"{text[: _MAX_TEXT_LENGTH - 1]}…"
 
 
-def _plain(statement: Statement) -> dict[str, Any]:
+def _plain(statement: BriefStatement) -> dict[str, Any]:
     value: dict[str, Any] = {"code": statement.code, "text": _cut(statement.text)}
     if statement.commands:
-        if sum(map(len, statement.commands)) <= _MOST_OF_A_COMMAND:
+        if sum(map(len, statement.commands)) <= _MAX_COMMAND_LENGTH:
             value["commands"] = statement.commands
         else:
             value["commands"] = "too long for this answer"
     return {**value, "proof": statement.proof}
 
 
-def _shortened(value: Any, most: int) -> Any:
+def _shorten(value: Any, most: int) -> Any:
     if isinstance(value, Mapping):
-        return {name: _shortened(part, most) for name, part in value.items()}
+        return {name: _shorten(part, most) for name, part in value.items()}
     if isinstance(value, list | tuple):
-        parts = [_shortened(part, most) for part in value[:most]]
+        parts = [_shorten(part, most) for part in value[:most]]
         return parts if len(value) <= most else [*parts, f"and {len(value) - most} more"]
     return _cut(value) if isinstance(value, str) else value
 
 
 @singledispatch
-def _statements(report: BriefReport) -> Iterator[Statement]:
+def _statements(report: BriefReport) -> Iterator[BriefStatement]:
     """Yield the statements of a report, the most important first."""
     raise NotImplementedError(type(report).__name__)
 
@@ -145,117 +145,125 @@ def _statements(report: BriefReport) -> Iterator[Statement]:
 
 
 @_statements.register(WhyReport)
-def _of_pods(report: WhyReport) -> Iterator[Statement]:
+def _of_pods(report: WhyReport) -> Iterator[BriefStatement]:
     for heading, text in report.missing_pods():
         proof = "/workload" if report.workload is not None else "/lacking"
-        yield Statement("pods-missing", f"{heading}: {text}" if heading else text, proof)
+        yield BriefStatement("pods-missing", f"{heading}: {text}" if heading else text, proof)
     if report.node is not None:
-        yield Statement("one-node", report.node.message, "/node")
+        yield BriefStatement("one-node", report.node.message, "/node")
         for index, rule in enumerate(report.node.rules):
             for cause in rule.causes:
-                yield Statement(cause.code, cause.message, f"/node/rules/{index}")
+                yield BriefStatement(cause.code, cause.message, f"/node/rules/{index}")
         yield from _of_paragraphs(report.node.paragraphs(), "/node")
     elif len(report.explanations) == 1:
         yield from _of_pod(report.explanations[0], "/explanations/0")
     else:
         for index, explanation in enumerate(report.explanations):
-            yield _in_short(explanation, f"/explanations/{index}")
+            yield _group_statement(explanation, f"/explanations/{index}")
     for note in report.notes:
-        yield Statement("note", note, "/notes")
+        yield BriefStatement("note", note, "/notes")
 
 
-def _in_short(explanation: Explanation, proof: str) -> Statement:
+def _group_statement(explanation: Explanation, proof: str) -> BriefStatement:
     """Return one statement for a group of pods, with their two most important causes."""
-    pods = listed([pod.key for pod in explanation.pods])
-    causes = [f"{b.subject} on {counted(len(b.nodes), 'node')}" for b in explanation.blockers[:2]]
+    pods = join_names([pod.key for pod in explanation.pods])
+    causes = [
+        f"{b.subject} on {format_count(len(b.nodes), 'node')}" for b in explanation.blockers[:2]
+    ]
     text = f"{pods}: {explanation.predicate_for_all}"
-    return Statement(explanation.situation, "; ".join([text, *causes]), proof)
+    return BriefStatement(explanation.situation, "; ".join([text, *causes]), proof)
 
 
-def _of_pod(explanation: Explanation, proof: str) -> Iterator[Statement]:
+def _of_pod(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
     if len(explanation.pods) > 1:
-        pods = listed([pod.key for pod in explanation.pods])
-        yield Statement(explanation.situation, f"{pods}: {explanation.predicate_for_all}", proof)
+        pods = join_names([pod.key for pod in explanation.pods])
+        yield BriefStatement(
+            explanation.situation, f"{pods}: {explanation.predicate_for_all}", proof
+        )
     elif explanation.summary:
-        yield Statement(explanation.situation, explanation.summary, proof)
+        yield BriefStatement(explanation.situation, explanation.summary, proof)
     yield from _causes(explanation, proof)
     yield from _remedies(explanation, proof)
     yield from _of_paragraphs(explanation.place(), proof)
     if explanation.recorded is not None:
         for index, reason in enumerate(explanation.recorded.reasons):
             text = f"{reason.nodes} nodes: {reason.message}" if reason.nodes else reason.message
-            yield Statement("recorded-message", text, f"{proof}/recorded/reasons/{index}")
+            yield BriefStatement("recorded-message", text, f"{proof}/recorded/reasons/{index}")
     for index, remark in enumerate(explanation.remarks):
-        yield Statement(remark.code, remark.message, f"{proof}/remarks/{index}")
+        yield BriefStatement(remark.code, remark.message, f"{proof}/remarks/{index}")
     for topic, text in explanation.details():
         if topic not in (Topic.DETAILS, Topic.PREEMPTION):  # these have codes of their own
-            yield Statement(topic.code, text, proof)
+            yield BriefStatement(topic.code, text, proof)
     if explanation.otherwise is not None:
         proof = f"{proof}/otherwise"
-        yield Statement("if-it-were-tried", explanation.otherwise.predicate, proof)
+        yield BriefStatement("if-it-were-tried", explanation.otherwise.predicate, proof)
         yield from _causes(explanation.otherwise, proof)
 
 
-def _causes(explanation: Explanation, proof: str) -> Iterator[Statement]:
+def _causes(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
     for index, cause in enumerate(explanation.rejection):
-        yield Statement(cause.code, cause.message, f"{proof}/rejection/{index}")
-    for index, blocker in enumerate(explanation.blockers[:_MOST_CAUSES]):
-        nodes = f"{len(blocker.nodes)} of {counted(explanation.node_count, 'node')}"
+        yield BriefStatement(cause.code, cause.message, f"{proof}/rejection/{index}")
+    for index, blocker in enumerate(explanation.blockers[:_MAX_CAUSES]):
+        nodes = f"{len(blocker.nodes)} of {format_count(explanation.node_count, 'node')}"
         text = f"{nodes}: {blocker.subject}; {blocker.lines(1)[0]}"
-        yield Statement(blocker.cause.code, text, f"{proof}/blockers/{index}")
-    if len(explanation.blockers) > _MOST_CAUSES:
-        more = counted(len(explanation.blockers) - _MOST_CAUSES, "more cause")
-        yield Statement("more-causes", more, f"{proof}/blockers")
+        yield BriefStatement(blocker.cause.code, text, f"{proof}/blockers/{index}")
+    if len(explanation.blockers) > _MAX_CAUSES:
+        more = format_count(len(explanation.blockers) - _MAX_CAUSES, "more cause")
+        yield BriefStatement("more-causes", more, f"{proof}/blockers")
 
 
-def _remedies(explanation: Explanation, proof: str) -> Iterator[Statement]:
+def _remedies(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
     """Yield statements about preemption, the autoscaler, waiting and fixes."""
     preemption, fixes = explanation.preemption, explanation.fixes
     if preemption is not None:
         text = f"Preemption: {preemption.message}"
-        yield Statement(f"preemption-{preemption.verdict}", text, f"{proof}/preemption")
+        yield BriefStatement(f"preemption-{preemption.verdict}", text, f"{proof}/preemption")
     if explanation.scale_up is not None:
-        yield Statement("autoscaler", explanation.scale_up.message, f"{proof}/scaleUp")
+        yield BriefStatement("autoscaler", explanation.scale_up.message, f"{proof}/scaleUp")
     if explanation.waiting:
-        yield Statement("waiting", explanation.waiting, f"{proof}/situation")
+        yield BriefStatement("waiting", explanation.waiting, f"{proof}/situation")
     if fixes is not None:
         if not fixes.items:
-            yield Statement("no-fix", fixes.message, f"{proof}/fixes")
+            yield BriefStatement("no-fix", fixes.message, f"{proof}/fixes")
         yield from _of_fixes(fixes.items, fixes.avoid, f"{proof}/fixes", "items")
 
 
 @_statements.register(PodGroupReport)
-def _of_group(report: PodGroupReport) -> Iterator[Statement]:
+def _of_group(report: PodGroupReport) -> Iterator[BriefStatement]:
     yield from _of_paragraphs(report.group.paragraphs(), "/group")
     if report.fixes is not None:
         yield from _of_fixes(report.fixes.items, report.fixes.avoid, "/fixes", "items")
 
 
 @_statements.register(QueueReport)
-def _of_queue(report: QueueReport) -> Iterator[Statement]:
+def _of_queue(report: QueueReport) -> Iterator[BriefStatement]:
     for index, group in enumerate(report.groups):
-        yield Statement("waits", f"{group.name}: {group.reason}", f"/groups/{index}")
+        yield BriefStatement("waits", f"{group.name}: {group.reason}", f"/groups/{index}")
 
 
 def _of_fixes(
     fixes: Sequence[Fix], avoid: Sequence[Fix], parent: str, key: str
-) -> Iterator[Statement]:
+) -> Iterator[BriefStatement]:
     """Yield statements for fixes. Their proofs are below `parent`, under `key` or "avoid"."""
-    for index, fix in enumerate(fixes[:_MOST_FIXES]):
+    for index, fix in enumerate(fixes[:_MAX_FIXES]):
         by_hand = dict.fromkeys(step.by_hand for step in fix.steps if step.by_hand)
         text = "; ".join([fix.summary, *by_hand])
-        yield Statement("fix", text, f"{parent}/{key}/{index}", fix.commands)
+        yield BriefStatement("fix", text, f"{parent}/{key}/{index}", fix.commands)
     for index, fix in enumerate(avoid):
-        yield Statement("avoid", f"Don't: {fix.message}: {fix.harm}", f"{parent}/avoid/{index}")
+        yield BriefStatement(
+            "avoid", f"Don't: {fix.message}: {fix.harm}", f"{parent}/avoid/{index}"
+        )
 
 
 @_statements.register(PreemptReport)
-def _of_preemption(report: PreemptReport) -> Iterator[Statement]:
-    for index, candidate in enumerate(report.candidates[:_MOST_CAUSES]):
-        victims = listed([victim.text for victim in candidate.victims])
-        yield Statement("candidate", f"{candidate.node}: evicts {victims}", f"/candidates/{index}")
+def _of_preemption(report: PreemptReport) -> Iterator[BriefStatement]:
+    for index, candidate in enumerate(report.candidates[:_MAX_CAUSES]):
+        victims = join_names([victim.text for victim in candidate.victims])
+        yield BriefStatement(
+            "candidate", f"{candidate.node}: evicts {victims}", f"/candidates/{index}"
+        )
     for topic, text in (*report.dry_run(), *report.consequences()):
-        yield Statement(topic.code, text, _PREEMPT_PROOFS.get(topic, ""))
+        yield BriefStatement(topic.code, text, _PREEMPT_PROOFS.get(topic, ""))
 
 
 _PREEMPT_PROOFS: Final = {
@@ -275,41 +283,41 @@ _PREEMPT_PROOFS: Final = {
 }
 
 
-def _of_paragraphs(paragraphs: Iterable[TopicParagraph], proof: str) -> Iterator[Statement]:
+def _of_paragraphs(paragraphs: Iterable[TopicParagraph], proof: str) -> Iterator[BriefStatement]:
     """Yield one statement for each paragraph, with the code of its topic."""
     for topic, text in paragraphs:
-        yield Statement(topic.code, text, proof)
+        yield BriefStatement(topic.code, text, proof)
 
 
 # Simulations and manifests
 
 
 @_statements.register(RolloutList)
-def _of_rollouts(report: RolloutList) -> Iterator[Statement]:
+def _of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:
     for index, rollout in enumerate(report.rollouts):
         text = ": ".join(filter(None, (str(rollout.workload), rollout.message)))
-        yield Statement(rollout.outcome, text, f"/rollouts/{index}")
+        yield BriefStatement(rollout.outcome, text, f"/rollouts/{index}")
 
 
 @_statements.register(RolloutReport)
-def _of_rollout(report: RolloutReport) -> Iterator[Statement]:
-    yield Statement(report.outcome, report.title, "/worst/timeline")
+def _of_rollout(report: RolloutReport) -> Iterator[BriefStatement]:
+    yield BriefStatement(report.outcome, report.title, "/worst/timeline")
     for line in report.ending:
-        yield Statement("at-the-end", line, "/worst")
+        yield BriefStatement("at-the-end", line, "/worst")
     yield from _of_fixes(report.fixes, report.avoid, "", "fixes")
     for index, failed in enumerate(report.failed_edits):
         text = f"{failed.message}: {failed.reason}"
-        yield Statement("does-not-help", text, f"/failedEdits/{index}")
+        yield BriefStatement("does-not-help", text, f"/failedEdits/{index}")
     for text in report.assumptions:
-        yield Statement("assumed", text, "/assumptions")
-    yield Statement("simulated", report.simulated, "/search")
+        yield BriefStatement("assumed", text, "/assumptions")
+    yield BriefStatement("simulated", report.search_summary, "/search")
 
 
 @_statements.register(DrainReport)
-def _of_drain(report: DrainReport) -> Iterator[Statement]:
-    yield Statement(report.outcome, report.title, "/worst/timeline")
+def _of_drain(report: DrainReport) -> Iterator[BriefStatement]:
+    yield BriefStatement(report.outcome, report.title, "/worst/timeline")
     for line in report.worst.held_by:
-        yield Statement("held-by", line, "/worst/blocked")
+        yield BriefStatement("held-by", line, "/worst/blocked")
     yield from _of_fixes(report.fixes, report.avoid, "", "fixes")
     for index, each in enumerate(report.worst.workloads):
         if min(each.lowest, each.after) < each.before:
@@ -317,19 +325,19 @@ def _of_drain(report: DrainReport) -> Iterator[Statement]:
             counts = f"{each.before} before, {each.lowest} at worst, {after} at the end"
             text = f"Ready pods of {each.workload}: {counts}"
             text = f"{text}: {each.reason}" if each.reason else text
-            yield Statement("fewer-ready-pods", text, f"/worst/workloads/{index}")
+            yield BriefStatement("fewer-ready-pods", text, f"/worst/workloads/{index}")
     for text in report.assumptions:
-        yield Statement("assumed", text, "/assumptions")
-    yield Statement("simulated", report.search.message, "/search")
+        yield BriefStatement("assumed", text, "/assumptions")
+    yield BriefStatement("simulated", report.search.message, "/search")
 
 
 @_statements.register(CheckReport)
-def _of_check(report: CheckReport) -> Iterator[Statement]:
+def _of_check(report: CheckReport) -> Iterator[BriefStatement]:
     for index, problem in enumerate(report.problems):
         text = f"{problem.severity}: {problem.named}: {problem.message}"
         commands = problem.fix.commands if problem.fix is not None else ()
         if problem.fix is not None:
             text = f"{text}. Fix: {problem.fix.summary}"
-        yield Statement(problem.rule, text, f"/problems/{index}", commands)
+        yield BriefStatement(problem.rule, text, f"/problems/{index}", commands)
     for text in (*report.left_out, *report.notes):
-        yield Statement("note", text, "/notes")
+        yield BriefStatement("note", text, "/notes")

@@ -15,7 +15,7 @@ from kschedx.api.record import Record
 from kschedx.api.words import visible_json
 
 API_VERSION: Final = "kschedx.io/v1"
-MOST_NODES: Final = 20
+MAX_NODE_NAMES: Final = 20
 """Maximum number of node names that a list in JSON shows. The full count is always included."""
 _PLAIN: Final = frozenset({str, int, float, bool, type(None)})
 
@@ -31,7 +31,7 @@ def document(report: object) -> dict[str, Any]:
     return {"apiVersion": API_VERSION, "kind": type(report).__name__, **_value(report)}
 
 
-class Member(NamedTuple):
+class PublishedField(NamedTuple):
     """A field or computed property of a record that appears in JSON."""
 
     name: str
@@ -42,7 +42,7 @@ class Member(NamedTuple):
 
 
 @cache
-def members(kind: type[Record]) -> tuple[Member, ...]:
+def members(kind: type[Record]) -> tuple[PublishedField, ...]:
     """Return the published fields of a record, then its published properties.
 
     Those of base classes come first.
@@ -57,7 +57,9 @@ def members(kind: type[Record]) -> tuple[Member, ...]:
     ]
     names = list(dict.fromkeys(names))
     markers = {name: next(iter(getattr(hints.get(name), "__metadata__", ())), "") for name in names}
-    return tuple(Member(n, camel_case(n), markers[n]) for n in names if markers[n] != HIDDEN)
+    return tuple(
+        PublishedField(n, camel_case(n), markers[n]) for n in names if markers[n] != HIDDEN
+    )
 
 
 @cache
@@ -107,7 +109,7 @@ def _object(item: Any) -> dict[str, Any]:
         value = getattr(item, name)
         if marker == SHORTENED:
             published_values[count_key(key)] = len(value)
-            published_values[key] = list(value[:MOST_NODES])
+            published_values[key] = list(value[:MAX_NODE_NAMES])
         else:
             published_values[key] = _named(value) if marker == NAMED else _value(value)
     return published_values

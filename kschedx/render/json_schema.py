@@ -18,7 +18,7 @@ from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hi
 
 from kschedx.api.published import SHORTENED, published
 from kschedx.api.record import Record
-from kschedx.render.json import API_VERSION, MOST_NODES, code, count_key, members
+from kschedx.render.json import API_VERSION, MAX_NODE_NAMES, code, count_key, members
 
 Schema = dict[str, Any]
 
@@ -68,7 +68,7 @@ def _add(kind: type, parts: dict[str, Schema]) -> None:
         described = {"description": texts[name]} if name in texts else {}
         if marker == SHORTENED:
             properties[count_key(key)] = {"type": "integer", **described}
-            described = {"description": f"Up to {MOST_NODES} of their names"}
+            described = {"description": f"Up to {MAX_NODE_NAMES} of their names"}
         properties[key] = _schema(hints[name], parts) | described
     parts[kind.__name__] = {
         "title": kind.__name__,

@@ -9,7 +9,7 @@ from typing import Final
 from kschedx.reports.check import CheckReport, Problem
 
 _SPECIAL: Final = re.compile(r"([\\`*_{}\[\]#!|~])")
-MOST_PROBLEMS: Final = 100
+MAX_PROBLEMS: Final = 100
 """Maximum number of problems shown, because GitHub limits a comment to 65,536 characters."""
 
 
@@ -24,7 +24,7 @@ def _lines(report: CheckReport) -> Iterator[str]:
     yield ""
     yield f"{_text(report.message)}, {_text(report.scheduler_name)}"
     problems = report.problems
-    shown = problems[:MOST_PROBLEMS]
+    shown = problems[:MAX_PROBLEMS]
     if shown:
         yield ""
         yield "| | rule | object | problem | place |"

@@ -50,7 +50,7 @@ def _lines(report: WatchReport, read_at: float, errors: int) -> Iterator[str]:
                 "workload": each.workload,
                 "cause": each.cause,
             }
-            shown = ",".join(f'{key}="{_escaped(label)}"' for key, label in labels.items())
+            shown = ",".join(f'{key}="{_escape(label)}"' for key, label in labels.items())
             yield f"{name}{{{shown}}} {number}"
     name = "kschedx_last_read_timestamp_seconds"
     yield from _head(name, "gauge", "When the cluster was last read without an error.")
@@ -65,5 +65,5 @@ def _head(name: str, kind: str, text: str) -> Iterator[str]:
     yield f"# TYPE {name} {kind}"
 
 
-def _escaped(label: str) -> str:
+def _escape(label: str) -> str:
     return label.replace("\\", r"\\").replace('"', r"\"")

@@ -8,18 +8,18 @@ import yaml
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.words import CI_COMMAND, has_hidden_characters, printable
-from kschedx.fixes.commands import compact
+from kschedx.fixes.commands import compact_json
 from kschedx.fixes.fix import Fix
 from kschedx.render.json import document
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
-_UNBROKEN: Final = 1_000_000
+_UNLIMITED_WIDTH: Final = 1_000_000
 """A line width at which the YAML dumper wraps no line."""
 
 
 def render_yaml(report: object) -> str:
     """Render a report as one YAML document, without wrapping long lines."""
-    return _shown(document(report))
+    return _to_yaml(document(report))
 
 
 def render_kustomization(fix: Fix) -> str:
@@ -31,7 +31,7 @@ def render_kustomization(fix: Fix) -> str:
                 "name": step.target.name,
                 "namespace": step.target.namespace,
             },
-            "patch": compact(step.patch),
+            "patch": compact_json(step.patch),
         }
         for step in fix.steps
         if step.patch and step.target is not None and step.target.kind in WORKLOADS_BY_NAME
@@ -43,26 +43,24 @@ def render_kustomization(fix: Fix) -> str:
             hint="leave out -o yaml to see what to do",
         )
     warning = "" if fix.complete else f"# {printable(fix.result)}\n"
-    return warning + _shown({"patches": patches})
+    return warning + _to_yaml({"patches": patches})
 
 
-def _shown(values: dict[str, Any]) -> str:
-    text = _dumped(values, allow_unicode=True)
+def _to_yaml(values: dict[str, Any]) -> str:
+    text = _dump(values, allow_unicode=True)
     if CI_COMMAND.search(text):  # only quoted texts can have escapes
-        text = _dumped(values, allow_unicode=False, default_style='"')
+        text = _dump(values, allow_unicode=False, default_style='"')
         return CI_COMMAND.sub(lambda start: f"\\x{ord(start[0]):x}", text)
-    return _dumped(values, allow_unicode=False) if has_hidden_characters(text) else text
+    return _dump(values, allow_unicode=False) if has_hidden_characters(text) else text
 
 
-def _dumped(
-    values: dict[str, Any], *, allow_unicode: bool, default_style: str | None = None
-) -> str:
+def _dump(values: dict[str, Any], *, allow_unicode: bool, default_style: str | None = None) -> str:
     text = yaml.dump(
         values,
         Dumper=getattr(yaml, "CSafeDumper", yaml.SafeDumper),
         sort_keys=False,
         allow_unicode=allow_unicode,
         default_style=default_style,
-        width=_UNBROKEN,
+        width=_UNLIMITED_WIDTH,
     )
     return str(text)

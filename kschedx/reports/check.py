@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix
 from kschedx.gate.delivery import deletions
@@ -57,7 +57,7 @@ class Problem(Record):
     def named(self) -> str:
         """The name of the affected object, or the number of objects if there are several."""
         only = len(self.objects) == 1
-        return str(self.objects[0].object) if only else counted(len(self.objects), "object")
+        return str(self.objects[0].object) if only else format_count(len(self.objects), "object")
 
     @property
     def position(self) -> str:
@@ -133,16 +133,16 @@ class CheckReport(Report, kw_only=True):
             for finding in self.findings
             if finding.rule != NotChecked.code or finding.severity is not Severity.NOTE
         )
-        problems = [counted(counts[each], f"{new}{each}") for each in Severity if counts[each]]
+        problems = [format_count(counts[each], f"{new}{each}") for each in Severity if counts[each]]
         found = " and ".join(", ".join(problems).rsplit(", ", 1))
-        against = f"checked against {counted(self.node_count, 'node')}"
-        unchecked = f"{counted(len(self.not_checked), 'object')} not checked"
+        against = f"checked against {format_count(self.node_count, 'node')}"
+        unchecked = f"{format_count(len(self.not_checked), 'object')} not checked"
         if found or not self.not_checked:
-            workloads = counted(len(self.checked), "workload")
+            workloads = format_count(len(self.checked), "workload")
             sentence = f"{found or f'no {new}problems'} in {workloads}, {against}"
             return f"{sentence}; {unchecked}" if self.not_checked else sentence
         rest = len({each.object for each in self.checked}.difference(self.not_checked))
-        others = f"; nothing found in {counted(rest, 'other workload')}, {against}"
+        others = f"; nothing found in {format_count(rest, 'other workload')}, {against}"
         return unchecked + others if rest else unchecked
 
     @property
@@ -172,7 +172,9 @@ class CheckReport(Report, kw_only=True):
         """Sentences that say how many findings are not reported, and why."""
         lines = []
         if self.in_base:
-            lines.append(f"{counted(self.in_base, 'finding')} no worse than in the base manifests")
+            lines.append(
+                f"{format_count(self.in_base, 'finding')} no worse than in the base manifests"
+            )
         if self.accepted:
-            lines.append(f"{counted(self.accepted, 'finding')} accepted by the baseline")
+            lines.append(f"{format_count(self.accepted, 'finding')} accepted by the baseline")
         return tuple(lines)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from kschedx.api.published import published
-from kschedx.api.words import MOST_NAMED, counted, listed
-from kschedx.cluster.clock import duration
+from kschedx.api.words import MAX_NAMES_LISTED, format_count, join_names
+from kschedx.cluster.clock import format_duration
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.fixes.fix import Fix
 from kschedx.reports.report import Report
@@ -54,34 +54,34 @@ class DrainReport(Report, kw_only=True):
             case DrainOutcome.BY_FORCE:
                 left = [each.node for each in run.nodes if not each.drained]
                 are = "is" if len(left) == 1 else "are"
-                forced = f"{listed(left)} {are} removed by force: {run.reason}"
+                forced = f"{join_names(left)} {are} removed by force: {run.reason}"
                 if run.losing:
-                    forced = f"{listed([_ends(each) for each in run.losing])}, and {forced}"
-                return f"COMPLETES in {duration(run.seconds)}, but {forced}"
+                    forced = f"{join_names([_ends(each) for each in run.losing])}, and {forced}"
+                return f"COMPLETES in {format_duration(run.seconds)}, but {forced}"
             case DrainOutcome.COMPLETES:
-                return f"COMPLETES in {duration(run.seconds)}{self._but}"
+                return f"COMPLETES in {format_duration(run.seconds)}{self._caveat}"
 
     @property
-    def _but(self) -> str:
+    def _caveat(self) -> str:
         """A caveat to append to "COMPLETES", such as lost Ready pods; empty if there is none."""
         losing = self.worst.losing
         if losing:
-            return f", but {listed([_ends(each) for each in losing])}"
+            return f", but {join_names([_ends(each) for each in losing])}"
         if self.worst.unknown:
-            names = listed([each.workload for each in self.worst.unknown])
+            names = join_names([each.workload for each in self.worst.unknown])
             return f"; not checked: where new pods of {names} will run"
         if self.worst.came_back:
-            return f", but {listed(self.worst.came_back)} came back to the cordoned node"
+            return f", but {join_names(self.worst.came_back)} came back to the cordoned node"
         return ""
 
     @property
-    def in_order(self) -> bool:
+    def completes_cleanly(self) -> bool:
         """Whether the drain completes without a caveat, such as lost Ready pods."""
-        return self.outcome is DrainOutcome.COMPLETES and not self._but
+        return self.outcome is DrainOutcome.COMPLETES and not self._caveat
 
 
 def _nodes(names: tuple[str, ...]) -> str:
-    return listed(names) if len(names) <= MOST_NAMED else counted(len(names), "node")
+    return join_names(names) if len(names) <= MAX_NAMES_LISTED else format_count(len(names), "node")
 
 
 def _ends(workload: WorkloadReadiness) -> str:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from kschedx.api.published import published
 from kschedx.api.quantity import show_each
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.explain.pod_group import GroupExplanation
-from kschedx.fixes.fix import Fix, Fixes, numbered
+from kschedx.fixes.fix import Fix, Fixes, fix_by_number
 from kschedx.reports.queues import QueueRow
 from kschedx.reports.report import Report
 
@@ -33,7 +33,7 @@ class PodGroupReport(Report, kw_only=True):
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
-        return numbered(self.fixes.items if self.fixes is not None else (), number)
+        return fix_by_number(self.fixes.items if self.fixes is not None else (), number)
 
 
 class QueueReport(Report, kw_only=True):
@@ -47,7 +47,7 @@ class QueueReport(Report, kw_only=True):
     @published
     def message(self) -> str:
         """The answer in one sentence."""
-        waits = f"{counted(len(self.groups), 'PodGroup')} {_wait(len(self.groups))}"
+        waits = f"{format_count(len(self.groups), 'PodGroup')} {_wait(len(self.groups))}"
         if self.queue.state != "Open":
             return f"Queue {self.queue.name} is {self.queue.state or 'not open'}: {waits}"
         fullest = max(
@@ -72,7 +72,7 @@ class QueueReport(Report, kw_only=True):
 
     def fix(self, number: int) -> Fix:
         """Always raise KschedxError, because fixes exist only for a single PodGroup."""
-        return numbered((), number)
+        return fix_by_number((), number)
 
 
 def _wait(count: int) -> str:

@@ -7,7 +7,7 @@ from typing import Final
 
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.references import PodReference
 from kschedx.engine.attempt import Attempt, Candidate, Preemption
 from kschedx.engine.causes.cause import Outcome
@@ -19,8 +19,8 @@ from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.reports.report import PodReport, not_replayed
 
 COMPARISON: Final = "Compared from left to right; the first difference decides"
-_MOST_GROUPS: Final = 6
-_RAISED: Final = 2**31
+_MAX_GROUPS: Final = 6
+_PRIORITY_OFFSET: Final = 2**31
 """The offset that the scheduler adds to each priority, so that every victim raises the sum."""
 
 
@@ -57,10 +57,10 @@ class RankedCandidate(Record):
             chosen=chosen,
             victims=victims_of(candidate),
             spared=tuple(PodReference.of(pod.pod) for pod in candidate.spared),
-            equals=tuple(PodReference.of(pod.pod) for pod in candidate.equals),
+            equals=tuple(PodReference.of(pod.pod) for pod in candidate.equivalent_pods),
             violations=candidate.violations,
             highest_priority=highest,
-            priority_sum=sum(victim.priority + _RAISED for victim in victims),
+            priority_sum=sum(victim.priority + _PRIORITY_OFFSET for victim in victims),
             started=min((start for start in starts if start), default=""),
             rank=candidate.rank,
         )
@@ -98,7 +98,7 @@ class EvictedPod(Record):
             return f"{self.pod.key} has no controller and is not recreated"
         name = f"{self.pod.key} ({self.pod.owner})"
         if self.nodes:
-            return f"{name} is recreated and fits {listed(self.nodes, 'or')}"
+            return f"{name} is recreated and fits {join_names(self.nodes, 'or')}"
         return f"{name} is recreated and stays Pending: {self.scheduler_message}"
 
 
@@ -172,11 +172,11 @@ class PreemptReport(PodReport, kw_only=True):
     def _result(self) -> str:
         if self.winners:
             fits = "would fit" if self.on_node else "fits"
-            return f"{fits} {listed(self.winners, 'or')} without preemption"
+            return f"{fits} {join_names(self.winners, 'or')} without preemption"
         if not self.nominated:
             return "fits no node, even with preemption"
-        victims = counted(len(self.candidates[0].victims), "pod")
-        evicts = f"would evict {victims} on {listed(self.nominated, 'or')}"
+        victims = format_count(len(self.candidates[0].victims), "pod")
+        evicts = f"would evict {victims} on {join_names(self.nominated, 'or')}"
         if not self.enabled:
             return f"{evicts}, but this scheduler's profile has no preemption"
         return evicts
@@ -189,7 +189,7 @@ class PreemptReport(PodReport, kw_only=True):
             return
         yield (
             Topic.TRIED,
-            f"{len(self.tried)} of {counted(self.node_count, 'node')}, without the pods of "
+            f"{len(self.tried)} of {format_count(self.node_count, 'node')}, without the pods of "
             f"priority below {self.pod.priority}",
         )
         yield from _groups(Topic.NO_HELP, "", self.not_helpful)
@@ -197,7 +197,7 @@ class PreemptReport(PodReport, kw_only=True):
             verb = "has" if len(self.nothing_to_evict) == 1 else "have"
             yield (
                 Topic.NO_VICTIMS,
-                f"{listed(self.nothing_to_evict)} {verb} no pods of lower priority",
+                f"{join_names(self.nothing_to_evict)} {verb} no pods of lower priority",
             )
         yield from _groups(Topic.STILL_REJECTED, "even then ", self.still_rejected)
 
@@ -219,7 +219,7 @@ class PreemptReport(PodReport, kw_only=True):
             yield Topic.SHORTLIST, self._about_shortlist(self.shortlist)
         if self.scheduler_message:
             yield Topic.SCHEDULER, self.scheduler_message
-        yield from self.ignored()
+        yield from self.ignored_field_paragraphs()
         if self.undecided_by:
             yield Topic.NOT_REPLAYED, ", ".join(self.undecided_by)
         others = [name for name in self.not_modelled if name not in self.undecided_by]
@@ -232,7 +232,7 @@ class PreemptReport(PodReport, kw_only=True):
             yield Topic.TIE, "by every criterion; the scheduler picks any of them"
         equals = self.candidates[0].equals if self.candidates else ()
         if equals:
-            names = listed([pod.key for pod in equals])
+            names = join_names([pod.key for pod in equals])
             yield Topic.OPEN, f"{names} may be evicted instead: equal priority and start time"
 
     def _about_shortlist(self, shortlist: Shortlist) -> str:
@@ -240,7 +240,7 @@ class PreemptReport(PodReport, kw_only=True):
         best = set(self.nominated)
         others = [name for name in shortlist.may_nominate if name not in best]
         if others:
-            return f"{stops}, so it may choose {listed(others, 'or')} instead"
+            return f"{stops}, so it may choose {join_names(others, 'or')} instead"
         same = "one of these" if len(self.nominated) > 1 else self.nominated[0]
         return f"{stops}, but always finds {same}"
 
@@ -256,11 +256,11 @@ class PreemptReport(PodReport, kw_only=True):
 def _groups(
     heading: Topic, before: str, groups: Sequence[RejectedNodes]
 ) -> Iterator[TopicParagraph]:
-    for group in groups[:_MOST_GROUPS]:
-        yield heading, f"{listed(group.nodes)}: {before}{group.text}"
-    left = sum(len(group.nodes) for group in groups[_MOST_GROUPS:])
+    for group in groups[:_MAX_GROUPS]:
+        yield heading, f"{join_names(group.nodes)}: {before}{group.text}"
+    left = sum(len(group.nodes) for group in groups[_MAX_GROUPS:])
     if left:
-        yield heading, f"and {counted(left, 'more node')}"
+        yield heading, f"and {format_count(left, 'more node')}"
 
 
 def preempt_report(
@@ -276,7 +276,7 @@ def preempt_report(
     It has no dry run if the pod fits or could not be checked.
     """
     preemption = attempt.preemption
-    dry_run = preemption or Preemption(eligible=True, undecided_by=attempt.may_refuse)
+    dry_run = preemption or Preemption(eligible=True, undecided_by=attempt.may_reject)
     rejection = attempt.held if preemption is None else attempt.prefilter
     ranked = [
         RankedCandidate.of(candidate, chosen=candidate.node in dry_run.best)
@@ -284,9 +284,9 @@ def preempt_report(
     ]
     ranked.sort(key=lambda candidate: (*(-figure for figure in candidate.rank), candidate.node))
     shortlist = None
-    if dry_run.sample is not None:
-        names = may_nominate(dry_run.potential, ranked, dry_run.sample)
-        shortlist = Shortlist(dry_run.sample, len(dry_run.potential), names)
+    if dry_run.max_candidates is not None:
+        names = may_nominate(dry_run.tried_nodes, ranked, dry_run.max_candidates)
+        shortlist = Shortlist(dry_run.max_candidates, len(dry_run.tried_nodes), names)
     return PreemptReport(
         scheduler=attempt.scheduler,
         version_assumed=version_assumed,
@@ -302,14 +302,14 @@ def preempt_report(
         enabled=dry_run.enabled,
         eligible=dry_run.eligible,
         ineligible_reason=dry_run.ineligible_reason,
-        tried=dry_run.potential,
-        not_helpful=_same_causes(
+        tried=dry_run.tried_nodes,
+        not_helpful=_group_by_causes(
             attempt.traces[name] for name in dry_run.not_helpful if name in attempt.traces
         )
         if rejection is None
         else (),
         nothing_to_evict=dry_run.no_victims,
-        still_rejected=_same_causes(dry_run.still_rejected.values()),
+        still_rejected=_group_by_causes(dry_run.still_rejected.values()),
         candidates=tuple(ranked),
         nominated=dry_run.best,
         decided_by=dry_run.decided_by,
@@ -342,18 +342,18 @@ def may_nominate(
     return tuple(sorted(best))
 
 
-def _own(cause: ReportedCause) -> str:
+def _grouping_text(cause: ReportedCause) -> str:
     """Return extra text for grouping nodes. Device causes are equal only if their messages are."""
     return cause.message if cause.code == NoDevices.code else ""
 
 
-def _same_causes(traces: Iterable[NodeTrace]) -> tuple[RejectedNodes, ...]:
+def _group_by_causes(traces: Iterable[NodeTrace]) -> tuple[RejectedNodes, ...]:
     """Group nodes by the codes and subjects of their causes, the largest group first."""
     groups: dict[tuple[tuple[str, str, str], ...], list[str]] = {}
     first: dict[tuple[tuple[str, str, str], ...], tuple[ReportedCause, ...]] = {}
     for trace in traces:
         causes = causes_of(trace.verdicts)
-        key = tuple((cause.code, cause.subject, _own(cause)) for cause in causes)
+        key = tuple((cause.code, cause.subject, _grouping_text(cause)) for cause in causes)
         groups.setdefault(key, []).append(trace.node)
         first.setdefault(key, causes)
     rejected = [RejectedNodes(tuple(nodes), first[key]) for key, nodes in groups.items()]

@@ -18,10 +18,10 @@ def printable_report(report: Value) -> Value:
 
     Names, labels and messages come from whoever may create objects in the cluster.
     """
-    return changed_parts(report, str, printable)
+    return replace_parts(report, str, printable)
 
 
-def changed_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:
+def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:
     """Return the report with `change` applied to every value of one type, at any depth."""
 
     def changed(value: Any) -> Any:

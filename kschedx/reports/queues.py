@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from kschedx.api.published import published
 from kschedx.api.record import Record
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.engine.batch import QueueState
 from kschedx.reports.report import Report
 
@@ -102,6 +102,6 @@ class QueuesReport(Report, kw_only=True):
         waiting = sum(queue.waiting + queue.pending for queue in self.queues)
         verb = "waits" if waiting == 1 else "wait"
         return (
-            f"{counted(len(self.queues), 'queue')}: {counted(running, 'PodGroup')} "
+            f"{format_count(len(self.queues), 'queue')}: {format_count(running, 'PodGroup')} "
             f"{'runs' if running == 1 else 'run'}, {waiting} {verb}"
         )

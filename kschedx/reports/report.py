@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.references import PodReference
 from kschedx.explain.blockers import ReportedCause
-from kschedx.explain.remark import ignores
+from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.explain.topic import Topic, TopicParagraph
 
 
@@ -34,7 +34,7 @@ class Report(Record, kw_only=True):
 
 def not_replayed(plugins: Sequence[str]) -> str:
     """Return a phrase such as "Coscheduling is not replayed"."""
-    return f"{listed(plugins)} {'is' if len(plugins) == 1 else 'are'} not replayed"
+    return f"{join_names(plugins)} {'is' if len(plugins) == 1 else 'are'} not replayed"
 
 
 class PodReport(Report, kw_only=True):
@@ -57,10 +57,10 @@ class PodReport(Report, kw_only=True):
     scheduler_message: str = ""
     """The scheduler's own message if no node fits."""
 
-    def ignored(self) -> Iterator[TopicParagraph]:
+    def ignored_field_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield a paragraph on the pod's fields that the scheduler ignores, if there are any."""
         if self.unknown_fields:
-            yield Topic.IGNORED, ignores(self.scheduler, self.unknown_fields)
+            yield Topic.IGNORED, ignored_fields_sentence(self.scheduler, self.unknown_fields)
 
     @property
     def premise(self) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import field, replace
-from kschedx.api.words import Paragraph, counted, listed
+from kschedx.api.words import Paragraph, format_count, join_names
 from kschedx.cluster.references import PodReference
 from kschedx.engine.attempt import Attempt, NodeScore
 from kschedx.explain.blockers import ReportedCause, causes_of, unchecked_causes, unchecked_nodes
@@ -52,7 +52,7 @@ class ScoreReport(PodReport, kw_only=True):
     @published
     def message(self) -> str:
         """The answer in one sentence."""
-        key, winners = self.pod.key, listed(self.winners, "or")
+        key, winners = self.pod.key, join_names(self.winners, "or")
         if not self.winners:
             return self._without_winner()
         if self.not_modelled:
@@ -61,9 +61,9 @@ class ScoreReport(PodReport, kw_only=True):
             return f"{key} would get {winners}, its nominated node, so scores do not matter"
         if not self.nodes:
             return f"{key} would get {winners}, the only one of {self.node_count} nodes that fits"
-        fitting = f"the {len(self.feasible)} of {counted(self.node_count, 'node')} that fit"
+        fitting = f"the {len(self.feasible)} of {format_count(self.node_count, 'node')} that fit"
         if len(self.winners) > 1:
-            return f"{key}: {listed(self.winners)} tie for the highest score among {fitting}"
+            return f"{key}: {join_names(self.winners)} tie for the highest score among {fitting}"
         return f"{key}: {winners} has the highest score among {fitting}"
 
     def _without_winner(self) -> str:
@@ -94,15 +94,15 @@ class ScoreReport(PodReport, kw_only=True):
         if self.sought is not None and not self.by_nomination:
             yield (
                 "Sample",
-                f"the scheduler stops after finding {counted(self.sought, 'node')} that fit and "
+                f"the scheduler stops after finding {format_count(self.sought, 'node')} that fit and "
                 f"scores only those ({self.sought_by}), so another node may win",
             )
         if self.unchecked_nodes:
             causes = "; ".join(cause.message for cause in self.unchecked)
-            yield "Not checked", f"{listed(self.unchecked_nodes)}: {causes}"
+            yield "Not checked", f"{join_names(self.unchecked_nodes)}: {causes}"
         if self.scheduler_message:
             yield "Scheduler", self.scheduler_message
-        yield from self.ignored()
+        yield from self.ignored_field_paragraphs()
         if self.not_modelled:
             yield "Not replayed", ", ".join(self.not_modelled)
 
@@ -152,9 +152,9 @@ def score_report(attempt: Attempt, *, version_assumed: bool) -> ScoreReport:
             if points
         },
         by_nomination=attempt.by_nomination,
-        takes_turns=attempt.takes_turns,
-        sought=attempt.sought,
-        sought_by=attempt.sought_by,
+        takes_turns=attempt.round_robin,
+        sought=attempt.nodes_to_find,
+        sought_by=attempt.nodes_to_find_setting,
         held=causes_of([attempt.held]) if attempt.held is not None else (),
         rejection=causes_of([attempt.prefilter]) if attempt.prefilter is not None else (),
         unchecked_nodes=unchecked_nodes(attempt),

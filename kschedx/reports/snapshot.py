@@ -7,9 +7,9 @@ from typing import Final
 
 from kschedx.api.published import published
 from kschedx.api.record import Record
-from kschedx.api.words import Paragraph, counted
+from kschedx.api.words import Paragraph, format_count
 
-_MOST_KINDS: Final = 8
+_MAX_KINDS: Final = 8
 _MEGABYTE: Final = 1_000_000
 
 
@@ -52,8 +52,8 @@ class SnapshotReport(Record):
         taken = f", taken at {self.taken_at}" if self.taken_at else ""
         yield "Cluster", f"{self.kubernetes_version or 'version not known'}{taken}"
         kinds = sorted(self.counts.items(), key=lambda item: (-item[1], item[0]))
-        largest = ", ".join(f"{count:,} {kind}" for kind, count in kinds[:_MOST_KINDS])
-        others = sum(count for _, count in kinds[_MOST_KINDS:])
+        largest = ", ".join(f"{count:,} {kind}" for kind, count in kinds[:_MAX_KINDS])
+        others = sum(count for _, count in kinds[_MAX_KINDS:])
         yield "Objects", f"{largest}, {others:,} of other kinds" if others else largest
         if self.tables:
             yield "Format", "pods and nodes are compact tables; use --plain for kubectl or jq"
@@ -62,8 +62,8 @@ class SnapshotReport(Record):
         if not self.complete:
             yield "Complete", "unknown: a kind without objects is treated as not read"
         if self.redacted:
-            pods = counted(self.replayed, "Pending pod")
+            pods = format_count(self.replayed, "Pending pod")
             yield "Redacted", f"{pods} replayed before and after, with equal results"
         if self.dropped_messages:
-            messages = counted(self.dropped_messages, "recorded message")
+            messages = format_count(self.dropped_messages, "recorded message")
             yield "Redacted", f"left out {messages} that the replay does not reproduce exactly"

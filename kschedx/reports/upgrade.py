@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 
 from kschedx.api.published import published
 from kschedx.api.record import Record, field
-from kschedx.api.words import counted, listed
-from kschedx.cluster.clock import clock
+from kschedx.api.words import format_count, join_names
+from kschedx.cluster.clock import format_time
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix
 from kschedx.reports.report import Report
@@ -57,14 +57,14 @@ class RolloutReport(Report, kw_only=True):
     @property
     def title(self) -> str:
         """A title that names the workload and its change."""
-        pods = counted(self.replicas, "pod")
+        pods = format_count(self.replicas, "pod")
         about = f"{pods}, {self.strategy}" if self.strategy else pods
         return f"{self.workload}: {', '.join(self.change) or 'no change'} ({about})"
 
     @published
     def message(self) -> str:
         """The answer in one sentence."""
-        return self._verdict() + _besides(self.not_checked)
+        return self._verdict() + _not_checked_suffix(self.not_checked)
 
     def _verdict(self) -> str:
         run = self.worst
@@ -81,8 +81,8 @@ class RolloutReport(Report, kw_only=True):
             case RolloutOutcome.COMPLETES if not self.change and not run.timeline:
                 return "COMPLETES: there is nothing to roll out"
             case RolloutOutcome.COMPLETES:
-                evicting = f", evicting {listed(run.evicted)}" if run.evicted else ""
-                return f"COMPLETES in {clock(run.seconds)}{evicting}"
+                evicting = f", evicting {join_names(run.evicted)}" if run.evicted else ""
+                return f"COMPLETES in {format_time(run.seconds)}{evicting}"
 
     @property
     def condition(self) -> str:
@@ -101,7 +101,7 @@ class RolloutReport(Report, kw_only=True):
         lines += run.notes
         if run.displaced:
             verb = "is" if len(run.displaced) == 1 else "are"
-            lines.append(f"{listed(run.displaced)} {verb} Pending at the end")
+            lines.append(f"{join_names(run.displaced)} {verb} Pending at the end")
         return tuple(lines)
 
     @property
@@ -120,7 +120,7 @@ class RolloutReport(Report, kw_only=True):
         return best[max(same - 1, 0) :]
 
     @property
-    def simulated(self) -> str:
+    def search_summary(self) -> str:
         """A phrase that says how many orders of events were simulated."""
         if self.best is None:
             return self.search.message
@@ -152,7 +152,7 @@ class RolloutSummary(Record):
         if self.proved:
             return "every step has room to spare"
         if self.thieves:
-            return f"{self.reason}; room taken by {listed(self.thieves)}"
+            return f"{self.reason}; room taken by {join_names(self.thieves)}"
         return self.reason
 
 
@@ -178,9 +178,11 @@ class RolloutList(Report, kw_only=True):
         """One sentence with the number of rollouts for each outcome."""
         counts = {o: sum(rollout.outcome is o for rollout in self.rollouts) for o in RolloutOutcome}
         outcomes = ", ".join(f"{count} {outcome}" for outcome, count in counts.items() if count)
-        workloads = counted(len(self.rollouts), "workload")
-        return (f"{workloads}: {outcomes}" if outcomes else workloads) + _besides(self.not_checked)
+        workloads = format_count(len(self.rollouts), "workload")
+        return (f"{workloads}: {outcomes}" if outcomes else workloads) + _not_checked_suffix(
+            self.not_checked
+        )
 
 
-def _besides(not_checked: Sequence[ObjectName]) -> str:
-    return f"; not checked: {listed(list(map(str, not_checked)))}" if not_checked else ""
+def _not_checked_suffix(not_checked: Sequence[ObjectName]) -> str:
+    return f"; not checked: {join_names(list(map(str, not_checked)))}" if not_checked else ""

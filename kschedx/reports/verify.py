@@ -8,13 +8,13 @@ from typing import Final
 
 from kschedx.api.published import published
 from kschedx.api.record import Record, field
-from kschedx.api.words import Paragraph, counted
+from kschedx.api.words import Paragraph, format_count
 from kschedx.cluster.references import PodReference
 from kschedx.explain.agreement import AgreementStatus
 from kschedx.explain.blockers import ReportedCause
 from kschedx.reports.report import Report
 
-_MOST_REASONS: Final = 20
+_MAX_REASONS: Final = 20
 
 
 class Disagreement(Record):
@@ -76,7 +76,7 @@ class VerifyReport(Report, kw_only=True):
         compared = agreeing + self.pending.get(AgreementStatus.DIFFERS, 0)
         if not compared:
             return "No Pending pod has a message to compare with"
-        pods = f"{agreeing} of {counted(compared, 'Pending pod')}"
+        pods = f"{agreeing} of {format_count(compared, 'Pending pod')}"
         return f"Same message as the cluster's scheduler for {pods} ({agreeing / compared:.1%})"
 
     @published
@@ -85,23 +85,23 @@ class VerifyReport(Report, kw_only=True):
         if not self.placed:
             return "Drift: no pod was checked against its node"
         if not self.drifted:
-            return f"Drift: none, {counted(self.placed, 'pod')} checked"
+            return f"Drift: none, {format_count(self.placed, 'pod')} checked"
         verb = "fits its node" if len(self.drifted) == 1 else "fit their node"
-        pods = f"{len(self.drifted)} of {counted(self.placed, 'pod')}"
+        pods = f"{len(self.drifted)} of {format_count(self.placed, 'pod')}"
         return f"Drift: {pods} no longer {verb}"
 
     def skipped_pending(self) -> Iterator[Paragraph]:
         """Yield paragraphs on Pending pods whose message is missing or cannot be compared."""
         silent = self.pending.get(AgreementStatus.NONE_RECORDED, 0)
         if silent:
-            yield "No message", f"{counted(silent, 'Pending pod')} without a recorded message"
+            yield "No message", f"{format_count(silent, 'Pending pod')} without a recorded message"
         for reason, count in _reasons(self.not_compared):
-            yield "Not compared", f"{counted(count, 'Pending pod')}: {reason}"
+            yield "Not compared", f"{format_count(count, 'Pending pod')}: {reason}"
 
     def skipped_placed(self) -> Iterator[Paragraph]:
         """Yield paragraphs on unchecked scheduled pods, unmodelled plugins and notes."""
         for reason, count in _reasons(self.not_checked):
-            yield "Not checked", f"{counted(count, 'pod')}: {reason}"
+            yield "Not checked", f"{format_count(count, 'pod')}: {reason}"
         if self.not_modelled:
             yield "Not replayed", ", ".join(self.not_modelled)
         for note in self.notes:
@@ -111,4 +111,4 @@ class VerifyReport(Report, kw_only=True):
 def _reasons(skipped: Sequence[SkippedPod]) -> list[tuple[str, int]]:
     """Return the reasons for skipping pods, each with its count, the most frequent first."""
     counts = Counter(pod.message for pod in skipped)
-    return sorted(counts.items(), key=lambda item: (-item[1], item[0]))[:_MOST_REASONS]
+    return sorted(counts.items(), key=lambda item: (-item[1], item[0]))[:_MAX_REASONS]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kschedx.api.record import Record
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 
 
 class PendingWorkload(Record, kw_only=True):
@@ -39,7 +39,7 @@ class PendingWorkload(Record, kw_only=True):
     def message(self) -> str:
         """A summary, such as "2 pods are Pending: insufficient cpu; one more node would help"."""
         verb = "is" if self.pods == 1 else "are"
-        text = f"{counted(self.pods, 'pod')} {verb} Pending: {self.reason}"
+        text = f"{format_count(self.pods, 'pod')} {verb} Pending: {self.reason}"
         if self.preemption_helps:
             return f"{text}; preemption makes room{self._of(self.preemption_helps)}"
         if self.new_node_helps:

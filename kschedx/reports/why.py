@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.published import Hidden, published
-from kschedx.api.words import Paragraph, counted, listed
+from kschedx.api.words import Paragraph, format_count, join_names
 from kschedx.cluster.workload import WorkloadState
 from kschedx.explain.agreement import AgreementStatus
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.node_report import PodOnNode
-from kschedx.fixes.fix import Fix, Fixes, numbered
+from kschedx.fixes.fix import Fix, Fixes, fix_by_number
 from kschedx.reports.report import Report
 
 _RECORDED: Final = {
@@ -65,7 +65,7 @@ class WhyReport(Report, kw_only=True):
         """The answer in one sentence."""
         state = self.workload
         if state is not None:
-            pods = counted(state.wanted, "pod")
+            pods = format_count(state.wanted, "pod")
             verb = "exists" if state.existing == 1 else "exist"
             return f"{self.asked}: {pods} wanted, {state.existing} {verb}, {state.pending} Pending"
         if not self.asked:
@@ -74,19 +74,19 @@ class WhyReport(Report, kw_only=True):
             where = "any namespace" if self.all_namespaces else self.asked
             return f"No pod {'was found' if self.notes else 'is Pending'} in {where}"
         verb = "is" if self.pod_count == 1 else "are"
-        return f"{counted(self.pod_count, 'pod')} {verb} Pending in {self.asked}"
+        return f"{format_count(self.pod_count, 'pod')} {verb} Pending in {self.asked}"
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
-        return numbered(self._in_order, number)
+        return fix_by_number(self._numbered_fixes, number)
 
     def numbers(self, fixes: Fixes) -> list[int]:
         """Return the number that each of these fixes has within the whole report."""
-        ids = list(map(id, self._in_order))
+        ids = list(map(id, self._numbered_fixes))
         return [ids.index(id(fix)) + 1 for fix in fixes.items]
 
     @property
-    def _in_order(self) -> list[Fix]:
+    def _numbered_fixes(self) -> list[Fix]:
         """All fixes in numbered order.
 
         Those that --all-fixes adds come last, so that the other numbers stay the same.
@@ -100,7 +100,7 @@ class WhyReport(Report, kw_only=True):
         if self.workload is not None:
             return self.workload.message
         lacking = [f"{each.kind} {each.namespace}/{each.name}" for each in self.lacking]
-        return f"pods are missing: {listed(lacking)}" if lacking else ""
+        return f"pods are missing: {join_names(lacking)}" if lacking else ""
 
     @property
     def hint(self) -> str:
@@ -130,7 +130,7 @@ class WhyReport(Report, kw_only=True):
         if state is None:
             return
         if state.missing:
-            yield "Missing", f"{state.missing} of {counted(state.wanted, 'pod')}"
+            yield "Missing", f"{state.missing} of {format_count(state.wanted, 'pod')}"
             if not state.not_created:
                 yield "", "the snapshot does not show why"
         for cause in state.not_created:

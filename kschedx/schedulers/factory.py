@@ -11,11 +11,15 @@ from kschedx.api.record import Record, field, replace
 from kschedx.api.release import DEFAULT, Release, parse_release
 from kschedx.api.volcano import VOLCANO
 from kschedx.engine.scheduler import Scheduler
-from kschedx.schedulers.kube.configuration import Configuration, OtherName, parse_configuration
+from kschedx.schedulers.kube.configuration import (
+    KubeBasedName,
+    KubeConfiguration,
+    parse_configuration,
+)
 from kschedx.schedulers.kube.cycle import KubeScheduler
 
 
-class Request(Record):
+class SchedulerChoice(Record):
     """The user's choice of scheduler. By default the scheduler follows from the snapshot."""
 
     engine: str | None = None
@@ -29,28 +33,28 @@ class Request(Record):
     """Name of the configuration file, for error messages."""
     volcano_settings: ConfigMap | None = None
     """Volcano's ConfigMap from the snapshot, used if the user gives no configuration."""
-    other_names: tuple[OtherName, ...] = ()
+    other_names: tuple[KubeBasedName, ...] = ()
     """Other schedulerNames in the snapshot that are served by a kube-scheduler."""
 
 
 class Engine(Record):
     """A kind of scheduler that kschedx can model, such as kube-scheduler or Volcano."""
 
-    make: Callable[[Release, Request], Scheduler]
+    make: Callable[[Release, SchedulerChoice], Scheduler]
     scheduler_names: frozenset[str] = frozenset()
     """The schedulerNames that select this engine, unless the user names an engine."""
     follows_cluster: bool = True
     """Whether the scheduler has the same version as the cluster."""
 
 
-def _kube(release: Release, request: Request) -> Scheduler:
-    configuration = Configuration()
+def _kube(release: Release, request: SchedulerChoice) -> Scheduler:
+    configuration = KubeConfiguration()
     if request.configuration is not None:
         configuration = parse_configuration(request.configuration, request.configuration_file)
     return KubeScheduler(release, configuration, request.other_names)
 
 
-def _volcano(release: Release, request: Request) -> Scheduler:
+def _volcano(release: Release, request: SchedulerChoice) -> Scheduler:
     # Not at the top: few clusters have it.
     from kschedx.schedulers.volcano import configuration as volcano
     from kschedx.schedulers.volcano.scheduler import VolcanoScheduler
@@ -63,13 +67,13 @@ def _volcano(release: Release, request: Request) -> Scheduler:
     return VolcanoScheduler(configured)
 
 
-def _legacy(release: Release, request: Request) -> Scheduler:
+def _legacy(release: Release, request: SchedulerChoice) -> Scheduler:
     """Create kube-scheduler 1.11. `release` is the API server's version and is not used."""
     # Not at the top: few runs need it.
     from kschedx.schedulers.legacy.cycle import LegacyScheduler
-    from kschedx.schedulers.legacy.policy import Policy, parse_policy
+    from kschedx.schedulers.legacy.policy import ResolvedPolicy, parse_policy
 
-    policy = Policy()
+    policy = ResolvedPolicy()
     if request.configuration is not None:
         policy = parse_policy(request.configuration, request.configuration_file)
     return LegacyScheduler(policy)
@@ -83,7 +87,7 @@ ENGINES: Final[dict[str, Engine]] = {
 }
 
 
-def _request_for(name: str, request: Request) -> Request:
+def _request_for(name: str, request: SchedulerChoice) -> SchedulerChoice:
     """Return the request for engine `name`, without a configuration meant for another engine."""
     if request.configuration is None:
         return request
@@ -96,7 +100,7 @@ def _request_for(name: str, request: Request) -> Request:
 class _OtherSchedulers(Mapping[str, Scheduler]):
     """Non-default schedulers by schedulerName, each created on first use."""
 
-    def __init__(self, release: Release, request: Request) -> None:
+    def __init__(self, release: Release, request: SchedulerChoice) -> None:
         self._engines = {
             scheduler_name: (engine, _request_for(name, request))
             for name, engine in ENGINES.items()
@@ -104,8 +108,8 @@ class _OtherSchedulers(Mapping[str, Scheduler]):
         }
         self._release = release
         self._made: dict[str, Scheduler] = {}
-        for name, (_, own) in self._engines.items():
-            if own.configuration is not None:
+        for name, (_, engine_request) in self._engines.items():
+            if engine_request.configuration is not None:
                 self[name]  # an error in it must not wait
 
     def __getitem__(self, name: str) -> Scheduler:
@@ -121,7 +125,7 @@ class _OtherSchedulers(Mapping[str, Scheduler]):
         return len(self._engines)
 
 
-def release_of(request: Request, stated: str | None) -> Release:
+def release_of(request: SchedulerChoice, stated: str | None) -> Release:
     """Return the release given by the user, else the one in the snapshot, else the default.
 
     Raises KschedxError for a version or a feature gate that is not known.
@@ -130,7 +134,7 @@ def release_of(request: Request, stated: str | None) -> Release:
 
 
 def make_schedulers(
-    request: Request, release: Release
+    request: SchedulerChoice, release: Release
 ) -> tuple[Scheduler, Mapping[str, Scheduler]]:
     """Create the default scheduler and a mapping from schedulerName to the other schedulers.
 
@@ -138,12 +142,12 @@ def make_schedulers(
     """
     if request.engine is not None:
         return engine_of(request).make(release, request), {}
-    own = _request_for(DEFAULT_ENGINE, request)
+    default_request = _request_for(DEFAULT_ENGINE, request)
     others = _OtherSchedulers(release, request)
-    return engine_of(request).make(release, own), others
+    return engine_of(request).make(release, default_request), others
 
 
-def engine_of(request: Request) -> Engine:
+def engine_of(request: SchedulerChoice) -> Engine:
     """Return the engine that the user names, or the default.
 
     Raises KschedxError for an unknown engine.

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from kschedx.api.change import replaced
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
+from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
-from kschedx.cluster.pod_creation import QuotaRefusal, admitted, quota_refusals
+from kschedx.cluster.pod_creation import QuotaRefusal, admit_pod, quota_refusals
 from kschedx.cluster.views import PodView
-from kschedx.simulate.control_plane import SIMULATED, InitialState
+from kschedx.simulate.control_plane import SIMULATED_UID_PREFIX, InitialState
 from kschedx.simulate.store import ObjectStore
 from kschedx.snapshot.admission.admit import Admission
 
@@ -42,7 +42,7 @@ class SimulatedAdmission:
 
         If the pod's PriorityClass was not read, its values come from another pod of that class.
         """
-        stored = admitted(pod, self._admission, f"{SIMULATED}{self.next_serial()}")
+        stored = admit_pod(pod, self._admission, f"{SIMULATED_UID_PREFIX}{self.next_serial()}")
         name = stored.spec.priority_class_name
         if not name or name in SYSTEM_PRIORITIES or name in self._snapshot.all(PriorityClass):
             return stored
@@ -57,10 +57,10 @@ class SimulatedAdmission:
 
     def admit_claim(self, claim: PersistentVolumeClaim, timestamp: str) -> PersistentVolumeClaim:
         """Return the claim as the API server stores it at this time."""
-        uid = f"{SIMULATED}{self.next_serial()}"
-        metadata = replaced(claim.metadata, uid=uid, creation_timestamp=timestamp)
+        uid = f"{SIMULATED_UID_PREFIX}{self.next_serial()}"
+        metadata = replace(claim.metadata, uid=uid, creation_timestamp=timestamp)
         status = PersistentVolumeClaimStatus(phase="Pending")
-        return self._admission.claim(replaced(claim, metadata=metadata, status=status))
+        return self._admission.claim(replace(claim, metadata=metadata, status=status))
 
     def quota_refusal(self, pod: PodView) -> QuotaRefusal | None:
         """Return the first quota that forbids the creation of the pod, if there is one."""

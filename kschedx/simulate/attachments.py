@@ -16,26 +16,26 @@ from kschedx.snapshot.snapshot import Snapshot
 class Attachments:
     """Volumes that can be attached to only one node at a time, and the pods that use them."""
 
-    def __init__(self, first: Mapping[str, Attached]) -> None:
-        self._first = first
-        self._attached = dict(first)
+    def __init__(self, initial: Mapping[str, Attached]) -> None:
+        self._initial = initial
+        self._attached = dict(initial)
 
-    def _own(self, volume: str) -> Attached | None:
+    def _writable(self, volume: str) -> Attached | None:
         """Return a volume's attachment for modification, copying it first if it is shared."""
-        found = self._attached.get(volume)
-        if found is not None and found is self._first.get(volume):
-            users = {node: dict(pods) for node, pods in found.users.items()}
-            found = self._attached[volume] = Attached(found.node, users)
-        return found
+        attachment = self._attached.get(volume)
+        if attachment is not None and attachment is self._initial.get(volume):
+            users = {node: dict(pods) for node, pods in attachment.users.items()}
+            attachment = self._attached[volume] = Attached(attachment.node, users)
+        return attachment
 
     def attach(self, pod: Pod, snapshot: Snapshot) -> tuple[AttachedElsewhere, ...]:
         """Attach a pod's volumes to its node, and return those that another node still holds."""
         node = pod.spec.node_name
         for disk in disks_of(pod, snapshot):
-            found = self._own(disk.volume)
-            if found is None:
-                found = self._attached[disk.volume] = Attached(node, {})
-            found.users.setdefault(node, {})[pod.key] = None
+            attachment = self._writable(disk.volume)
+            if attachment is None:
+                attachment = self._attached[disk.volume] = Attached(node, {})
+            attachment.users.setdefault(node, {})[pod.key] = None
         return self.elsewhere(pod, snapshot)
 
     def elsewhere(self, pod: Pod, snapshot: Snapshot) -> tuple[AttachedElsewhere, ...]:
@@ -49,17 +49,19 @@ class Attachments:
         """
         served: dict[str, None] = {}
         for disk in disks_of(pod, snapshot):
-            found = self._own(disk.volume)
-            there = found.users.get(pod.spec.node_name, {}) if found is not None else {}
-            there.pop(pod.key, None)
-            if found is None or there:
+            attachment = self._writable(disk.volume)
+            users_on_node = (
+                attachment.users.get(pod.spec.node_name, {}) if attachment is not None else {}
+            )
+            users_on_node.pop(pod.key, None)
+            if attachment is None or users_on_node:
                 continue
-            found.users.pop(pod.spec.node_name, None)
-            waiting = sorted(found.users)
+            attachment.users.pop(pod.spec.node_name, None)
+            waiting = sorted(attachment.users)
             if not waiting:
                 del self._attached[disk.volume]
-            elif found.node not in found.users:
+            elif attachment.node not in attachment.users:
                 node = waiting[choose(len(waiting)) if len(waiting) > 1 else 0]
-                self._attached[disk.volume] = Attached(node, found.users)
-                served |= found.users[node]
+                self._attached[disk.volume] = Attached(node, attachment.users)
+                served |= attachment.users[node]
         return tuple(served)

@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.autoscalers.autoscaler import OrderedNode
+from kschedx.autoscalers.autoscaler import AddedNode
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.explain.scale_up import ScaleUp
@@ -43,12 +43,12 @@ def why_no_node(world: World, pods: Iterable[LivePod]) -> str:
 
     The result is empty if no pod is pending, if there is no autoscaler, or if it would add a node.
     """
-    live = next((own for own in pods if not own.node), None)
+    live = next((pod for pod in pods if not pod.node), None)
     answer = scale_up(world, live.pod) if live is not None else None
     return "" if answer is None or answer.adds else answer.headline
 
 
-def doubt_missing_nodes(world: World, pods: Iterable[LivePod]) -> None:
+def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
     """Mark pending pods as not checked if it is unknown whether the autoscaler adds a node."""
     if world.autoscaling is None:
         return
@@ -57,18 +57,18 @@ def doubt_missing_nodes(world: World, pods: Iterable[LivePod]) -> None:
         if not live.node and not live.terminal and live.key not in world.not_checked:
             key = (live.owner, live.revision) if live.owner is not None else live.key
             if key not in by_owner:
-                by_owner[key] = node_doubt(world, live.view)
+                by_owner[key] = why_scale_up_is_unknown(world, live.view)
             if by_owner[key]:
                 world.not_checked[live.key] = by_owner[key]
 
 
-def node_doubt(world: World, pod: PodView) -> str:
+def why_scale_up_is_unknown(world: World, pod: PodView) -> str:
     """Return why it is unknown whether the autoscaler adds a node for the pod.
 
     The result is empty if that is known, or if the pod needs no new node.
     """
     scheduler = world.scheduler
-    if world.autoscaling is None or scheduler.held(pod, world.cluster) is not None:
+    if world.autoscaling is None or scheduler.hold_verdict(pod, world.cluster) is not None:
         return ""
     attempt = scheduler.attempt(pod, world.cluster, every_rule=False, dry_runs=False)
     if attempt.winners or attempt.prefilter is not None or attempt.error:
@@ -92,38 +92,38 @@ class AutoscalerLoop:
     def __init__(self, world: World, autoscaling: Autoscaling) -> None:
         self._world = world
         self._autoscaling = autoscaling
-        self._coming: dict[str, OrderedNode] = {}
+        self._starting_nodes: dict[str, AddedNode] = {}
         """The nodes that were ordered and have not yet joined the cluster, by name."""
         self._ordered: Counter[str] = Counter()
         """The number of nodes that were ordered for each pod, by the pod's uid."""
-        self._scans = False
+        self._scan_planned = False
         self._seen: tuple[object, Seconds] = ((), -1)
         """The pending pods at the last scan, and the time of the last change before that scan."""
 
     def sync(self) -> None:
         """Plan a scan of the pending pods, unless nothing has changed since the last scan."""
         waiting = self._waiting()
-        if waiting and not self._scans and self._state(waiting) != self._seen:
-            self._scans = True
+        if waiting and not self._scan_planned and self._state(waiting) != self._seen:
+            self._scan_planned = True
             self._world.event_queue.add(self._world.now + SCAN_SECONDS, AUTOSCALER, self._scan)
 
     def _state(self, waiting: Mapping[str, LivePod]) -> tuple[object, Seconds]:
-        return tuple(live.uid for live in waiting.values()), self._world.pods_changed
+        return tuple(live.uid for live in waiting.values()), self._world.pods_changed_at
 
     def _waiting(self) -> dict[str, LivePod]:
         """Return the unschedulable pods that have neither a nominated nor an ordered node."""
         world = self._world
-        expected = {key for own in self._coming.values() for key in own.pods}
+        expected = {key for ordered in self._starting_nodes.values() for key in ordered.pods}
         return {
             key: world.store.pods[key]
             for key, view in world.cluster.waiting.items()
             if key not in expected
             and not view.pod.status.nominated_node_name
-            and world.scheduler.held(view, world.cluster) is None
+            and world.scheduler.hold_verdict(view, world.cluster) is None
         }
 
     def _scan(self) -> None:
-        world, self._scans = self._world, False
+        world, self._scan_planned = self._world, False
         waiting = self._waiting()
         self._seen = self._state(waiting)
         pods = []
@@ -135,26 +135,26 @@ class AutoscalerLoop:
                 world.not_checked[live.key] = why
         for ordered in self._autoscaling.of(self._cluster()).plan(pods) if pods else ():
             self._ordered.update(waiting[key].uid for key in ordered.pods if key in waiting)
-            self._coming[ordered.node.name] = ordered
+            self._starting_nodes[ordered.node.name] = ordered
             due = world.now + self._autoscaling.node_start_seconds
             world.event_queue.add(due, AUTOSCALER, partial(self._join, ordered))
 
     def _cluster(self) -> ClusterView:
         """Return the cluster as if the ordered nodes had joined and were running their pods."""
         world = self._world
-        coming = [own.node for own in self._coming.values()]
+        coming = [ordered.node for ordered in self._starting_nodes.values()]
         placed = [
-            world.store.pods[key].pod.with_spec(node_name=own.node.name)
-            for own in self._coming.values()
-            for key in own.pods
+            world.store.pods[key].pod.with_spec(node_name=ordered.node.name)
+            for ordered in self._starting_nodes.values()
+            for key in ordered.pods
             if key in world.store.pods and not world.store.pods[key].node
         ]
         return _cluster_now(world).with_objects([*coming, *placed])
 
-    def _join(self, ordered: OrderedNode) -> None:
+    def _join(self, ordered: AddedNode) -> None:
         """Add an ordered node to the cluster once it has started."""
         world = self._world
-        del self._coming[ordered.node.name]
+        del self._starting_nodes[ordered.node.name]
         live = next(
             (world.store.pods[key] for key in ordered.pods if key in world.store.pods), None
         )

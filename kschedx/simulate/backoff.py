@@ -17,11 +17,11 @@ from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import QuotaRefusal
 
-_FIRST_SECONDS: Final = Fraction(5, 1000)
-_LONGEST_SECONDS: Final = 1000
+_BASE_DELAY_SECONDS: Final = Fraction(5, 1000)
+_MAX_DELAY_SECONDS: Final = 1000
 _SYNCS_PER_CHANGE: Final = 3
 _NOTABLE_SECONDS: Final = 1
-_MORE: Final = 8
+_LONGER_DELAY_FACTOR: Final = 8
 """The factor by which the backoff grows after three more failures."""
 
 
@@ -32,7 +32,7 @@ class _Backoff(Record):
     """Number of failed attempts since the last successful one."""
     retry_at: Seconds = 0
 
-    def failed(self, now: Seconds) -> _Backoff:
+    def after_failure(self, now: Seconds) -> _Backoff:
         """Return the backoff after one more failure. Only the earliest planned retry is kept."""
         retry_at = now + self._pause
         if self.retry_at > now:
@@ -49,7 +49,9 @@ class _Backoff(Record):
     @property
     def _pause(self) -> Seconds:
         """The time that the controller waits after its next failure."""
-        return min(_FIRST_SECONDS * (1 << min(self.failures, 20)), Fraction(_LONGEST_SECONDS))
+        return min(
+            _BASE_DELAY_SECONDS * (1 << min(self.failures, 20)), Fraction(_MAX_DELAY_SECONDS)
+        )
 
 
 class BlockedControllers:
@@ -68,27 +70,27 @@ class BlockedControllers:
         """The latest quota error of each blocked controller."""
         return self._reasons
 
-    def refuse(self, owner: Owner, refusal: QuotaRefusal) -> bool:
+    def record_refusal(self, owner: Owner, refusal: QuotaRefusal) -> bool:
         """Record a quota error for a controller, and return whether it differs from the last."""
-        known = self._reasons.get(owner)
+        previous = self._reasons.get(owner)
         self._reasons[owner] = refusal
         self._refused.add(owner)
-        return known is None or known.message != refusal.message
+        return previous is None or previous.message != refusal.message
 
-    def synced(self, owner: Owner, now: Seconds) -> None:
+    def finish_sync(self, owner: Owner, now: Seconds) -> None:
         """Raise a controller's backoff after a sync with a quota error, or else reset it."""
         self._planned.discard(owner)
         if owner in self._refused:
             self._refused.remove(owner)
-            known = self._backoffs.get(owner)
-            backoff = known.at(now) if known is not None else _Backoff()
+            previous = self._backoffs.get(owner)
+            backoff = previous.at(now) if previous is not None else _Backoff()
             for _ in range(_SYNCS_PER_CHANGE):
-                backoff = backoff.failed(now)
+                backoff = backoff.after_failure(now)
             self._backoffs[owner] = backoff
         elif owner in self._reasons:
             del self._reasons[owner], self._backoffs[owner]
 
-    def retries(
+    def plan_retries(
         self, namespace: str, now: Seconds, choose: Callable[[int], int]
     ) -> Iterator[tuple[Owner, Seconds]]:
         """Yield each blocked controller of a namespace with the time of its next retry, once.
@@ -102,5 +104,5 @@ class BlockedControllers:
                 self._planned.add(owner)
                 pause = backoff.at(now).retry_at - now
                 if pause >= _NOTABLE_SECONDS:
-                    pause = (pause, _MORE * pause, _NOTABLE_SECONDS)[choose(3)]
-                yield owner, now + min(pause, _LONGEST_SECONDS)
+                    pause = (pause, _LONGER_DELAY_FACTOR * pause, _NOTABLE_SECONDS)[choose(3)]
+                yield owner, now + min(pause, _MAX_DELAY_SECONDS)

@@ -17,7 +17,7 @@ from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.autoscalers.autoscaler import Autoscaler
 from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.attachments import Attached, attached
+from kschedx.cluster.attachments import Attached, find_attachments
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Calendar, Seconds
 from kschedx.cluster.ownership import Owner, owner_of
@@ -29,7 +29,7 @@ from kschedx.simulate.store import ObjectStore
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
-SIMULATED: Final = "simulated-"
+SIMULATED_UID_PREFIX: Final = "simulated-"
 """The prefix of the uid of every object that a simulation creates."""
 _LONG_AGO: Final = -(10**9)
 
@@ -57,7 +57,7 @@ class ControlPlane:
         `others` holds further schedulers by schedulerName. Raises KschedxError if the scheduler
         does not support simulations.
         """
-        scheduler.require(Ability.PLAY)
+        scheduler.require(Ability.SIMULATE)
         self.scheduler = scheduler
         self.server = server
         self.autoscaling = autoscaling
@@ -66,7 +66,7 @@ class ControlPlane:
         self.views = SharedViews(scheduler.accounting)
         self._initial_states: dict[int, InitialState] = {}
 
-    def with_own_decisions(self) -> ControlPlane:
+    def with_separate_caches(self) -> ControlPlane:
         """Return a copy with separate, empty caches of scheduling decisions and views."""
         other = copy.copy(self)
         other.decisions = self.scheduler.decisions()
@@ -103,11 +103,17 @@ class InitialState(Record, dict=True):
     @cached_property
     def last_serial(self) -> int:
         """The highest serial number that an earlier simulation has used in this snapshot's uids."""
-        uids = (live.uid for live in self.store.pods.values() if live.uid.startswith(SIMULATED))
-        return max((parse_integer(uid.removeprefix(SIMULATED)) or 0 for uid in uids), default=0)
+        uids = (
+            live.uid
+            for live in self.store.pods.values()
+            if live.uid.startswith(SIMULATED_UID_PREFIX)
+        )
+        return max(
+            (parse_integer(uid.removeprefix(SIMULATED_UID_PREFIX)) or 0 for uid in uids), default=0
+        )
 
     @cached_property
-    def unsettled(self) -> tuple[LivePod, ...]:
+    def starting_or_stopping(self) -> tuple[LivePod, ...]:
         """Pods that a kubelet may be starting or stopping."""
         return tuple(
             live
@@ -118,7 +124,7 @@ class InitialState(Record, dict=True):
     @cached_property
     def attached(self) -> Mapping[str, Attached]:
         """The attachment of each volume that only one node can use at a time."""
-        return attached(self.snapshot, self.snapshot.all(Pod).values())
+        return find_attachments(self.snapshot, self.snapshot.all(Pod).values())
 
     @cached_property
     def budgets(self) -> BudgetIndex:
@@ -136,7 +142,7 @@ class InitialState(Record, dict=True):
         """
         cluster = ClusterView.of(snapshot, accounting, like.cluster if like is not None else None)
         calendar = Calendar.of(snapshot)
-        known = like.store.pods if like is not None and like.calendar == calendar else {}
+        reusable_pods = like.store.pods if like is not None and like.calendar == calendar else {}
         views = cluster.pod_views()
         dead = {name for name, node in snapshot.all(Node).items() if _is_dead(node)}
         pods: dict[str, LivePod] = {}
@@ -145,7 +151,7 @@ class InitialState(Record, dict=True):
             if pod.spec.node_name and pod.spec.node_name not in cluster.nodes:
                 dead.add(pod.spec.node_name)
             view = views.get(key) or cluster.view(pod)
-            live, stuck = known.get(key), pod.spec.node_name in dead
+            live, stuck = reusable_pods.get(key), pod.spec.node_name in dead
             if live is None or live.view is not view or live.stuck != stuck:
                 live = _live_pod(view, calendar, stuck=stuck)
             pods[key] = live

@@ -28,7 +28,7 @@ AUTOSCALER: Final = "autoscaler"
 """Event code for an autoscaler's scan of pending pods, or for its new node becoming ready."""
 
 
-class Event(Record):
+class SimulationEvent(Record):
     """A recorded event about one pod in a simulation."""
 
     at: Seconds

@@ -11,9 +11,8 @@ import enum
 from fractions import Fraction
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record
+from kschedx.api.record import Record, replace
 from kschedx.cluster.clock import Seconds
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
@@ -28,7 +27,7 @@ The client first follows the response "retry after 10 s" ten times.
 """
 
 
-class Answer(enum.Enum):
+class EvictionResponse(enum.Enum):
     """The API server's response to an eviction request."""
 
     EVICTED = "evicted"
@@ -43,10 +42,10 @@ class Answer(enum.Enum):
     """More than one budget covers the pod, which is an error even if all allow the eviction."""
 
 
-class Eviction(Record):
+class EvictionAttempt(Record):
     """The result of one eviction request."""
 
-    answer: Answer
+    answer: EvictionResponse
     budgets: tuple[str, ...] = ()
     """The budgets that cover the pod, as "namespace/name"."""
 
@@ -56,25 +55,25 @@ class EvictionApi:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self._changed: dict[str, Seconds] = {}
+        self._changed_at: dict[str, Seconds] = {}
         """The time at which an eviction last changed each budget."""
 
-    def evict(self, live: LivePod, grace_seconds: int | None = None) -> Eviction:
+    def evict(self, live: LivePod, grace_seconds: int | None = None) -> EvictionAttempt:
         """Delete the pod if its disruption budget allows it, and return the response."""
         world = self._world
         budgets = tuple(sorted(world.initial.budgets.of(live.pod)))
         if live.terminal or live.terminating or live.pod.status.phase == "Pending":
             budgets = ()  # they protect only running pods
         if len(budgets) > 1:
-            return Eviction(Answer.SEVERAL_BUDGETS, budgets)
+            return EvictionAttempt(EvictionResponse.SEVERAL_BUDGETS, budgets)
         for key in budgets:
-            refused = self._refusal(live, key)
+            refused = self._check_and_decrement(live, key)
             if refused is not None:
-                return Eviction(refused, budgets)
+                return EvictionAttempt(refused, budgets)
         world.delete(live.key, why="evicted", grace_seconds=grace_seconds)
-        return Eviction(Answer.EVICTED, budgets)
+        return EvictionAttempt(EvictionResponse.EVICTED, budgets)
 
-    def _refusal(self, live: LivePod, key: str) -> Answer | None:
+    def _check_and_decrement(self, live: LivePod, key: str) -> EvictionResponse | None:
         """Return why the budget forbids the eviction.
 
         If it allows it, count the disruption against the budget where that applies, and return
@@ -88,14 +87,14 @@ class EvictionApi:
             or status.current_healthy >= status.desired_healthy > 0
         ):
             return None
-        if self._changed.get(key) == world.now:
-            return Answer.CONFLICT
+        if self._changed_at.get(key) == world.now:
+            return EvictionResponse.CONFLICT
         if status.observed_generation < budget.metadata.generation:
-            return Answer.NOT_COUNTED
+            return EvictionResponse.NOT_COUNTED
         if status.disruptions_allowed <= 0:
-            return Answer.REFUSED
-        self._changed[key] = world.now
+            return EvictionResponse.REFUSED
+        self._changed_at[key] = world.now
         # The disruption controller counts anew, but cannot if it does not know the pods' controllers.
-        counted = replaced(status, disruptions_allowed=status.disruptions_allowed - 1)
-        world.set_objects([replaced(budget, status=counted)])
+        decremented = replace(status, disruptions_allowed=status.disruptions_allowed - 1)
+        world.set_objects([replace(budget, status=decremented)])
         return None

@@ -15,7 +15,7 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 
-def refusal(live: LivePod, node: NodeView) -> tuple[str, str] | None:
+def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
     """Return the reason and message with which the kubelet rejects the pod; None if it is admitted.
 
     `node` must already contain the pod.
@@ -24,10 +24,10 @@ def refusal(live: LivePod, node: NodeView) -> tuple[str, str] | None:
     for name, wanted in sorted(live.view.requests.items()):
         capacity = others.allocatable.get(name, 0)
         used = others.requested.get(name, 0)
-        known = name in others.allocatable or "/" not in name
-        if wanted > 0 and known and wanted > capacity - used:
-            need, in_use, most = show_each(name, wanted, used, capacity)
-            return f"OutOf{name}", f"it requests {need} of {name}, {in_use} of {most} are in use"
+        is_checked = name in others.allocatable or "/" not in name
+        if wanted > 0 and is_checked and wanted > capacity - used:
+            need, in_use, total = show_each(name, wanted, used, capacity)
+            return f"OutOf{name}", f"it requests {need} of {name}, {in_use} of {total} are in use"
     if len(others.pods) + 1 > others.allocatable.get("pods", 0):
         return "OutOfpods", f"the node already has {len(others.pods)} pods"
     if not RequiredNodeAffinity.of(live.pod).matches(node):
@@ -44,9 +44,9 @@ def refusal(live: LivePod, node: NodeView) -> tuple[str, str] | None:
 
 def admit(world: World, live: LivePod) -> None:
     """Run kubelet admission for a pod that was just bound, and start or reject the pod."""
-    refused = refusal(live, world.cluster.nodes[live.node])
+    refused = admission_failure(live, world.cluster.nodes[live.node])
     if refused is not None:
-        world.refuse(live, *refused)
+        world.reject_on_kubelet(live, *refused)
         return
     start(world, live)
 
@@ -63,16 +63,16 @@ def start(world: World, live: LivePod) -> None:
         world.not_checked[live.key] = sentence
 
 
-def act(world: World, what: str, key: str, uid: str) -> None:
+def handle_event(world: World, code: str, key: str, uid: str) -> None:
     """Handle a due kubelet event by starting, stopping or removing the pod."""
     live = world.store.pods.get(key)
     if live is None or live.uid != uid:
         return
-    if what == ATTACHED and live.active and not live.ready:
+    if code == ATTACHED and live.active and not live.ready:
         start(world, live)
-    elif what == STARTED and live.active and not live.ready:
+    elif code == STARTED and live.active and not live.ready:
         world.make_ready(live)
-    elif what == STOPPED and not live.terminal:
+    elif code == STOPPED and not live.terminal:
         world.stop(live)
-    elif what == GONE:
+    elif code == GONE:
         world.remove(key)

@@ -10,8 +10,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.node import NO_SCHEDULE, UNSCHEDULABLE, Node, Taint
+from kschedx.api.record import replace
 from kschedx.cluster.daemon_pods import static_pods
 from kschedx.cluster.node_drivers import drivers_objects
 from kschedx.cluster.ownership import owner_of
@@ -20,7 +20,7 @@ from kschedx.simulate import kubelet
 from kschedx.simulate.events import CLIENT
 from kschedx.simulate.world import World
 
-_STARTING: Final = Taint("node.kubernetes.io/not-ready", effect=NO_SCHEDULE)
+_NOT_READY_TAINT: Final = Taint("node.kubernetes.io/not-ready", effect=NO_SCHEDULE)
 """The taint that a new node has until its kubelet reports Ready."""
 
 
@@ -28,11 +28,11 @@ def _write(world: World, node: Node) -> None:
     """Create or update a node object, and notify the scheduler and the DaemonSets."""
     old = world.cluster.nodes.get(node.name)
     world.cluster = world.cluster.with_objects([node])
-    _changed(world, NodeEvent(old.node if old is not None else None, node))
+    _notify_node_changed(world, NodeEvent(old.node if old is not None else None, node))
 
 
-def _changed(world: World, event: NodeEvent) -> None:
-    world.last_change = world.pods_changed = world.now
+def _notify_node_changed(world: World, event: NodeEvent) -> None:
+    world.last_change = world.pods_changed_at = world.now
     world.queue.move(event, world.now)
     for owner, item in world.store.workloads.items():
         if item.one_per_node:
@@ -43,7 +43,7 @@ def cordon(world: World, name: str) -> None:
     """Mark a node as unschedulable. Its pods keep running."""
     node = world.cluster.nodes[name].node
     if not node.spec.unschedulable:
-        _write(world, node.cordoned(unschedulable=True))
+        _write(world, node.with_cordon(unschedulable=True))
 
 
 def uncordon(world: World, node: Node) -> None:
@@ -51,21 +51,21 @@ def uncordon(world: World, node: Node) -> None:
 
     Pending pods are retried after each of the two changes.
     """
-    opened = node.cordoned(unschedulable=False)
-    _open(world, opened, UNSCHEDULABLE)
+    schedulable = node.with_cordon(unschedulable=False)
+    _write_with_temporary_taint(world, schedulable, UNSCHEDULABLE)
 
 
-def _open(world: World, node: Node, taint: Taint) -> None:
+def _write_with_temporary_taint(world: World, node: Node, taint: Taint) -> None:
     """Store the node with this extra taint, and remove the taint a moment later."""
     taints = (*node.spec.taints, taint)
-    _write(world, replaced(node, spec=replaced(node.spec, taints=taints)))
+    _write(world, replace(node, spec=replace(node.spec, taints=taints)))
     world.event_queue.add(world.now, CLIENT, partial(_write, world, node))
 
 
 def add(world: World, node: Node, like: Node) -> None:
     """Add a node with the static pods, volume drivers and devices of the node `like`."""
     world.set_objects(drivers_objects(node.name, like.name, world.snapshot))
-    _open(world, node, _STARTING)
+    _write_with_temporary_taint(world, node, _NOT_READY_TAINT)
     before = world.initial.cluster.nodes.get(like.name)
     for pod in static_pods(node, before) if before is not None else ():
         if world.create(pod, owner_of(pod.metadata)):
@@ -78,6 +78,6 @@ def remove(world: World, name: str) -> None:
     world.cluster = world.cluster.without_node(name).with_snapshot(
         world.snapshot.without_object(Node, name)
     )
-    _changed(world, NodeEvent(old, None))
+    _notify_node_changed(world, NodeEvent(old, None))
     for key in [key for key, live in world.store.pods.items() if live.node == name]:
         world.remove(key, by_force=True)

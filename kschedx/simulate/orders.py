@@ -25,17 +25,17 @@ from typing import Final, Generic, Protocol, TypeVar
 from kschedx.api.record import Record
 from kschedx.engine.scheduler import Decisions
 
-MOST_RUNS: Final = 8
+MAX_RUNS: Final = 8
 """Maximum number of orders of events that one search simulates.
 
 In 167 recorded rollouts, 60 orders found no outcome that these 8 missed.
 """
-MOST_ALTERNATIVES: Final = 100
+MAX_ALTERNATIVES: Final = 100
 """Maximum number of alternative orders derived from one run.
 
 A large rollout has thousands, far more than are ever simulated.
 """
-MOST_LOOKS: Final = 50_000
+MAX_NODE_EVALUATIONS: Final = 50_000
 """Maximum number of node evaluations, after which no further order of events is simulated."""
 
 
@@ -62,7 +62,7 @@ class Choices:
         self.options.append(options)
         return choice
 
-    def repeated(self) -> Choices:
+    def repeat(self) -> Choices:
         """Return new Choices that repeat this order of events in another simulation."""
         return Choices(tuple(self.made), last=self.last)
 
@@ -79,7 +79,7 @@ class Choices:
             for option in range(self.options[number])
             if option != self.made[number]
         )
-        return list(islice(changed, MOST_ALTERNATIVES))
+        return list(islice(changed, MAX_ALTERNATIVES))
 
 
 class Run(Protocol):
@@ -108,13 +108,13 @@ def explore(
     simulate: Callable[[Choices], R],
     decisions: Decisions,
     order: str = "both",
-    most_runs: int = MOST_RUNS,
+    max_runs: int = MAX_RUNS,
 ) -> Exploration[R]:
     """Simulate orders of events until one fails and another succeeds, or a limit is reached.
 
     If `order` is "worst" or "best" instead of "both", only that order is simulated.
     """
-    looked_at = decisions.looked_at
+    looked_at = decisions.node_evaluations
     first = Choices(last=order == "best")
     worst = best = simulate(first)
     if order != "both" or not first.options:
@@ -123,7 +123,7 @@ def explore(
     queue = deque([Choices(last=True), *first.alternatives()])
     runs = 1
     while queue and worst.succeeds == best.succeeds:
-        if runs >= most_runs or decisions.looked_at - looked_at > MOST_LOOKS:
+        if runs >= max_runs or decisions.node_evaluations - looked_at > MAX_NODE_EVALUATIONS:
             return Exploration(worst, best, runs, complete=False)
         choices = queue.popleft()
         fixed = choices.fixed

@@ -12,7 +12,7 @@ from functools import partial
 from kschedx.api.record import replace
 from kschedx.cluster.views import PodView
 from kschedx.engine.attempt import Preemption
-from kschedx.engine.candidates import outranked
+from kschedx.engine.candidates import displaced_nominees
 from kschedx.engine.decision import Decision
 from kschedx.engine.queue import QueuedPod
 from kschedx.simulate import kubelet
@@ -25,7 +25,7 @@ _ERROR = frozenset({"error"})
 def run(world: World) -> bool:
     """Try to schedule all pods that are due, and return whether there were any."""
     tried = False
-    only_fails = partial(_only_fails, world)
+    only_fails = partial(_plugins_if_skippable, world)
     while world.busy_for is None:
         world.queue.fail_while(only_fails, world.now)
         entries = world.queue.pop(world.now)
@@ -33,17 +33,17 @@ def run(world: World) -> bool:
             break
         tried = True
         if len(entries) == 1:
-            entries = (_one_of_equals(world, entries[0]),)
-        waiting = [live for entry in entries if (live := _waiting(world, entry)) is not None]
+            entries = (_choose_among_equals(world, entries[0]),)
+        waiting = [live for entry in entries if (live := _pending_pod(world, entry)) is not None]
         decisions = world.decisions.session([live.view for live in waiting], world.cluster)
         for entry in entries:
-            live = _waiting(world, entry)
+            live = _pending_pod(world, entry)
             if live is not None:
-                _carry_out(world, decisions[live.key], entry, live)
+                _apply_decision(world, decisions[live.key], entry, live)
     return tried
 
 
-def _only_fails(world: World, pod: PodView) -> frozenset[str] | None:
+def _plugins_if_skippable(world: World, pod: PodView) -> frozenset[str] | None:
     """Return the plugins that reject the pod if its attempt can be skipped, otherwise None.
 
     An attempt can be skipped if it fails without preemption and the pod's workload is not watched.
@@ -53,11 +53,11 @@ def _only_fails(world: World, pod: PodView) -> frozenset[str] | None:
         return None
     if live.owner is not None and world.store.top_owner(live.owner) in world.watched:
         return None
-    decision = world.decisions.about(pod, world.cluster)
-    return None if decision.doubt or _changes_something(decision) else decision.rejected_by
+    decision = world.decisions.decide(pod, world.cluster)
+    return None if decision.unknown_reason or _changes_something(decision) else decision.rejected_by
 
 
-def _one_of_equals(world: World, entry: QueuedPod) -> QueuedPod:
+def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
     """Choose whether this pod or the next in the queue is tried first.
 
     Either order is possible if both have the same priority and failed at the same moment.
@@ -92,27 +92,27 @@ def _changes_something(decision: Decision) -> bool:
     return bool(decision.winners) or decision.preemption is not None
 
 
-def _waiting(world: World, entry: QueuedPod) -> LivePod | None:
+def _pending_pod(world: World, entry: QueuedPod) -> LivePod | None:
     """Return the pod of a queue entry if it still exists and has no node."""
     live = world.store.pods.get(entry.key)
     return None if live is None or live.node else live
 
 
-def _carry_out(world: World, decision: Decision, entry: QueuedPod, live: LivePod) -> None:
+def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: LivePod) -> None:
     if decision.winners:
-        node = _pick(world, live, decision.winners)
+        node = _pick_node(world, live, decision.winners)
         world.bind_claims(live.view, node)
         kubelet.admit(world, world.bind(live, node))
         return
-    if decision.doubt:
-        world.not_checked[live.key] = decision.doubt
-    live = _after_preemption(world, live, decision.preemption)
+    if decision.unknown_reason:
+        world.not_checked[live.key] = decision.unknown_reason
+    live = _apply_preemption(world, live, decision.preemption)
     if world.store.workload_of(live) in world.watched:
         world.record("unschedulable", live, causes=decision.causes, nodes=decision.node_count)
     world.queue.fail(entry, live.view, decision.rejected_by or _ERROR, world.now)
 
 
-def _pick(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
+def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
     """Choose one of the top-scoring nodes, which the real scheduler does at random."""
     if len(winners) == 1:
         return winners[0]
@@ -125,7 +125,7 @@ def _pick(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
     return order[world.choose(len(order))]
 
 
-def _after_preemption(world: World, live: LivePod, preemption: Preemption | None) -> LivePod:
+def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None) -> LivePod:
     """Delete the victims and nominate the pod; without a candidate, clear its nomination."""
     if preemption is None or not preemption.enabled or not preemption.eligible:
         return live
@@ -147,8 +147,8 @@ def _after_preemption(world: World, live: LivePod, preemption: Preemption | None
     live = world.nominate(live, node)
     for victim in victims:
         world.delete(victim, why=f"preempted by {live.key}", preempted=True)
-    for other in outranked(live.view, node, world.cluster):
+    for other in displaced_nominees(live.view, node, world.cluster):
         if other.key in world.store.pods:
             world.nominate(world.store.pods[other.key], "")
-            world.queue.wake_one(other.key, world.now)
+            world.queue.requeue(other.key, world.now)
     return live

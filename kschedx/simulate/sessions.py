@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from kschedx.api.change import replaced
+from kschedx.api.record import replace
 from kschedx.api.volcano import PodGroup
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.pod_groups import group_name, new_group, unread_kinds, with_group
 from kschedx.engine.batch import Batch, Group
@@ -38,10 +38,10 @@ class Sessions:
     def next_at(self) -> Seconds | None:
         """Return when the next session begins; None if it would change nothing of interest."""
         world = self._world
-        if self._due is None and world.pods_changed != self._seen:
-            self._seen = world.pods_changed
+        if self._due is None and world.pods_changed_at != self._seen:
+            self._seen = world.pods_changed_at
             waiting = self._waiting()
-            if waiting and self._concerned(waiting):
+            if waiting and self._is_relevant(waiting):
                 # Pods that have waited from the start may get the room before a replacement exists.
                 matters = any(live.key in world.initial.store.pods for live in waiting)
                 self._due = world.now + (world.choose(2) if matters else 1)
@@ -56,16 +56,16 @@ class Sessions:
             if self._scheduler.serves(view) and key in world.store.pods
         ]
 
-    def _concerned(self, waiting: list[LivePod]) -> bool:
+    def _is_relevant(self, waiting: list[LivePod]) -> bool:
         """Whether any pod under test belongs to this scheduler."""
         world = self._world
-        return any(map(self._is_asked, waiting)) or any(
+        return any(map(self._is_under_test, waiting)) or any(
             self._scheduler.serves(live.view)
             for owner in world.watched
             for live in world.store.pods_of_workload(owner)
         )
 
-    def _is_asked(self, live: LivePod) -> bool:
+    def _is_under_test(self, live: LivePod) -> bool:
         """Whether the pod is new in the simulation or belongs to a watched workload."""
         world = self._world
         return (
@@ -76,39 +76,41 @@ class Sessions:
     def run(self) -> None:
         """Run one session over this scheduler's pending pods, and apply its decisions."""
         world = self._world
-        self._due, self._seen = None, world.pods_changed
+        self._due, self._seen = None, world.pods_changed_at
         unread = unread_kinds(world.snapshot)
         if unread:
-            doubt = f"the snapshot contains no {listed(unread)} objects"
-            asked = (live.key for live in self._waiting() if self._is_asked(live))
-            world.not_checked |= dict.fromkeys(asked, doubt)
+            unknown_reason = f"the snapshot contains no {join_names(unread)} objects"
+            under_test = (live.key for live in self._waiting() if self._is_under_test(live))
+            world.not_checked |= dict.fromkeys(under_test, unknown_reason)
             return
-        waiting = [_grouped(world, live) for live in self._waiting()]
-        world.decisions.looked_at += len(waiting) * len(world.cluster.nodes)
+        waiting = [_ensure_pod_group(world, live) for live in self._waiting()]
+        world.decisions.node_evaluations += len(waiting) * len(world.cluster.nodes)
         attempts = self._scheduler.session([live.view for live in waiting], world.cluster)
         for live in waiting:
             attempt = attempts[live.key]
             decision = decision_of(attempt)
-            doubt = decision.doubt or ", ".join(attempt.may_refuse)
-            if doubt and self._is_asked(live):
-                world.not_checked[live.key] = doubt
+            unknown_reason = decision.unknown_reason or ", ".join(attempt.may_reject)
+            if unknown_reason and self._is_under_test(live):
+                world.not_checked[live.key] = unknown_reason
             if not decision.winners and world.store.workload_of(live) in world.watched:
                 world.record(
                     "unschedulable", live, causes=decision.causes, nodes=decision.node_count
                 )
-        batch = next((own.batch for own in attempts.values() if own.batch is not None), None)
+        batch = next(
+            (attempt.batch for attempt in attempts.values() if attempt.batch is not None), None
+        )
         if batch is not None:
-            _carry_out(world, batch)
+            _apply_batch(world, batch)
 
 
-def _grouped(world: World, live: LivePod) -> LivePod:
+def _ensure_pod_group(world: World, live: LivePod) -> LivePod:
     """Add a pod that has no PodGroup to one, as Volcano's controller does, and return the pod."""
     if group_name(live.pod):
         return live
     group = new_group(live.view)
     if world.snapshot.get(PodGroup, f"{group.namespace}/{group.name}") is None:
         world.set_objects([group])
-    return world.change(live, with_group(live.pod, group.name))
+    return world.update_pod(live, with_group(live.pod, group.name))
 
 
 def _next_phase(group: Group) -> str:
@@ -121,11 +123,11 @@ def _next_phase(group: Group) -> str:
     return "Running" if starts and started >= group.min_member else group.phase
 
 
-def _carry_out(world: World, batch: Batch) -> None:
+def _apply_batch(world: World, batch: Batch) -> None:
     groups = world.snapshot.all(PodGroup)
-    phases = {key: _next_phase(own) for key, own in batch.groups.items()}
+    phases = {key: _next_phase(group) for key, group in batch.groups.items()}
     world.set_objects(
-        replaced(groups[key], status=replaced(groups[key].status, phase=phase))
+        replace(groups[key], status=replace(groups[key].status, phase=phase))
         for key, phase in phases.items()
         if phase != groups[key].status.phase
     )
@@ -133,8 +135,10 @@ def _carry_out(world: World, batch: Batch) -> None:
         live = world.store.pods[key]
         world.bind_claims(live.view, node)
         kubelet.admit(world, world.bind(live, node))
-    group_of = {member.pod: key for key, own in batch.groups.items() for member in own.members}
-    pairs = {(group_of[one.for_pod], "", group_of[one.pod]) for one in batch.evictions}
+    group_of = {member.pod: key for key, group in batch.groups.items() for member in group.members}
+    pairs = {
+        (group_of[eviction.for_pod], "", group_of[eviction.pod]) for eviction in batch.evictions
+    }
     # Successors of evicted pods may evict in turn: then the run never settles.
     world.evictions.update(sorted(pairs))
     for eviction in batch.evictions:

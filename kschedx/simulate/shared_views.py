@@ -13,7 +13,7 @@ from kschedx.api.pod import Pod
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import NodeView, PodView
 
-_MOST: Final = 2048
+_MAX_CACHED_VIEWS: Final = 2048
 """Maximum number of cached views of each kind."""
 
 
@@ -23,14 +23,14 @@ class SharedViews:
     def __init__(self, accounting: Accounting) -> None:
         self._accounting = accounting
         self._pods: dict[tuple[str, str, str], PodView] = {}
-        self.with_pod = lru_cache(_MOST)(NodeView.with_pod)
-        self.without = lru_cache(_MOST)(NodeView.without)
+        self.with_pod = lru_cache(_MAX_CACHED_VIEWS)(NodeView.with_pod)
+        self.without = lru_cache(_MAX_CACHED_VIEWS)(NodeView.without)
 
     def of(self, pod: Pod) -> PodView:
         key = pod.metadata.name, pod.spec.node_name, pod.status.phase
         view = self._pods.get(key)
         if view is None or view.pod != pod:
-            if len(self._pods) == _MOST:
+            if len(self._pods) == _MAX_CACHED_VIEWS:
                 self._pods.clear()
             view = self._pods[key] = PodView.of(pod, self._accounting)
         return view

@@ -24,14 +24,14 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.sessions import Sessions
 from kschedx.simulate.world import World
 
-MOST_EVENTS: Final = 20_000
+MAX_EVENTS: Final = 20_000
 """Maximum number of events before a simulation is considered endless."""
-MOST_EVICTIONS: Final = 10
+MAX_REPEATED_EVICTIONS: Final = 10
 """Maximum number of preemptions by one pod on one node before a simulation is considered endless.
 
 More preemptions mean that the victims keep coming back.
 """
-MOST_REFUSALS: Final = 100
+MAX_REFUSALS: Final = 100
 """Maximum number of one controller's pods that a kubelet may reject at one moment.
 
 Beyond it the simulation is considered endless: the pods are recreated and rejected again, as in a
@@ -74,14 +74,14 @@ class Simulation:
             world.cluster.waiting.values(),
             key=lambda view: (-view.priority, world.store.pods[view.key].created, view.key),
         )
-        for view in self._in_order_of_failure(waiting):
+        for view in self._choose_queue_order(waiting):
             world.enqueue(world.store.pods[view.key])
-        for live in world.initial.unsettled:
+        for live in world.initial.starting_or_stopping:
             self._resume(live)
         scheduling.run(world)
-        world.queue.age()
+        world.queue.expire_backoffs()
 
-    def _in_order_of_failure(self, waiting: list[PodView]) -> list[PodView]:
+    def _choose_queue_order(self, waiting: list[PodView]) -> list[PodView]:
         """Choose a queue order for pending pods of equal priority.
 
         The real queue sorts them by their last failure, which the snapshot does not show.
@@ -102,7 +102,7 @@ class Simulation:
         if one.priority != other.priority:
             return False
         numbered = any(self.world.store.pods[view.key].ordinal is not None for view in (one, other))
-        return one.asked != other.asked or numbered
+        return one.spec_requests != other.spec_requests or numbered
 
     def _resume(self, live: LivePod) -> None:
         """Plan the next step of a pod that is starting or terminating in the snapshot."""
@@ -125,7 +125,7 @@ class Simulation:
             if not any(state.reason in _START_FAILURES for state in waiting if state is not None):
                 kubelet.start(world, live)
 
-    def change(self, workloads: Iterable[Workload]) -> None:
+    def apply_workloads(self, workloads: Iterable[Workload]) -> None:
         """Write changed workloads one after the other, as kubectl does, and watch them."""
         world = self.world
         world.changes.append((world.now, len(world.events)))
@@ -149,13 +149,13 @@ class Simulation:
         With `until`, stop as soon as it returns True, and ignore `Timing.still_seconds`.
         """
         pods = sum(len(self.world.store.pods_of_workload(owner)) for owner in self.world.watched)
-        for _ in range(MOST_EVENTS + _EVENTS_PER_POD * pods):
+        for _ in range(MAX_EVENTS + _EVENTS_PER_POD * pods):
             self._settle()
             if until is not None and until():
                 return
-            if max(self.world.evictions.values(), default=0) > MOST_EVICTIONS:
+            if max(self.world.evictions.values(), default=0) > MAX_REPEATED_EVICTIONS:
                 self.settled = False
-            at = self._next_event_at(patient=until is not None)
+            at = self._next_event_at(ignore_idle_limit=until is not None)
             if at is None or not self.settled:
                 return
             self._advance(at)
@@ -163,7 +163,7 @@ class Simulation:
 
     def _settle(self) -> None:
         """Run scheduler and controllers until both are idle, without advancing the clock."""
-        for _ in range(MOST_EVENTS):
+        for _ in range(MAX_EVENTS):
             tried = scheduling.run(self.world)
             synced = controllers.run(self.world)
             self.disruption.sync()
@@ -171,19 +171,19 @@ class Simulation:
                 if self.autoscaler is not None:
                     self.autoscaler.sync()
                 return
-            if max(self.world.refusals.values(), default=0) > MOST_REFUSALS:
+            if max(self.world.kubelet_rejections.values(), default=0) > MAX_REFUSALS:
                 break
         self.settled = False
 
-    def _next_event_at(self, *, patient: bool) -> Seconds | None:
+    def _next_event_at(self, *, ignore_idle_limit: bool) -> Seconds | None:
         world = self.world
-        times = [world.event_queue.next_at(), world.queue.next_event_at(world.pods_changed)]
+        times = [world.event_queue.next_at(), world.queue.next_event_at(world.pods_changed_at)]
         times += [sessions.next_at() for sessions in self.sessions]
-        known = [time for time in times if time is not None]
-        if not known:
+        due_times = [time for time in times if time is not None]
+        if not due_times:
             return None
-        at = max(min(known), world.now)
-        still = None if patient else world.timing.still_seconds
+        at = max(min(due_times), world.now)
+        still = None if ignore_idle_limit else world.timing.still_seconds
         return None if still is not None and at > world.last_change + still else at
 
     def _advance(self, at: Seconds) -> None:
@@ -200,16 +200,16 @@ class Simulation:
         # The order of simultaneous stops matters only while pods wait.
         event = world.event_queue.pop(world.choose if world.cluster.waiting else None)
         world.now = max(world.now, event.at)
-        what, subject, uid = event.code, event.subject, event.uid
-        if what == RESYNC:
+        code, subject, uid = event.code, event.subject, event.uid
+        if code == RESYNC:
             if subject in world.store.workloads:
                 world.dirty[subject] = None
-        elif what == ARRIVES:
-            world.arrive(subject)
-        elif what in (AUTOSCALER, CLIENT):
+        elif code == ARRIVES:
+            world.create_bare_pod(subject)
+        elif code in (AUTOSCALER, CLIENT):
             subject()
         else:
-            kubelet.act(world, what, subject, uid)
-        if what == GONE and world.busy_for is not None:
+            kubelet.handle_event(world, code, subject, uid)
+        if code == GONE and world.busy_for is not None:
             controllers.run(world)
             world.busy_for = None

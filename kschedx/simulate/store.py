@@ -48,15 +48,15 @@ class ObjectStore:
     def remove_pod(self, live: LivePod) -> None:
         del self.pods[live.key]
         if live.owner is not None:
-            self.owned[live.owner] = left = dict(self.owned[live.owner])
-            left.pop(live.key, None)
+            self.owned[live.owner] = remaining = dict(self.owned[live.owner])
+            remaining.pop(live.key, None)
 
     def put_workload(self, item: Workload) -> None:
         """Create or replace a workload."""
         owner = Owner.of(item)
-        above = owner_of(item.metadata) if isinstance(item, ReplicaSet) else None
-        if above is not None and owner not in self.workloads:
-            self._replica_sets[above] = (*self.replica_sets_of(above), owner)
+        parent = owner_of(item.metadata) if isinstance(item, ReplicaSet) else None
+        if parent is not None and owner not in self.workloads:
+            self._replica_sets[parent] = (*self.replica_sets_of(parent), owner)
         self.workloads[owner] = item
         self._top_owner_cache.clear()
 
@@ -73,8 +73,8 @@ class ObjectStore:
         top = self._top_owner_cache.get(owner)
         if top is None:
             item = self.workloads.get(owner)
-            above = owner_of(item.metadata) if item is not None else None
-            top = above if above and above in self.workloads else owner
+            parent = owner_of(item.metadata) if item is not None else None
+            top = parent if parent and parent in self.workloads else owner
             self._top_owner_cache[owner] = top
         return top
 

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterable
 from functools import cached_property, partial
 from typing import Any, ClassVar, Final
 
-from kschedx.api.change import replaced
 from kschedx.api.devices import ResourceClaimTemplate
 from kschedx.api.meta import Object
 from kschedx.api.pod import FAILED, SUCCEEDED, Pod, PodCondition
@@ -19,7 +18,7 @@ from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.clock import Seconds, Timing
-from kschedx.cluster.device_claims import given_back, with_claims
+from kschedx.cluster.device_claims import release_devices, with_claims
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.causes.cause import SnapshotLacks
@@ -31,25 +30,25 @@ from kschedx.simulate.attachments import Attachments
 from kschedx.simulate.backoff import BlockedControllers
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.persistent_volumes import (
-    bound_claims,
+    bind_immediate_claims,
+    bind_pod_claims,
     delete_claims,
     ephemeral_claims,
-    with_volumes,
 )
 from kschedx.simulate.event_queue import EventQueue
-from kschedx.simulate.events import ARRIVES, ATTACHED, GONE, RESYNC, STOPPED, Event
+from kschedx.simulate.events import ARRIVES, ATTACHED, GONE, RESYNC, STOPPED, SimulationEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
 from kschedx.snapshot.snapshot import Snapshot
 
-NOTABLE_SECONDS: Final = 10
+MIN_REPORTED_BACKOFF_SECONDS: Final = 10
 """Minimum delay of a controller's retry, after quota is freed, that is recorded as an event."""
-MOST_PODS: Final = 1000
+MAX_PODS_PER_CONTROLLER: Final = 1000
 """Maximum number of pods that a controller creates, unless it had more in the snapshot.
 
 Further pods are only counted, because a manifest may ask for two billion.
 """
-MOST_FREED: Final = 32
+MAX_FREED_SLOTS: Final = 32
 """Maximum number of stopped pods that `World.freed` keeps, each with a view of the cluster."""
 
 
@@ -73,7 +72,7 @@ class SchedulingPolicy(Record):
         """Handle a pod that has been assigned to a node, by default by doing nothing."""
 
 
-TODAY: Final = SchedulingPolicy()
+DEFAULT_POLICY: Final = SchedulingPolicy()
 
 
 class World:
@@ -85,7 +84,7 @@ class World:
         snapshot: Snapshot,
         timing: Timing,
         *,
-        policy: SchedulingPolicy = TODAY,
+        policy: SchedulingPolicy = DEFAULT_POLICY,
         choices: Choices | None = None,
     ) -> None:
         self.scheduler = control_plane.scheduler
@@ -105,7 +104,7 @@ class World:
         self.queue = self.scheduler.queue(partial(policy.rank, self))
         self.now: Seconds = 0
         self.last_change: Seconds = 0
-        self.pods_changed: Seconds = -(10**9)
+        self.pods_changed_at: Seconds = -(10**9)
         """Time of the last pod or node change, after which unschedulable pods may fit."""
         self.store = initial.store.copy()
         self.event_queue = EventQueue()
@@ -115,12 +114,12 @@ class World:
         """Workloads that the simulation creates, whose controllers start without history."""
         self.dirty: dict[Owner, None] = {}
         """Workloads whose controllers need to sync."""
-        self.touched: dict[str, LivePod] = {}
+        self.changed_pods: dict[str, LivePod] = {}
         """Pods that have changed since the last sync of the disruption controller."""
         self.blocked = BlockedControllers()
-        self.only_counted: dict[Owner, int] = {}
+        self.unsimulated_pods: dict[Owner, int] = {}
         """Number of pods of each controller that are only counted, not simulated."""
-        self.events: list[Event] = []
+        self.events: list[SimulationEvent] = []
         self.changes: list[tuple[Seconds, int]] = []
         """The time of each change of watched workloads, and the number of events before it."""
         self.not_checked: dict[str, str] = {}
@@ -136,7 +135,7 @@ class World:
         """Stopped pods of watched workloads, each with the cluster view just after it stopped."""
         self.evictions: Counter[tuple[str, str, str]] = Counter()
         """Number of preemptions, by the preempting pod's key, its uid and the node."""
-        self.refusals: Counter[tuple[Owner, str, Seconds]] = Counter()
+        self.kubelet_rejections: Counter[tuple[Owner, str, Seconds]] = Counter()
         """Number of pods that kubelets have rejected, by controller, node and time."""
         self.admission = SimulatedAdmission(initial, self.server, self.store, self.not_checked)
 
@@ -156,7 +155,9 @@ class World:
     def record(self, code: str, live: LivePod, node: str = "", **facts: Any) -> None:
         """Record an event about a pod. `node` defaults to the pod's own node."""
         workload = self.store.workload_of(live)
-        self.events.append(Event(self.now, code, live, node or live.node, workload, facts))
+        self.events.append(
+            SimulationEvent(self.now, code, live, node or live.node, workload, facts)
+        )
 
     def simulates(self, owner: Owner) -> bool:
         """Whether the owner is a stored workload, so that its controller acts in the simulation."""
@@ -165,17 +166,17 @@ class World:
     def cap_pods_to_create(self, owner: Owner, existing: int, missing: int) -> int:
         """Return how many of an owner's missing pods to create, and count the rest."""
         item = self.store.workloads.get(owner)
-        above = owner_of(item.metadata) if item is not None else None
-        together = self.initial.store.replica_sets_of(above) if above is not None else (owner,)
-        before = sum(self.initial.active.get(member, 0) for member in together)
-        many = min(missing, max(MOST_PODS, before) - existing)
-        self.only_counted[owner] = missing - many
-        return many
+        parent = owner_of(item.metadata) if item is not None else None
+        siblings = self.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
+        before = sum(self.initial.active.get(member, 0) for member in siblings)
+        count = min(missing, max(MAX_PODS_PER_CONTROLLER, before) - existing)
+        self.unsimulated_pods[owner] = missing - count
+        return count
 
-    def not_simulated(self, owner: Owner) -> int:
+    def count_unsimulated_pods(self, owner: Owner) -> int:
         """Return how many pods of a workload are counted but not simulated."""
         return sum(
-            self.only_counted.get(member, 0) for member in self.store.with_replica_sets(owner)
+            self.unsimulated_pods.get(member, 0) for member in self.store.with_replica_sets(owner)
         )
 
     def set_workload(self, item: Workload) -> None:
@@ -183,7 +184,7 @@ class World:
         owner = Owner.of(item)
         if self.store.workloads.get(owner) != item:
             self.store.put_workload(item)
-            self._mark(owner)
+            self._mark_dirty(owner)
 
     def set_objects(self, items: Iterable[Object]) -> None:
         """Create or update objects that rules look up (claims, volumes, budgets)."""
@@ -195,12 +196,12 @@ class World:
         new = [claim for claim in claims if f"{claim.namespace}/{claim.name}" not in existing]
         if new:
             stored = (self.admission.admit_claim(claim, self.timestamp()) for claim in new)
-            self.set_objects(with_volumes(stored, self.snapshot, self.server))
+            self.set_objects(bind_immediate_claims(stored, self.snapshot, self.server))
 
     def bind_claims(self, pod: PodView, node: str) -> None:
         """Bind the pod's waiting claims to volumes that the node can use, and to its devices."""
         labels = self.cluster.nodes[node].labels
-        changed: list[Object] = list(bound_claims(pod, labels, self.snapshot, self.server))
+        changed: list[Object] = list(bind_pod_claims(pod, labels, self.snapshot, self.server))
         if self.scheduler.serves(pod):
             changed += self.scheduler.device_claims(pod, self.cluster, node)
         if changed:
@@ -208,9 +209,9 @@ class World:
 
     def _free_devices(self, pod: Pod) -> None:
         """Release the devices of a pod that has ended, unless other pods use them too."""
-        self.cluster = self.cluster.with_snapshot(given_back([pod], self.snapshot))
+        self.cluster = self.cluster.with_snapshot(release_devices([pod], self.snapshot))
 
-    def _mark(self, owner: Owner | None) -> None:
+    def _mark_dirty(self, owner: Owner | None) -> None:
         """Queue a workload and its owners for a sync by their controllers."""
         self.last_change = self.now
         marked: set[Owner] = set()  # owners can form a circle
@@ -219,17 +220,17 @@ class World:
             self.dirty[owner] = None
             owner = owner_of(self.store.workloads[owner].metadata)
 
-    def _touch(self, live: LivePod) -> None:
+    def _notify_pod_changed(self, live: LivePod) -> None:
         """Notify the pod's controllers and the disruption controller that the pod has changed."""
-        self.pods_changed = self.now
-        self.touched[live.key] = live
-        self._mark(live.owner)
+        self.pods_changed_at = self.now
+        self.changed_pods[live.key] = live
+        self._mark_dirty(live.owner)
 
     @property
-    def at_rest(self) -> bool:
+    def is_idle(self) -> bool:
         """Whether the cluster is idle, apart from retries by clients such as kubectl."""
-        waits = self.queue.next_event_at(self.pods_changed) is None
-        return waits and self.event_queue.has_only_client_events
+        no_retry_due = self.queue.next_event_at(self.pods_changed_at) is None
+        return no_retry_due and self.event_queue.has_only_client_events
 
     def resync_when_available(
         self, owner: Owner, pods: Iterable[LivePod], min_ready_seconds: int
@@ -248,15 +249,15 @@ class World:
 
     def enqueue(self, live: LivePod) -> None:
         """Add a pending pod to the scheduling queue, as held if the scheduler would not try it."""
-        held = self.scheduler.held(live.view, self.cluster)
+        held = self.scheduler.hold_verdict(live.view, self.cluster)
         served = any(other.serves(live.view) for other in self.batch_schedulers)
         if held is not None and not served and self.store.workload_of(live) in self.watched:
-            unknown = self._unknown(live, held)
+            unknown = self._why_held_is_unknown(live, held)
             if unknown:
                 self.not_checked[live.key] = unknown
         self.queue.add(live.view, self.now, held=held is not None)
 
-    def _unknown(self, live: LivePod, held: Verdict) -> str:
+    def _why_held_is_unknown(self, live: LivePod, held: Verdict) -> str:
         """Return why it is unknown whether a held pod is ever tried; empty if it never is."""
         cause, namespace = held.causes[0], live.pod.namespace
         read = self.snapshot.read(ResourceClaimTemplate, namespace)
@@ -273,16 +274,16 @@ class World:
         live = LivePod(view, owner, self.now)
         refusal = self.admission.quota_refusal(view)
         if refusal is not None:
-            if owner is not None and self.blocked.refuse(owner, refusal):
+            if owner is not None and self.blocked.record_refusal(owner, refusal):
                 self.record("quota", live, sentence=refusal.message)
             if owner is not None:
-                self.only_counted[owner] = 0  # the quota says how many there can be
+                self.unsimulated_pods[owner] = 0  # the quota says how many there can be
             return False
         self.create_claims(ephemeral_claims(pod))
         if device_claims:
             self.set_objects(device_claims)
         self.store.add_pod(live)
-        self._touch(live)
+        self._notify_pod_changed(live)
         self.record("created", live)
         self.cluster = self.cluster.with_waiting(view)
         self.enqueue(live)
@@ -290,7 +291,7 @@ class World:
             self.busy_for = None
         return True
 
-    def arrive(self, arriving: Pod) -> None:
+    def create_bare_pod(self, arriving: Pod) -> None:
         """Admit and create a pod that has no controller."""
         pod = self.admission.admit_pod(arriving)
         if self.create(pod, None):
@@ -313,15 +314,15 @@ class World:
         pod = live.pod
         if grace_seconds is not None:
             pod = pod.with_spec(termination_grace_period_seconds=grace_seconds)
-        pod = replaced(pod, metadata=replaced(pod.metadata, deletion_timestamp=self.timestamp()))
+        pod = replace(pod, metadata=replace(pod.metadata, deletion_timestamp=self.timestamp()))
         if preempted:
             target = PodCondition("DisruptionTarget", "True", "PreemptionByScheduler")
             conditions = (*pod.status.conditions, target)
-            pod = replaced(pod, status=replaced(pod.status, conditions=conditions))
-        live = self.change(live, pod)
+            pod = replace(pod, status=replace(pod.status, conditions=conditions))
+        live = self.update_pod(live, pod)
         if live.node not in self.initial.dead_nodes:
             self.event_queue.add(self.now + self.timing.stop(pod), STOPPED, key, live.uid)
-        self._touch(live)
+        self._notify_pod_changed(live)
 
     def remove(self, key: str, *, by_force: bool = False) -> None:
         """Remove the pod object, unless a finalizer keeps it."""
@@ -338,17 +339,17 @@ class World:
         self._free_devices(live.pod)
         on_node = bool(live.node) and not live.terminal
         if not live.terminal:
-            self._leave(live)
-            self._unblock(live)
-        self._touch(live)
+            self._remove_from_cluster(live)
+            self._retry_blocked_controllers(live)
+        self._notify_pod_changed(live)
         if on_node or live.pod.status.nominated_node_name:
             self.wake(live)
 
-    def change(self, live: LivePod, pod: Pod, **fields: Any) -> LivePod:
+    def update_pod(self, live: LivePod, pod: Pod, **fields: Any) -> LivePod:
         """Update a pod in the object store and in the scheduler's view of the cluster."""
         view = self.views.of(pod)
-        changed = replace(live, view=view, **fields)
-        self.store.pods[live.key] = changed
+        updated = replace(live, view=view, **fields)
+        self.store.pods[live.key] = updated
         node = self.cluster.nodes.get(live.node)
         if not live.node:
             self.cluster = self.cluster.with_waiting(view)
@@ -356,20 +357,20 @@ class World:
         elif node is not None and not pod.terminal:
             others = self.views.without(node, (live.view,))
             self.cluster = self.cluster.with_node(self.views.with_pod(others, view))
-        return changed
+        return updated
 
     def bind(self, live: LivePod, node: str) -> LivePod:
         """Bind a pending pod to a node."""
-        status = replaced(live.pod.status, nominated_node_name="")
+        status = replace(live.pod.status, nominated_node_name="")
         pod = live.pod.with_spec(node_name=node)
-        view = self.views.of(replaced(pod, status=status))
-        fuller = self.views.with_pod(self.cluster.nodes[node], view)
-        self.cluster = self.cluster.with_node(fuller).without_waiting(view.key)
+        view = self.views.of(replace(pod, status=status))
+        updated_node = self.views.with_pod(self.cluster.nodes[node], view)
+        self.cluster = self.cluster.with_node(updated_node).without_waiting(view.key)
         bound = self.store.pods[live.key] = replace(live, view=view)
         self.queue.remove(live.key)
         self.policy.on_assumed(self, bound)
         self.record("bound", bound)
-        self._touch(live)
+        self._notify_pod_changed(live)
         self.queue.move(PodEvent(Change.ADDED, view), self.now)
         return bound
 
@@ -377,32 +378,32 @@ class World:
         """Set or clear status.nominatedNodeName of a pending pod."""
         if live.pod.status.nominated_node_name == node:
             return live
-        status = replaced(live.pod.status, nominated_node_name=node)
-        return self.change(live, replaced(live.pod, status=status))
+        status = replace(live.pod.status, nominated_node_name=node)
+        return self.update_pod(live, replace(live.pod, status=status))
 
     # What kubelets report
 
     def make_ready(self, live: LivePod) -> None:
         """Mark the pod as Running, and as Ready unless `never_ready` applies to it."""
         ready_since = None if self.never_ready(live) else self.now
-        status = replaced(live.pod.status, phase="Running", start_time=self.timestamp())
-        live = self.change(live, replaced(live.pod, status=status), ready_since=ready_since)
-        self._touch(live)
+        status = replace(live.pod.status, phase="Running", start_time=self.timestamp())
+        live = self.update_pod(live, replace(live.pod, status=status), ready_since=ready_since)
+        self._notify_pod_changed(live)
         self.record("ready" if live.ready else "not-ready", live)
 
-    def refuse(self, live: LivePod, reason: str, sentence: str) -> None:
+    def reject_on_kubelet(self, live: LivePod, reason: str, sentence: str) -> None:
         """Mark a pod as Failed because its kubelet does not admit it."""
         if live.owner is not None:
-            self.refusals[live.owner, live.node, self.now] += 1
+            self.kubelet_rejections[live.owner, live.node, self.now] += 1
         self.record("refused", live, sentence=sentence)
-        self._end(live, FAILED, reason)
+        self._set_terminal_phase(live, FAILED, reason)
 
     def stop(self, live: LivePod) -> None:
         """Mark a deleted pod as stopped, and plan the removal of its object."""
         self.record("stopped", live)
         self.event_queue.add(self.now + self.timing.gone_seconds, GONE, live.key, live.uid)
-        self._end(live, SUCCEEDED)
-        if self.store.workload_of(live) in self.watched and len(self.freed) < MOST_FREED:
+        self._set_terminal_phase(live, SUCCEEDED)
+        if self.store.workload_of(live) in self.watched and len(self.freed) < MAX_FREED_SLOTS:
             self.freed.append((live, self.cluster))
         arriving = self.arrivals.pop(live.key, None)
         if arriving is None:
@@ -411,18 +412,18 @@ class World:
         if self.queue.has_work and self.choose(2) == 1:
             self.event_queue.add(self.now, ARRIVES, arriving)
         else:
-            self.arrive(arriving)
+            self.create_bare_pod(arriving)
 
-    def _end(self, live: LivePod, phase: str, reason: str = "") -> None:
+    def _set_terminal_phase(self, live: LivePod, phase: str, reason: str = "") -> None:
         """Move a pod to a terminal phase, which frees its resources for the scheduler."""
-        status = replaced(live.pod.status, phase=phase, reason=reason)
-        live = self.change(live, replaced(live.pod, status=status), ready_since=None)
-        self._leave(live)
+        status = replace(live.pod.status, phase=phase, reason=reason)
+        live = self.update_pod(live, replace(live.pod, status=status), ready_since=None)
+        self._remove_from_cluster(live)
         if not holds_volumes(live.pod):
             self._detach(live)
         self._free_devices(live.pod)
-        self._touch(live)
-        self._unblock(live)
+        self._notify_pod_changed(live)
+        self._retry_blocked_controllers(live)
         self.policy.on_removed(self, live)
 
     def _detach(self, live: LivePod) -> None:
@@ -430,7 +431,7 @@ class World:
         for key in self.attachments.detach(live.pod, self.snapshot, self.choose):
             self.event_queue.add(self.now, ATTACHED, key, self.store.pods[key].uid)
 
-    def _leave(self, live: LivePod) -> None:
+    def _remove_from_cluster(self, live: LivePod) -> None:
         """Remove the pod from the scheduler's view of the cluster."""
         node = self.cluster.nodes.get(live.node)
         if node is not None:
@@ -438,11 +439,11 @@ class World:
         elif not live.node:
             self.cluster = self.cluster.without_waiting(live.key)
 
-    def _unblock(self, live: LivePod) -> None:
+    def _retry_blocked_controllers(self, live: LivePod) -> None:
         """Plan the retries of quota-blocked controllers after this pod has released its quota."""
-        for owner, at in self.blocked.retries(live.pod.namespace, self.now, self.choose):
+        for owner, at in self.blocked.plan_retries(live.pod.namespace, self.now, self.choose):
             self.event_queue.add(at, RESYNC, owner)
-            if at - self.now >= NOTABLE_SECONDS:
+            if at - self.now >= MIN_REPORTED_BACKOFF_SECONDS:
                 self.record("backoff", live, until=at)
 
     def wake(self, live: LivePod) -> None:

@@ -18,11 +18,11 @@ from kschedx.api.devices import EXTENDED_RESOURCE_CLAIM
 from kschedx.api.meta import StringMap, Struct
 from kschedx.api.pod import PodCondition
 from kschedx.api.record import replace
-from kschedx.ecosystem.deliverers import RELEASE_NAME
+from kschedx.ecosystem.deploy_tools import RELEASE_NAME
 from kschedx.ecosystem.node_groups import MACHINE_ANNOTATIONS
 from kschedx.snapshot import kinds
-from kschedx.snapshot.autoscaler_status import status_alone
-from kschedx.snapshot.volcano_configuration import settings_alone
+from kschedx.snapshot.autoscaler_status import trim_to_status
+from kschedx.snapshot.volcano_configuration import trim_to_settings
 
 T = TypeVar("T", bound=Struct)
 
@@ -355,10 +355,10 @@ def _allowed_condition(condition: PodCondition) -> PodCondition:
     return condition if condition.type == "PodScheduled" else replace(condition, message="")
 
 
-allowed: Final = Rewriter(
+apply_allow_list: Final = Rewriter(
     {
         Text.ANNOTATIONS: _allowed_annotations,
-        Text.CONFIGURATION: lambda data: settings_alone(data) | status_alone(data),
+        Text.CONFIGURATION: lambda data: trim_to_settings(data) | trim_to_status(data),
         Text.MESSAGE: lambda message: "",
         Text.POD_CONDITION: _allowed_condition,
     }

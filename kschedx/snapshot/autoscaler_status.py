@@ -39,18 +39,18 @@ def read_status(data: StringMap) -> AutoscalerStatus | None:
     return replace(status, time=f"{time[1]}T{time[2]}Z" if time else "")
 
 
-def status_alone(data: StringMap) -> StringMap:
+def trim_to_status(data: StringMap) -> StringMap:
     """Reduce the ConfigMap's data to the parsed status, dropping the cloud's error messages."""
     status = read_status(data)
     return {} if status is None else {_KEY: msgspec.json.encode(status).decode()}
 
 
-def renamed(data: StringMap, name_of: Callable[[str], str]) -> StringMap:
+def rename_node_groups(data: StringMap, name_of: Callable[[str], str]) -> StringMap:
     """Return the ConfigMap's data with each node group renamed by `name_of`."""
     status = read_status(data)
     if status is None:
         return data
     groups = tuple(replace(own, name=name_of(own.name)) for own in status.node_groups)
-    return data | status_alone(
+    return data | trim_to_status(
         {_KEY: msgspec.json.encode(replace(status, node_groups=groups)).decode()}
     )

@@ -38,13 +38,13 @@ def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) ->
     groups = list(_by_machine(left, statuses))
     matched = {group.statuses[0].name for group in groups}
     groups += _by_label(left, [own for own in statuses if own.name not in matched])
-    groups = [_completed(group, left, marked) for group in _by_size(groups, left, marked)]
+    groups = [_complete_group(group, left, marked) for group in _by_size(groups, left, marked)]
     for label in sorted({group_label(node) for node in left.values()} - {""}):
         groups.append(Members(label, tuple(n for n in left.values() if group_label(n) == label)))
     return sorted(groups, key=lambda group: (group.name, group.zone))
 
 
-def in_group(node: Node, status: NodeGroupStatus) -> Node:
+def with_group_label(node: Node, status: NodeGroupStatus) -> Node:
     """Return the node with a label for its group, so that matching no longer needs its name."""
     return node.with_label(known.OWN_LABEL, status.name)
 
@@ -105,15 +105,15 @@ def _by_label(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> Ite
         label = _label_in(own.name, parts, unclaimed) or parts.get("prefix") or own.name
         together.setdefault((label, parts.get("zone", "")), []).append(own)
     for (label, zone), shared in together.items():
-        yield Members(label, _take(left, _labelled(left, label, zone)), tuple(shared), zone)
+        yield Members(label, _take(left, _nodes_with_label(left, label, zone)), tuple(shared), zone)
 
 
-def _labelled(left: dict[str, Node], label: str, zone: str) -> list[Node]:
+def _nodes_with_label(left: dict[str, Node], label: str, zone: str) -> list[Node]:
     in_zone = (node for node in left.values() if zone in ("", node.labels.get(ZONE)))
     return [node for node in in_zone if group_label(node) == label]
 
 
-def _completed(group: Members, left: dict[str, Node], marked: Sequence[Node]) -> Members:
+def _complete_group(group: Members, left: dict[str, Node], marked: Sequence[Node]) -> Members:
     """Add the group's nodes that name matching missed, such as simulated nodes.
 
     The group is then renamed after the group label of its nodes.
@@ -122,7 +122,7 @@ def _completed(group: Members, left: dict[str, Node], marked: Sequence[Node]) ->
     nodes = (*group.nodes, *(node for node in marked if node.labels[known.OWN_LABEL] in names))
     label = group_label(nodes[0]) if nodes else ""
     if label and group.zone:
-        nodes += _take(left, _labelled(left, label, group.zone))
+        nodes += _take(left, _nodes_with_label(left, label, group.zone))
     return replace(group, name=label or group.name, nodes=nodes)
 
 

@@ -55,7 +55,7 @@ UNKNOWN_RESOURCES: Final = ("aws.amazon.com/", "habana.ai/", "vpc.amazonaws.com/
 """Prefixes of the resources of EC2 instance types that the bundled table does not include."""
 
 
-class _Size(Record):
+class _Ec2Spec(Record):
     """The specifications and price of an EC2 instance type."""
 
     name: str
@@ -82,9 +82,9 @@ def ec2_instance_types(zones: Iterable[str] = ()) -> tuple[InstanceType, ...]:
     return tuple(_instance_type(_row(row), places) for row in rows)
 
 
-def _row(row: list[str]) -> _Size:
+def _row(row: list[str]) -> _Ec2Spec:
     name, cpu, mib, arch, interfaces, addresses, gpus, maker, usage, price = row
-    return _Size(
+    return _Ec2Spec(
         name,
         int(cpu),
         int(mib),
@@ -98,7 +98,7 @@ def _row(row: list[str]) -> _Size:
     )
 
 
-def _instance_type(size: _Size, zones: tuple[str, ...]) -> InstanceType:
+def _instance_type(size: _Ec2Spec, zones: tuple[str, ...]) -> InstanceType:
     mib = size.mib - (_ARM_OVERHEAD_MIB if size.arm else 0)
     mib -= -(-mib * _VM_OVERHEAD_PER_MILLE // 1000)
     pods = size.interfaces * (size.addresses - 1) + 2
@@ -129,7 +129,7 @@ def _instance_type(size: _Size, zones: tuple[str, ...]) -> InstanceType:
     )
 
 
-def _labels(size: _Size) -> Iterator[NodeSelectorRequirement]:
+def _labels(size: _Ec2Spec) -> Iterator[NodeSelectorRequirement]:
     family, _, step = size.name.partition(".")
     letters = family[: next((i for i, c in enumerate(family) if c.isdigit()), len(family))]
     digits = family[len(letters) :]
@@ -171,7 +171,7 @@ def read_instance_types(path: str) -> tuple[InstanceType, ...]:
         value = msgspec.json.decode(content)
         if isinstance(value, Mapping) and isinstance(value.get("InstanceTypes"), list):
             found = tuple(
-                _instance_type(_described(item), ("",)) for item in value["InstanceTypes"]
+                _instance_type(_parse_description(item), ("",)) for item in value["InstanceTypes"]
             )
         else:
             found = msgspec.convert(value, tuple[InstanceType, ...], strict=False)
@@ -184,7 +184,7 @@ def read_instance_types(path: str) -> tuple[InstanceType, ...]:
     return found
 
 
-def _described(item: Any) -> _Size:
+def _parse_description(item: Any) -> _Ec2Spec:
     """Convert one entry from the output of `aws ec2 describe-instance-types`."""
     network = item["NetworkInfo"]
     card = network["NetworkCards"][network["DefaultNetworkCardIndex"]]
@@ -192,7 +192,7 @@ def _described(item: Any) -> _Size:
         gpu for gpu in item.get("GpuInfo", {}).get("Gpus", ()) if gpu["Manufacturer"] in _GPU_MAKERS
     ]
     usage = tuple(kind for kind in item["SupportedUsageClasses"] if kind != "capacity-block")
-    return _Size(
+    return _Ec2Spec(
         item["InstanceType"],
         item["VCpuInfo"]["DefaultVCpus"],
         item["MemoryInfo"]["SizeInMiB"],

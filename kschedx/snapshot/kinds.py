@@ -61,7 +61,7 @@ class Kind(Record):
     version: str = "v1"
     custom: bool = False
     """Whether a CustomResourceDefinition defines the kind, so that a cluster may not have it."""
-    stated: str = ""
+    manifest_kind: str = ""
     """The `kind` in manifests if it differs from the type's name, such as "Job" for VolcanoJob."""
     only: tuple[str, ...] = ()
     """Names of the only objects to read. Empty means all objects."""
@@ -73,7 +73,7 @@ class Kind(Record):
     @property
     def kind(self) -> str:
         """The value of the `kind` field in manifests."""
-        return self.stated or self.name
+        return self.manifest_kind or self.name
 
     @property
     def api_version(self) -> str:
@@ -151,13 +151,13 @@ ALL: Final[tuple[Kind, ...]] = (
         ("vcjob", "vj"),
         version="v1alpha1",
         custom=True,
-        stated="Job",
+        manifest_kind="Job",
     ),
     Kind(ConfigMap, _CORE, "configmaps", ("cm",), only=(CONFIG_MAP, STATUS_MAP)),
     Kind(DeviceTaintRule, _DEVICES, "devicetaintrules", namespaced=False),
 )
 
-OF_DEVICES: Final = tuple(kind for kind in ALL if kind.groups == _DEVICES)
+DEVICE_KINDS: Final = tuple(kind for kind in ALL if kind.groups == _DEVICES)
 WORKLOADS: Final = tuple(
     sorted(
         (kind.type for kind in ALL if issubclass(kind.type, Workload)),

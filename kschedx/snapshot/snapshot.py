@@ -69,7 +69,7 @@ class Snapshot(Record):
     taken_at: str | None = None
     redacted: bool = False
     """Whether strings are pseudonyms, so that lookups by name, such as of instance types, fail."""
-    supposed: bool = False
+    has_what_if_changes: bool = False
     """Whether a what-if added or removed objects, so that recorded messages may not apply."""
     notes: tuple[str, ...] = ()
     """Notes for the user from loading, such as about duplicate objects and skipped kinds."""

@@ -24,7 +24,7 @@ def configured_text(data: Mapping[str, Any]) -> str:
     return text if isinstance(text, str) else ""
 
 
-def settings_alone(data: StringMap) -> StringMap:
+def trim_to_settings(data: StringMap) -> StringMap:
     """Reduce the ConfigMap's data to Volcano's actions, plugins, switches and arguments.
 
     Unmodelled plugins lose their arguments, which may contain addresses and credentials.

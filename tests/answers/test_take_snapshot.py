@@ -11,7 +11,7 @@ import pytest
 
 from kschedx.answers.take_snapshot import take_snapshot
 from kschedx.api.release import parse_release
-from kschedx.schedulers.kube.configuration import Configuration, parse_configuration
+from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
 from kschedx.snapshot.redact import public_words
 from kschedx.snapshot.redact.pseudonyms import split_image
 from tests.builders import setup as setup_of
@@ -84,7 +84,7 @@ def test_redaction_of_generated_clusters_keeps_verdicts_and_leaves_no_name(famil
     for case in cases(family, FAMILIES[family], "redact", EACH):
         texts = [json.dumps(item).encode() for item in case["objects"]]
         config = case.get("config")
-        configuration = parse_configuration(config) if config else Configuration()
+        configuration = parse_configuration(config) if config else KubeConfiguration()
         snapshot = snapshot_from_objects(texts, RELEASE)
         # Raises where a verdict differs.
         taken = take_snapshot(snapshot, "-", setup_of(RELEASE, configuration), redact=True)

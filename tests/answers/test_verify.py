@@ -164,7 +164,7 @@ def kept_off(cluster: ClusterView, scheduler: KubeScheduler, key: str, name: str
     assert placed is not None
     without = cluster.without_pods([key])
     rules = scheduler.rules(placed, without)
-    if rules.rejection is not None or not rules.looks_at(name):
+    if rules.rejection is not None or not rules.evaluates(name):
         return True
     trace = rules.trace(without.nodes[name])
     return bool(trace.verdicts) and not trace.fits_without_nominated

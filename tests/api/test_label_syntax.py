@@ -1,12 +1,12 @@
 import pytest
 
 from kschedx.api.label_syntax import (
-    invalid,
-    joined,
-    key_complaint,
-    quoted,
-    value_complaint,
-    wording,
+    go_quote,
+    invalid_value_error,
+    join_errors,
+    label_key_error,
+    label_value_error,
+    reword_for_version,
 )
 
 NAME = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"
@@ -51,7 +51,7 @@ KEYS = {
 def test_invalid_label_key_gets_the_upstream_error(name: str) -> None:
     key, complaint = KEYS[name]
 
-    assert key_complaint(key) == complaint
+    assert label_key_error(key) == complaint
 
 
 VALUE_RULE = (
@@ -72,7 +72,7 @@ VALUES = {
 def test_invalid_label_value_gets_the_upstream_error(name: str) -> None:
     value, complaint = VALUES[name]
 
-    assert value_complaint(value) == complaint
+    assert label_value_error(value) == complaint
 
 
 QUOTED = {
@@ -88,7 +88,7 @@ QUOTED = {
 def test_text_is_quoted_as_in_go(name: str) -> None:
     text, expected = QUOTED[name]
 
-    assert quoted(text) == expected
+    assert go_quote(text) == expected
 
 
 INVALID = {
@@ -102,18 +102,18 @@ INVALID = {
 def test_field_error_quotes_the_invalid_value(name: str) -> None:
     bad, expected = INVALID[name]
 
-    assert invalid("key", bad, "bad") == expected
+    assert invalid_value_error("key", bad, "bad") == expected
 
 
 def test_several_errors_are_joined_without_duplicates() -> None:
-    assert joined(["a"]) == "a"
-    assert joined(["a", "b", "a"]) == "[a, b]"
-    assert joined(["a", "a"]) == "a"
+    assert join_errors(["a"]) == "a"
+    assert join_errors(["a", "b", "a"]) == "[a, b]"
+    assert join_errors(["a", "a"]) == "a"
 
 
 def test_label_errors_use_the_wording_of_the_version() -> None:
-    slashes, long = key_complaint("a/b/c"), key_complaint("n" * 64)
+    slashes, long = label_key_error("a/b/c"), label_key_error("n" * 64)
 
-    assert (wording(slashes, 35), wording(long, 35)) == (slashes, long)
-    assert wording(slashes, 34).startswith("a qualified name must consist of")
-    assert wording(long, 34) == "name part must be no more than 63 characters"
+    assert (reword_for_version(slashes, 35), reword_for_version(long, 35)) == (slashes, long)
+    assert reword_for_version(slashes, 34).startswith("a qualified name must consist of")
+    assert reword_for_version(long, 34) == "name part must be no more than 63 characters"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.api.quantity import amount, canonical, exact, show, show_each, show_miss
+from kschedx.api.quantity import amount, canonical, exact, show, show_each, show_shortfall
 
 SHOWN: dict[str, tuple[str, str, str]] = {
     "whole cores": ("cpu", "2", "2"),
@@ -54,7 +54,7 @@ def test_different_amounts_look_different() -> None:
     ],
 )
 def test_a_small_difference_is_exact(resource: str, missing: int, of: int, text: str) -> None:
-    assert show_miss(resource, missing, of) == text
+    assert show_shortfall(resource, missing, of) == text
 
 
 @pytest.mark.parametrize(

@@ -4,16 +4,16 @@ import pytest
 
 from kschedx.autoscalers.karpenter.compatibility import clash
 from kschedx.autoscalers.karpenter.reasons import _labels
-from kschedx.autoscalers.karpenter.requirements import Requirement, exactly
+from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement, exactly
 
 OFFERED = {
     "(a, b)": exactly("k", "b", "a"),
     "(a, b, c, d, e and 2 others)": exactly("k", *"abcdefg"),
-    "not in (x)": Requirement("k", frozenset("x"), others=True),
+    "not in (x)": KarpenterRequirement("k", frozenset("x"), complement=True),
     "DoesNotExist": exactly("k"),
-    "Exists >=3": Requirement("k", others=True, at_least=3),
-    "NotIn [4] <=5": Requirement("k", frozenset("4"), others=True, at_most=5),
-    "In [a b] minValues 2": Requirement("k", frozenset("ab"), min_values=2),
+    "Exists >=3": KarpenterRequirement("k", complement=True, at_least=3),
+    "NotIn [4] <=5": KarpenterRequirement("k", frozenset("4"), complement=True, at_most=5),
+    "In [a b] minValues 2": KarpenterRequirement("k", frozenset("ab"), min_values=2),
 }
 
 

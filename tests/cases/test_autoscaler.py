@@ -12,7 +12,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.release import Release
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
-from kschedx.schedulers.factory import Request
+from kschedx.schedulers.factory import SchedulerChoice
 from kschedx.snapshot.redact.redact import Redaction
 from tests.loading import load
 
@@ -135,7 +135,9 @@ def test_a_redacted_snapshot_never_gives_another_answer(case: str) -> None:
     place = list(held.all(Pod)).index("shop/api-1")
     adds = []
     for snapshot in (held, redacted):
-        report = why(snapshot, WhyQuestion(list(snapshot.all(Pod))[place]), set_up(Request()))
+        report = why(
+            snapshot, WhyQuestion(list(snapshot.all(Pod))[place]), set_up(SchedulerChoice())
+        )
         scale_up = report.explanations[0].scale_up
         assert scale_up is not None
         adds.append(scale_up.adds)
@@ -146,7 +148,7 @@ def test_a_redacted_snapshot_never_gives_another_answer(case: str) -> None:
 @pytest.mark.parametrize("case", EXPECTED)
 def test_why_names_the_reason_that_no_node_is_added(case: str) -> None:
     held = load([str(CASES / case / "cluster.yaml")], complete=True, release=Release(35))
-    report = why(held, WhyQuestion("shop/api-1", with_fixes=True), set_up(Request()))
+    report = why(held, WhyQuestion("shop/api-1", with_fixes=True), set_up(SchedulerChoice()))
     lines = render_why(report, Style(80)).splitlines()
     start = next(number for number, line in enumerate(lines) if line.startswith("Autoscaler"))
     section = lines[start : lines.index("", start)]

@@ -17,7 +17,7 @@ from kschedx.render.json import render_json
 from kschedx.render.text.page import Style
 from kschedx.render.text.pod_groups import render_group
 from kschedx.reports.pod_groups import PodGroupReport
-from kschedx.schedulers.factory import Request
+from kschedx.schedulers.factory import SchedulerChoice
 from tests.judges.fixes.follow_volcano import follow
 from tests.loading import load
 from tests.render.schemas import checked
@@ -141,7 +141,7 @@ EXPECTED: Final[dict[str, Expected]] = {
 def asked(case: str) -> PodGroupReport:
     held = load([str(CASES / case / "cluster.yaml")], complete=True, release=Release(35))
     settings = next(iter(held.all(ConfigMap).values()))
-    setup = set_up(Request(volcano_settings=settings))
+    setup = set_up(SchedulerChoice(volcano_settings=settings))
     report = why_group_or_queue(held, WhyQuestion(EXPECTED[case].target, with_fixes=True), setup)
     assert isinstance(report, PodGroupReport)
     return report

@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.cel.errors import CelError, NotEvaluatedError
 from kschedx.cel.regex import PatternError, compile_pattern, find, find_all
-from kschedx.cel.selector import Device, compile_selector
+from kschedx.cel.selector import CelDevice, compile_selector
 
 
 @pytest.mark.parametrize(
@@ -127,6 +127,6 @@ def test_a_pattern_is_not_evaluated_if_re2_cannot_be_loaded(
 )
 def test_a_selector_reports_an_invalid_pattern(expression: str, error: str) -> None:
     with pytest.raises(CelError) as raised:
-        compile_selector(expression, 35).matches(Device(driver="(gpu"))
+        compile_selector(expression, 35).matches(CelDevice(driver="(gpu"))
 
     assert error in str(raised.value)

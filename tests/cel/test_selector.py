@@ -3,15 +3,15 @@
 import pytest
 
 from kschedx.cel.errors import EvaluationError
-from kschedx.cel.explain import Decision
-from kschedx.cel.selector import Device, compile_selector
+from kschedx.cel.explain import DecidingPart
+from kschedx.cel.selector import CelDevice, compile_selector
 
 
 def test_a_device_with_an_unreadable_attribute_fails_and_is_explained() -> None:
-    device = Device(driver="gpu.example.com", attributes={"model": "a", "index": None})
+    device = CelDevice(driver="gpu.example.com", attributes={"model": "a", "index": None})
     selector = compile_selector('device.driver == "gpu.example.com"', 35)
     problem = "attribute index: unsupported attribute value"
 
     with pytest.raises(EvaluationError, match=problem):
         selector.matches(device)
-    assert selector.decided_by(device) == Decision(selector.expression, None, problem)
+    assert selector.decided_by(device) == DecidingPart(selector.expression, None, problem)

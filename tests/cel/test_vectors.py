@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from kschedx.cel.errors import CelError, CompileError
-from kschedx.cel.selector import Device, Version, compile_selector
+from kschedx.cel.selector import CelDevice, Version, compile_selector
 
 RECORDED = Path(__file__).parents[1] / "fixtures" / "cel"
 MINOR = 37
@@ -21,9 +21,9 @@ def rows(name: str) -> list[dict[str, Any]]:
     return [json.loads(line) for line in text.splitlines()]
 
 
-def device(row: dict[str, Any]) -> Device:
+def device(row: dict[str, Any]) -> CelDevice:
     values = {name: next(iter(each.items())) for name, each in row["attributes"].items()}
-    return Device(
+    return CelDevice(
         driver=row["driver"],
         attributes={
             name: Version(value) if kind == "version" else value

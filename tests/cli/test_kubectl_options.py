@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.cli.kubectl_options import as_typer_reads
+from kschedx.cli.kubectl_options import normalize_arguments
 from kschedx.cli.main import COMMANDS, run
 
 LINES = {
@@ -29,7 +29,7 @@ LINES = {
 
 @pytest.mark.parametrize(("written", "read"), LINES.items())
 def test_command_is_moved_before_the_global_options(written: str, read: str) -> None:
-    assert as_typer_reads(written.split(), COMMANDS) == read.split()
+    assert normalize_arguments(written.split(), COMMANDS) == read.split()
 
 
 @pytest.mark.parametrize("command", COMMANDS)

@@ -26,7 +26,7 @@ def test_every_format_warns_that_the_rollout_was_not_fully_simulated(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    monkeypatch.setattr(stopped_rollout, "MOST_LOOKS_FOR_FIX", 500)
+    monkeypatch.setattr(stopped_rollout, "MAX_LOOKS_FOR_FIX", 500)
 
     why(tmp_path, *options.split())
 
@@ -41,7 +41,7 @@ def test_short_rollouts_and_rollouts_with_evictions_are_simulated_to_the_end(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    monkeypatch.setattr(stopped_rollout, "MOST_LOOKS_FOR_FIX", looks)
+    monkeypatch.setattr(stopped_rollout, "MAX_LOOKS_FOR_FIX", looks)
 
     why(tmp_path, "--fix", "1", evictions=evictions)
 
@@ -56,7 +56,7 @@ def test_fix_is_not_shown_if_other_pods_take_the_freed_capacity(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """A smaller pod fits the small node, but waiting pods take the nodes of the others."""
-    monkeypatch.setattr(stopped_rollout, "MOST_LOOKS_FOR_FIX", 500)
+    monkeypatch.setattr(stopped_rollout, "MAX_LOOKS_FOR_FIX", 500)
     homes = ["", *map(node_name, range(40))]
     web = running("Deployment", "web", pod_spec(3000, **apart("web")), homes)
     nodes = [*(node(number, "4") for number in range(40)), node(40, "2500m")]

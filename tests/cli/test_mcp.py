@@ -13,7 +13,7 @@ from mcp.types import TextContent
 
 from kschedx.cli import mcp
 from kschedx.cli.main import run
-from kschedx.cli.mcp_tools import server
+from kschedx.cli.mcp_tools import create_server
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.rereading import Rereader
 
@@ -51,7 +51,7 @@ def answers(file: str, calls: Iterable[Call]) -> list[tuple[bool, str]]:
 
 
 def served(file: str) -> Any:
-    return server(Rereader(Sources([file]), Display(quiet=True), AutoscalerOptions()))
+    return create_server(Rereader(Sources([file]), Display(quiet=True), AutoscalerOptions()))
 
 
 def text_of(result: Any) -> tuple[bool, str]:

@@ -10,7 +10,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from kschedx.api.spread import one_by_one
+from kschedx.api.spread import map_sequentially
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.cli import processes
 from kschedx.cli.processes import spread
@@ -29,7 +29,7 @@ def doubled(part: range, on_progress: OnProgress) -> list[int]:
 
 
 def test_results_have_the_order_of_the_parts() -> None:
-    assert spread(doubled, PARTS, no_progress) == one_by_one(doubled, PARTS, no_progress)
+    assert spread(doubled, PARTS, no_progress) == map_sequentially(doubled, PARTS, no_progress)
 
 
 def test_parts_run_in_several_processes() -> None:
@@ -60,7 +60,7 @@ def test_parent_repeats_the_part_of_a_killed_worker() -> None:
 def test_results_of_any_length_arrive() -> None:
     parts = [range(100_000)] * 5
 
-    assert spread(doubled, parts, no_progress) == one_by_one(doubled, parts, no_progress)
+    assert spread(doubled, parts, no_progress) == map_sequentially(doubled, parts, no_progress)
 
 
 def test_parent_does_all_work_if_no_process_can_be_started(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -3,7 +3,7 @@ from typing import Any
 import pytest
 
 from kschedx.api.release import Release
-from kschedx.cluster.accounting import Accounting, counts, is_extended, is_scalar
+from kschedx.cluster.accounting import Accounting, is_extended, is_scalar, is_tracked
 from kschedx.cluster.views import PodView
 from tests.builders import pod
 
@@ -88,14 +88,14 @@ SPECS: dict[str, tuple[dict[str, Any], dict[str, int]]] = {
 def test_pod_requests_are_summed_from_the_spec(
     spec: dict[str, Any], expected: dict[str, int]
 ) -> None:
-    assert view(spec).asked == expected
+    assert view(spec).spec_requests == expected
     assert view(spec).requests == expected
 
 
 def test_pod_level_resources_are_ignored_until_1_33() -> None:
     spec = {"containers": [container(cpu="1")], "resources": {"requests": {"cpu": "3"}}}
 
-    assert view(spec, minor=33).asked == {"cpu": 1000}
+    assert view(spec, minor=33).spec_requests == {"cpu": 1000}
 
 
 def reported(
@@ -183,7 +183,7 @@ def test_in_place_resize_counts_the_requests_in_the_status(
     found = {minor: view(spec, status, minor).requests.get("cpu", 0) for minor in expected}
 
     assert found == expected
-    assert view(spec, status).asked == view(spec).asked
+    assert view(spec, status).spec_requests == view(spec).spec_requests
 
 
 NONZERO: dict[str, tuple[dict[str, Any], dict[int, tuple[int, int]]]] = {
@@ -248,7 +248,7 @@ def test_nonzero_requests_for_scoring_depend_on_the_version(
 def test_resource_names_are_classified_as_the_scheduler_does(
     resource: str, *, extended: bool, scalar: bool, counted: bool
 ) -> None:
-    assert (is_extended(resource), is_scalar(resource), counts(resource)) == (
+    assert (is_extended(resource), is_scalar(resource), is_tracked(resource)) == (
         extended,
         scalar,
         counted,

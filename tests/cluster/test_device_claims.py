@@ -1,7 +1,12 @@
 """Device claims come with a pod and go with the last one."""
 
 from kschedx.api.devices import ResourceClaim
-from kschedx.cluster.device_claims import created, device_claim_name, given_back, with_claims
+from kschedx.cluster.device_claims import (
+    create_device_claims,
+    device_claim_name,
+    release_devices,
+    with_claims,
+)
 from tests.builders import pod, snapshot
 from tests.device_builders import claim_template, device_claim, wants
 
@@ -27,15 +32,17 @@ def test_a_new_pod_gets_the_claims_of_its_templates() -> None:
         None,
     ]
     assert with_claims(named, held) == (named, ())
-    assert f"default/{claim.name}" in created([NEW], held).all(ResourceClaim)
+    assert f"default/{claim.name}" in create_device_claims([NEW], held).all(ResourceClaim)
 
 
 def test_devices_are_free_once_the_last_pod_has_ended() -> None:
     held = snapshot(SHARED)
-    one_left = given_back([pod("old")], held).all(ResourceClaim)["default/shared"]
-    none_left = given_back([pod("old"), pod("older")], held).all(ResourceClaim)["default/shared"]
+    one_left = release_devices([pod("old")], held).all(ResourceClaim)["default/shared"]
+    none_left = release_devices([pod("old"), pod("older")], held).all(ResourceClaim)[
+        "default/shared"
+    ]
 
     assert [user.name for user in one_left.status.reserved_for] == ["older"]
     assert one_left.status.allocation == SHARED.status.allocation
     assert none_left.status.allocation is None
-    assert given_back([pod("another")], held) is held
+    assert release_devices([pod("another")], held) is held

@@ -3,7 +3,7 @@ from hypothesis import strategies as st
 
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.api.selectors import parse
-from kschedx.cluster.label_index import LabelIndex, narrowest, pin_of
+from kschedx.cluster.label_index import LabelIndex, narrowest, required_label_of
 
 KEYS = st.sampled_from(["zone", "host", "disk"])
 VALUES = st.sampled_from(["a", "b", "c"])
@@ -18,7 +18,7 @@ def test_index_finds_the_same_items_as_a_linear_search(
     index = LabelIndex(enumerate(pins))
     expected = [i for i, pin in enumerate(pins) if pin is None or labels.get(pin[0]) in pin[1]]
 
-    assert list(index.near(labels)) == expected
+    assert list(index.candidates(labels)) == expected
     assert len(index) == len(pins)
 
 
@@ -37,4 +37,4 @@ def test_index_finds_every_selector_that_matches(
     labels |= exact
     assume(selector.matches(labels))
 
-    assert list(LabelIndex([(selector, pin_of(selector))]).near(labels))
+    assert list(LabelIndex([(selector, required_label_of(selector))]).candidates(labels))

@@ -8,7 +8,7 @@ from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
-from kschedx.cluster.ownership import owner_of, source_of, template_owner
+from kschedx.cluster.ownership import owner_of, template_owner, top_controller_of
 from tests.builders import pod, snapshot
 
 
@@ -33,7 +33,7 @@ def test_pod_belongs_to_its_topmost_controller(
     kind: str, labels: dict[str, str], others: list[Object], source: str
 ) -> None:
     owner = {"kind": kind, "name": "web-5d9f", "controller": True}
-    found = source_of(
+    found = top_controller_of(
         pod("p", labels=labels, metadata={"ownerReferences": [owner]}), snapshot(*others)
     )
 

@@ -13,7 +13,7 @@ import typer
 
 import kschedx
 from kschedx.cli import main
-from kschedx.cli.mcp_tools import server
+from kschedx.cli.mcp_tools import create_server
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.rereading import Rereader
 from kschedx.render.json import camel_case
@@ -152,7 +152,7 @@ def _code_values(node: ast.AST, takes_code: set[str]) -> Iterator[ast.AST]:
 
 
 def tools() -> Iterator[str]:
-    served = server(Rereader(Sources(["example:pending"]), Display(), AutoscalerOptions()))
+    served = create_server(Rereader(Sources(["example:pending"]), Display(), AutoscalerOptions()))
     for tool in asyncio.run(served.list_tools()):
         required = tool.input_schema.get("required", [])
         yield f"tool {tool.name} requires {','.join(required) or 'nothing'}"

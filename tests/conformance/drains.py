@@ -20,10 +20,10 @@ from kschedx.api.selectors import EVERYTHING, parse_selector_text
 from kschedx.cluster.clock import Timing
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.kubectl import Blocked, DrainOptions, Why
+from kschedx.simulate.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod
 from kschedx.simulate.scenarios.drain.maintenance import (
-    ComesBack,
     Maintenance,
+    NodeReturn,
     Replacement,
     SimulatedMaintenance,
 )
@@ -68,7 +68,7 @@ def maintenance_of(record: Mapping[str, Any], version: str) -> Maintenance:
             surge=action["surge"],
             at_once=action["at_once"],
             cordon_first=action["cordon_first"],
-            comes_back=ComesBack(action["comes_back"]),
+            comes_back=NodeReturn(action["comes_back"]),
             by_force=action["on_failure"] == "force",
             allocatable=_less_room(snapshot, action),
         ),
@@ -125,8 +125,8 @@ def _was_ready(live: LivePod) -> bool:
     return live.terminal and condition is not None and condition.status == "True"
 
 
-def _why(blocked: Blocked) -> str:
-    if blocked.why in (Why.BUDGET, Why.NOT_COUNTED):
+def _why(blocked: UnevictedPod) -> str:
+    if blocked.why in (BlockReason.BUDGET, BlockReason.NOT_COUNTED):
         return f"budget {blocked.budgets[0].partition('/')[2]}"
     return str(blocked.why.value)
 

@@ -12,10 +12,10 @@ import msgspec
 
 from kschedx.api.karpenter import InstanceType
 from kschedx.api.pod import Pod
-from kschedx.autoscalers.karpenter.machines import UNPRICED, by_price, machine
+from kschedx.autoscalers.karpenter.machines import UNPRICED, parse_instance_type, sort_by_price
 from kschedx.autoscalers.karpenter.planned import PlannedNode
-from kschedx.autoscalers.karpenter.provisioner import Settings, plan
-from kschedx.autoscalers.karpenter.refusals import NoInstanceType, Refused, Tests
+from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings, plan
+from kschedx.autoscalers.karpenter.refusals import NodePoolRefusals, NoInstanceType, PassedChecks
 from kschedx.ecosystem.karpenter_labels import INITIALIZED, REGISTERED
 from tests.loading import read_text
 
@@ -37,11 +37,11 @@ def replay_line(line: bytes) -> dict[str, Any]:
     case = _DECODER.decode(line)
     content = b"[" + b",".join(map(bytes, case.objects)) + b"]"
     snapshot = read_text(content, complete=True)
-    settings = Settings(
+    settings = KarpenterSettings(
         respect_preferences="--preference-policy=Ignore" not in case.args,
-        strict_choice="--min-values-policy=BestEffort" not in case.args,
+        strict_min_values="--min-values-policy=BestEffort" not in case.args,
     )
-    found = plan(snapshot, tuple(map(machine, case.instance_types)), settings)
+    found = plan(snapshot, tuple(map(parse_instance_type, case.instance_types)), settings)
     before = snapshot.all(Pod)
     placed = [pod for pods in found.existing.values() for pod in pods]
     placed += [pod for node in found.new for pod in node.pods]
@@ -54,7 +54,7 @@ def replay_line(line: bytes) -> dict[str, Any]:
     }
     return {
         "id": case.id,
-        "notSynced": found.waits_for_machine or None,
+        "notSynced": found.waits_for_launch or None,
         "nodePools": list(found.node_pools),
         "skippedNodePools": found.skipped,
         "rejected": found.rejected,
@@ -66,11 +66,11 @@ def replay_line(line: bytes) -> dict[str, Any]:
 def _shares_relaxation(node: PlannedNode, planned: Sequence[PlannedNode]) -> bool:
     """Karpenter's annotation is one for all new nodes of a NodePool: the last one decides."""
     same = [own for own in planned if own.template is node.template]
-    return max(same, key=lambda own: own.host).relaxed_choice
+    return max(same, key=lambda own: own.host).min_values_relaxed
 
 
 def _new_node(node: PlannedNode, relaxed_choice: bool) -> dict[str, Any]:
-    machines = by_price(node.machines, node.requirements)
+    machines = sort_by_price(node.machines, node.requirements)
     price = machines[0].price(node.requirements)
     verdict = {
         "nodePool": node.template.name,
@@ -79,7 +79,7 @@ def _new_node(node: PlannedNode, relaxed_choice: bool) -> dict[str, Any]:
         "price": 3.4028234663852886e38 if price == UNPRICED else price,
         "requirements": {
             own.key: own.terms()
-            for own in node.claimed()
+            for own in node.claim_requirements()
             if own.key not in (REGISTERED, INITIALIZED)
         },
         "requests": {name: f"{value}m" for name, value in node.needs.items()},
@@ -87,7 +87,7 @@ def _new_node(node: PlannedNode, relaxed_choice: bool) -> dict[str, Any]:
     return verdict | ({"minValuesRelaxed": True} if relaxed_choice else {})
 
 
-def _error(refused: Refused) -> dict[str, Any]:
+def _error(refused: NodePoolRefusals) -> dict[str, Any]:
     if refused.overall is not None:
         return {"text": refused.message, "kind": refused.overall.kind}
     by_pool = []
@@ -106,7 +106,7 @@ def _error(refused: Refused) -> dict[str, Any]:
     return {"text": refused.message, "kind": kind, "nodePools": by_pool}
 
 
-def _passed(tests: Tests) -> dict[str, bool]:
+def _passed(tests: PassedChecks) -> dict[str, bool]:
     names = {
         "requirementsMet": tests.requirements_met,
         "fits": tests.fits,

@@ -12,12 +12,12 @@ import msgspec
 from kschedx.api.release import Release
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import NodeScore, Preemption
-from kschedx.engine.candidates import outranked
+from kschedx.engine.candidates import displaced_nominees
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.engine.verdict import NodeTrace
 from kschedx.schedulers.legacy.cycle import LegacyScheduler
-from kschedx.schedulers.legacy.priorities.registry import OFF
+from kschedx.schedulers.legacy.priorities.registry import OPTIONAL_PRIORITIES
 from kschedx.schedulers.legacy.scoring import score_nodes
 from kschedx.schedulers.legacy.wording import texts_of
 from tests.conformance.replay import Case
@@ -47,7 +47,7 @@ def replay_line(line: bytes) -> dict[str, Any]:
             name: {**score, "total": attempt.scores[name].total}
             for name, score in _points(attempt.scores).items()
         }
-        verdict["offScores"] = _points(score_nodes(OFF, pod, cluster, nodes))
+        verdict["offScores"] = _points(score_nodes(OPTIONAL_PRIORITIES, pod, cluster, nodes))
     verdict["selected"] = sorted(attempt.winners, reverse=True)
     verdict["message"] = attempt.message
     if attempt.preemption is not None:
@@ -89,13 +89,14 @@ def _amounts(causes: Iterable[Cause]) -> Iterable[dict[str, Any]]:
 
 def _preemption(pod: PodView, cluster: ClusterView, preemption: Preemption) -> dict[str, Any]:
     cleared = {
-        node: [other.key for other in outranked(pod, node, cluster)] for node in preemption.best
+        node: [other.key for other in displaced_nominees(pod, node, cluster)]
+        for node in preemption.best
     }
     if preemption.eligible and not preemption.stays_nominated:
         cleared[""] = [pod.key]
     return {
         "preemptionEligible": preemption.eligible,
-        "potentialNodes": sorted(preemption.potential),
+        "potentialNodes": sorted(preemption.tried_nodes),
         "candidates": {
             node: {
                 "pods": [victim.key for victim in candidate.victims],

@@ -17,7 +17,7 @@ from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.scale_up import ScaleUp
-from kschedx.schedulers.kube.configuration import Configuration, parse_configuration
+from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.judges.kube_scheduler.blank_node import BLANK
 from tests.loading import snapshot_from_objects
@@ -34,7 +34,7 @@ def answer(case: Object) -> ScaleUp:
     pod = cluster.find(case["pod"])
     assert pod is not None
     config = case.get("config")
-    configuration = Configuration() if config is None else parse_configuration(config)
+    configuration = KubeConfiguration() if config is None else parse_configuration(config)
     scheduler = KubeScheduler(release, configuration)
     return NodeGroupAnswers(cluster, scheduler, None).answer(pod.pod, with_fixes=False)
 

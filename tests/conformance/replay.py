@@ -19,7 +19,7 @@ from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import FilterFailed
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.verdict import Verdict
-from kschedx.schedulers.kube.configuration import Configuration, parse_configuration
+from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.schedulers.kube.wording import texts_of
 from tests.loading import snapshot_from_objects
@@ -48,7 +48,9 @@ def replay_line(line: bytes, k8s_version: str) -> dict[str, Any]:
         pod = cluster.find(case.pod)
         if pod is None:
             raise KschedxError("no-such-pod", f"pod not found: {case.pod}")
-        configuration = Configuration() if case.config is None else parse_configuration(case.config)
+        configuration = (
+            KubeConfiguration() if case.config is None else parse_configuration(case.config)
+        )
         scheduler = KubeScheduler(release, configuration)
         attempt = scheduler.attempt(pod, cluster)
     except KschedxError as error:
@@ -79,7 +81,7 @@ def _allocations(
     for name, node in cluster.nodes.items():
         with contextlib.suppress(CycleError):
             first = rules.trace(node, every=False).first
-            if first is None and rules.looks_at(name) and (chosen := devices.allocation(node)):
+            if first is None and rules.evaluates(name) and (chosen := devices.allocation(node)):
                 found[name] = [[str(device) for device in claim] for claim in chosen]
     return found
 
@@ -121,12 +123,12 @@ def _verdict(attempt: Attempt, release: Release) -> dict[str, Any]:
             node: {
                 "pods": [victim.key for victim in candidate.victims],
                 "pdbViolations": candidate.violations,
-                "equals": [other.key for other in candidate.equals],
+                "equals": [other.key for other in candidate.equivalent_pods],
             }
             for node, candidate in attempt.preemption.candidates.items()
         }
         verdict["nominated"] = list(attempt.preemption.best)
-        verdict["released"] = list(attempt.preemption.given_back)
+        verdict["released"] = list(attempt.preemption.claims_to_deallocate)
     return verdict
 
 

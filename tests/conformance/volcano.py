@@ -19,7 +19,7 @@ from kschedx.engine.plugin import CycleError
 from kschedx.schedulers.volcano.closing import Closing
 from kschedx.schedulers.volcano.configuration import parse_text
 from kschedx.schedulers.volcano.cycle import run
-from kschedx.schedulers.volcano.jobs import Status
+from kschedx.schedulers.volcano.jobs import TaskStatus
 from kschedx.schedulers.volcano.kubernetes import KUBERNETES
 from kschedx.schedulers.volcano.queue_account import QueueAccount
 from kschedx.schedulers.volcano.resources import Resources
@@ -111,7 +111,7 @@ def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[s
     """One cycle in the verdicts' form."""
     with_status = {
         status: {t.key: t.node for t in session.tasks.values() if t.status is status}
-        for status in (Status.PIPELINED, Status.ALLOCATED)
+        for status in (TaskStatus.PIPELINED, TaskStatus.ALLOCATED)
     }
     groups = {
         key: {
@@ -149,8 +149,8 @@ def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[s
         "binds": session.binds,
         "evictions": sorted(task.key for task, _, _ in session.evictions),
         "evict_reasons": {task.key: reason for task, reason, _ in session.evictions},
-        "pipelined": with_status[Status.PIPELINED],
-        "allocated": with_status[Status.ALLOCATED],
+        "pipelined": with_status[TaskStatus.PIPELINED],
+        "allocated": with_status[TaskStatus.ALLOCATED],
         "podgroups_core": groups,
         "phases": {key: own["phase"] for key, own in groups.items()},
         "pods_core": {

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from kschedx.engine.causes.device_findings import DeviceGroup, DeviceRequest, InUse
+from kschedx.engine.causes.device_findings import DeviceGroup, InUse, RequestFindings
 from kschedx.engine.causes.devices import (
     CapacityNotCountable,
     ConstraintBlocksAll,
@@ -31,8 +31,8 @@ from tests.engine.every_cause import says
 
 USED: Final = DeviceGroup("d", "p", ("gpu-0", "gpu-1"), InUse("ml/old-gpu", ("old",)))
 FREE: Final = DeviceGroup("d", "p", ("gpu-2",), None)
-GPUS: Final = DeviceRequest("ml/gpu", "gpus", "gpu", 2, groups=(USED, FREE))
-NIC: Final = DeviceRequest("ml/p", "container-0-request-0", "nic", 1, "example.com/nic")
+GPUS: Final = RequestFindings("ml/gpu", "gpus", "gpu", 2, groups=(USED, FREE))
+NIC: Final = RequestFindings("ml/p", "container-0-request-0", "nic", 1, "example.com/nic")
 
 DEVICE_CAUSES: Final = [
     says(

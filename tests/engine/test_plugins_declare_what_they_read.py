@@ -13,9 +13,9 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.plugin import FilterPlugin, Prepared
-from kschedx.schedulers.factory import Request
+from kschedx.schedulers.factory import SchedulerChoice
 from kschedx.schedulers.kube import profile
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from tests.simulate.clusters import cluster, node, options, pod, stateful_set, workload
 
 
@@ -45,7 +45,7 @@ def setup(monkeypatch: pytest.MonkeyPatch) -> Setup:
         "kind": "KubeSchedulerConfiguration",
         "profiles": [{"schedulerName": "default-scheduler", "plugins": plugins}],
     }
-    return set_up(Request(configuration=configuration))
+    return set_up(SchedulerChoice(configuration=configuration))
 
 
 @pytest.mark.parametrize("thief", ["a", "b"])
@@ -61,7 +61,9 @@ def test_why_and_simulation_distinguish_pods_that_differ_only_in_a_label(
     )
     in_row_a = next(name for name, row in rows.items() if row == "a")
 
-    report = simulate_upgrade(snapshot, [touched(workload(snapshot, "db"))], setup, options())
+    report = simulate_upgrade(
+        snapshot, [with_restart_annotation(workload(snapshot, "db"))], setup, options()
+    )
     causes = {
         name: [
             blocker.cause.plugin

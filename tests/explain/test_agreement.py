@@ -203,8 +203,8 @@ def test_the_recorded_message_is_kept() -> None:
 
 
 def test_recorded_message_is_not_compared_after_what_if_changes() -> None:
-    fits = Replayed(winners=("a",), supposed=True)
-    alike = Replayed.of(attempt(CPU), supposed=True)
+    fits = Replayed(winners=("a",), has_what_if_changes=True)
+    alike = Replayed.of(attempt(CPU), has_what_if_changes=True)
 
     agreement = compare(pod_with(unscheduled(CPU)), fits)
 

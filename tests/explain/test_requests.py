@@ -65,7 +65,7 @@ def test_request_is_split_into_the_parts_that_sum_to_it(
     request = resource_request(view, "cpu")
 
     assert (request.sum(), request.init_container) == (text, init_container)
-    assert sum(part.amount for part in request.parts) == request.amount == view.asked["cpu"]
+    assert sum(part.amount for part in request.parts) == request.amount == view.spec_requests["cpu"]
 
 
 def test_spec_resources_do_not_count_without_their_gate() -> None:

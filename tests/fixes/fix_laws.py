@@ -50,7 +50,7 @@ from kschedx.fixes.edits.resources import InitStepsFirst, LowerRequest
 from kschedx.fixes.fix import Fixes
 from kschedx.fixes.harm import harm
 from kschedx.fixes.pods import fixes_for_pod
-from kschedx.schedulers.kube.configuration import Configuration
+from kschedx.schedulers.kube.configuration import KubeConfiguration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.conformance.replay import replay_line
 from tests.fixes.kubectl import Object, Objects
@@ -92,7 +92,7 @@ class Asked:
         view = self.cluster.find(case["pod"])
         assert view is not None
         self.view = view
-        self.scheduler = KubeScheduler(RELEASE, Configuration())
+        self.scheduler = KubeScheduler(RELEASE, KubeConfiguration())
         self.attempt = self.scheduler.attempt(view, self.cluster)
         self.pending = (
             self.attempt.outcome > Outcome.NOT_CHECKED
@@ -241,7 +241,7 @@ def _of_node(asked: Asked, node: NodeView) -> Iterator[Edit]:
     yield AddNode(node.name, *size)
     if any(not taint.key.startswith(_TROUBLE) for taint in node.node.spec.taints):
         yield AddNode(node.name, *size, untainted=True)
-    yield AddNode(node.name, *size, room=tuple(sorted(asked.view.asked.items())))
+    yield AddNode(node.name, *size, room=tuple(sorted(asked.view.spec_requests.items())))
 
 
 def _of_taints(node: NodeView) -> Iterator[Edit]:

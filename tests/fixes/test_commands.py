@@ -9,7 +9,7 @@ import pytest
 from kschedx.cli.main import run
 from kschedx.fixes.commands import (
     delete_command,
-    in_order,
+    join_commands,
     kschedx,
     kubectl,
     replace_command,
@@ -26,7 +26,7 @@ def test_a_name_is_never_an_option(name: str) -> None:
     assert kubectl("label", "nodes", "n1", f"{name}=x", "--overwrite") == ""
     assert delete_command(["default/web", f"default/{name}"]) == ""
     assert replace_command(("pod", name, "-n", "default"), []) == ""
-    assert in_order(["kubectl get nodes", ""]) == ""
+    assert join_commands(["kubectl get nodes", ""]) == ""
 
 
 def test_an_option_takes_any_value() -> None:

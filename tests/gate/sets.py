@@ -11,7 +11,7 @@ from kschedx.answers.setup import set_up
 from kschedx.api.release import Release
 from kschedx.gate.delivery import ManifestChange
 from kschedx.gate.findings import Finding
-from kschedx.gate.settings import Settings
+from kschedx.gate.settings import CheckSettings
 from kschedx.reports.check import CheckReport
 from kschedx.snapshot.files.manifests import Manifests, read_manifests
 from kschedx.snapshot.snapshot import Snapshot
@@ -114,7 +114,7 @@ def manifests(*parts: str, namespace: str | None = None, name: str = "m.yaml") -
 def report(
     snapshot: Snapshot,
     new: Manifests,
-    settings: Settings | None = None,
+    settings: CheckSettings | None = None,
     base: Manifests | None = None,
     accepted: list[Finding] | None = None,
 ) -> CheckReport:
@@ -124,5 +124,5 @@ def report(
 
 def found(snapshot: Snapshot, *parts: str, node_loss: bool = False) -> list[tuple[str, str, str]]:
     """(rule, object, sentence) of every finding."""
-    told = report(snapshot, manifests(*parts), Settings(node_loss=node_loss)).findings
+    told = report(snapshot, manifests(*parts), CheckSettings(node_loss=node_loss)).findings
     return [(f.rule, str(f.object), f.message) for f in told]

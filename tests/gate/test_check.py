@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.gate.findings import Severity
-from kschedx.gate.settings import Settings
+from kschedx.gate.settings import CheckSettings
 from tests.gate.rules.cases import (
     CLAIM,
     RECREATED,
@@ -103,8 +103,8 @@ def test_findings(name: str) -> None:
 
 def test_severities_can_be_changed_and_rules_disabled() -> None:
     new = manifests(workload("Deployment", "x", 1, "1"), budget("x", "x", minAvailable=1))
-    louder = Settings().with_options(["blocks-drain=error"])
-    silent = Settings().with_options(disabled=["blocks-drain"])
+    louder = CheckSettings().with_options(["blocks-drain=error"])
+    silent = CheckSettings().with_options(disabled=["blocks-drain"])
 
     assert [f.severity for f in report(TWO, new).findings] == [Severity.WARNING]
     assert [f.severity for f in report(TWO, new, louder).failing] == [Severity.ERROR]

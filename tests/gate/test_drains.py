@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from kschedx.gate.settings import Settings
+from kschedx.gate.settings import CheckSettings
 from kschedx.snapshot.snapshot import Snapshot
 from tests.gate.sets import (
     budget,
@@ -176,7 +176,7 @@ def test_a_bare_pod_has_no_successor() -> None:
 
 
 def losses(snapshot: Snapshot, *parts: str) -> Found:
-    findings = report(snapshot, manifests(*parts), Settings(node_loss=True)).findings
+    findings = report(snapshot, manifests(*parts), CheckSettings(node_loss=True)).findings
     rule = "cannot-lose-a-node"
     return [(str(f.object), f.message, f.details) for f in findings if f.rule == rule]
 

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kschedx.gate import baseline
-from kschedx.gate.settings import Settings
+from kschedx.gate.settings import CheckSettings
 from tests.conftest import costly_law
 from tests.gate.sets import (
     budget,
@@ -50,10 +50,10 @@ LAW = costly_law(examples=25, random_examples=25)
 @given(sets())
 def test_a_set_checked_with_itself_as_base_finds_nothing(parts: list[str]) -> None:
     new = manifests(*parts)
-    told = report(CLUSTER, new, Settings(node_loss=True), base=manifests(*parts))
+    told = report(CLUSTER, new, CheckSettings(node_loss=True), base=manifests(*parts))
 
     assert told.findings == ()
-    assert told.in_base == len(report(CLUSTER, new, Settings(node_loss=True)).findings)
+    assert told.in_base == len(report(CLUSTER, new, CheckSettings(node_loss=True)).findings)
 
 
 @LAW
@@ -61,7 +61,7 @@ def test_a_set_checked_with_itself_as_base_finds_nothing(parts: list[str]) -> No
 def test_what_a_baseline_accepts_is_not_told_again(parts: list[str]) -> None:
     new = manifests(*parts)
     first = report(CLUSTER, new)
-    kept = json.loads(json.dumps(baseline.written(first.findings)))
+    kept = json.loads(json.dumps(baseline.to_document(first.findings)))
     told = report(CLUSTER, new, accepted=baseline.read(kept, "b.json"))
 
     assert (told.findings, told.accepted) == ((), len(first.findings))

@@ -9,7 +9,7 @@ import pytest
 from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
-from kschedx.gate.settings import Settings
+from kschedx.gate.settings import CheckSettings
 from kschedx.snapshot.files.manifests import Manifests, read_manifests
 from tests.gate.sets import cluster, manifests, node, report, workload
 from tests.loading import load
@@ -138,7 +138,7 @@ def test_all_of_them_together() -> None:
     """The room of three workers is shared: what comes last in the queue waits."""
     snapshot = load([str(FIXTURES / "cluster.yaml")], release=Release())
     names = [str(FIXTURES / f"{name}.yaml") for name in SHAPES]
-    told = report(snapshot, read_manifests(names), Settings(node_loss=True))
+    told = report(snapshot, read_manifests(names), CheckSettings(node_loss=True))
 
     assert [(f.rule, str(f.object)) for f in told.findings] == [
         ("cannot-lose-a-node", "StatefulSet data/pg"),

@@ -9,7 +9,7 @@ import pytest
 from kschedx.api.errors import KschedxError
 from kschedx.gate import baseline
 from kschedx.gate.findings import FailOn, Severity
-from kschedx.gate.settings import Settings, settings_from
+from kschedx.gate.settings import CheckSettings, settings_from
 
 
 def test_a_file_says_all() -> None:
@@ -21,7 +21,7 @@ def test_a_file_says_all() -> None:
         "nodeLoss": True,
     }
 
-    assert settings_from({"check": check}, ".kschedx.yaml") == Settings(
+    assert settings_from({"check": check}, ".kschedx.yaml") == CheckSettings(
         {"preempts": Severity.ERROR, "blocks-drain": Severity.NOTE},
         frozenset({"not-checked"}),
         FailOn.WARNING,
@@ -32,16 +32,16 @@ def test_a_file_says_all() -> None:
 
 @pytest.mark.parametrize("value", [None, {}, {"check": {}}, {"other": 1}])
 def test_a_file_may_say_nothing(value: Any) -> None:
-    assert settings_from(value, ".kschedx.yaml") == Settings()
+    assert settings_from(value, ".kschedx.yaml") == CheckSettings()
 
 
 def test_options_win_over_the_file() -> None:
-    of_file = Settings({"preempts": Severity.NOTE}, frozenset({"steals-slot", "blocks-drain"}))
+    of_file = CheckSettings({"preempts": Severity.NOTE}, frozenset({"steals-slot", "blocks-drain"}))
     both = of_file.with_options(
         ["preempts=error", "steals-slot=note"], ["not-checked"], "never", "b.json", node_loss=True
     )
 
-    assert both == Settings(
+    assert both == CheckSettings(
         {"preempts": Severity.ERROR, "steals-slot": Severity.NOTE},
         frozenset({"blocks-drain", "not-checked"}),
         FailOn.NEVER,
@@ -81,7 +81,7 @@ def test_what_is_wrong_is_told_with_the_place(name: str) -> None:
 @pytest.mark.parametrize("text", ["preempts", "nope=error", "preempts=loud"])
 def test_wrong_options_are_wrong_usage(text: str) -> None:
     with pytest.raises(KschedxError) as raised:
-        Settings().with_options([text])
+        CheckSettings().with_options([text])
 
     assert raised.value.exit_code == 2
 

@@ -11,7 +11,7 @@ import pytest
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.snapshot.files.save import encoded
+from kschedx.snapshot.files.save import encode_snapshot
 from kschedx.snapshot.live.access import Access, ClusterOptions
 from kschedx.snapshot.live.read import read_cluster
 from tests.judges.live import faulty_proxy
@@ -100,7 +100,7 @@ def counts(kubeconfig: Path) -> dict[str, Any]:
         snapshot = read_cluster(cluster)
     finally:
         cluster.close()
-    parts = encoded(replace(snapshot, taken_at=None))
+    parts = encode_snapshot(replace(snapshot, taken_at=None))
     return {
         "pods": len(snapshot.all(Pod)),
         "unread": snapshot.unread,

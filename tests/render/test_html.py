@@ -18,7 +18,7 @@ import pytest
 
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.cli.main import run
-from kschedx.render.html.markup import Markup, joined, tag
+from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.report import render_html
 from tests.builders import node, pod, setup, snapshot
 
@@ -128,7 +128,7 @@ def test_text_is_escaped_and_markup_is_not() -> None:
     assert link == (
         f'<p class="{escaped}" hidden tabindex="0">&lt;b title=\'"\'&gt;&amp;<b></b></p>'
     )
-    assert joined((Markup("<i>"), "<i>")) == "<i>&lt;i&gt;"
+    assert concatenate((Markup("<i>"), "<i>")) == "<i>&lt;i&gt;"
 
 
 @pytest.mark.slow

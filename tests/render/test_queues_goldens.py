@@ -15,7 +15,7 @@ from kschedx.render.json import render_json
 from kschedx.render.text.page import Style
 from kschedx.render.text.pod_groups import render_group, render_queue
 from kschedx.render.text.queues import render_queues
-from kschedx.schedulers.factory import Request, release_of
+from kschedx.schedulers.factory import SchedulerChoice, release_of
 from tests.loading import load
 from tests.render.schemas import checked
 
@@ -29,8 +29,8 @@ SHOWN: dict[str, tuple[str | None, Callable[[Any, Style], str]]] = {
 
 @lru_cache
 def report(target: str | None) -> Any:
-    snapshot = load(["example:gang"], release=lambda stated: release_of(Request(), stated))
-    setup = set_up(Request(volcano_settings=next(iter(snapshot.all(ConfigMap).values()))))
+    snapshot = load(["example:gang"], release=lambda stated: release_of(SchedulerChoice(), stated))
+    setup = set_up(SchedulerChoice(volcano_settings=next(iter(snapshot.all(ConfigMap).values()))))
     if target is None:
         return queues(snapshot, setup)
     return why_group_or_queue(snapshot, WhyQuestion(target, with_fixes=True), setup)

@@ -9,43 +9,45 @@ from typing import Final
 from kschedx.answers.setup import set_up
 from kschedx.api.release import NEWEST
 from kschedx.api.workloads.statefulset import StatefulSet
-from kschedx.cluster.clock import clock
+from kschedx.cluster.clock import format_time
 from kschedx.engine.queue import Seconds
-from kschedx.schedulers.factory import ENGINES, Request, release_of
+from kschedx.schedulers.factory import ENGINES, SchedulerChoice, release_of
 from kschedx.schedulers.legacy.predicates.registry import PREDICATES
-from kschedx.schedulers.legacy.priorities.registry import DEFAULT_PRIORITIES, OFF
+from kschedx.schedulers.legacy.priorities.registry import DEFAULT_PRIORITIES, OPTIONAL_PRIORITIES
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import explore
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
 from kschedx.simulate.scenarios.rollout.report import RolloutRun
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
-from kschedx.simulate.world import TODAY, SchedulingPolicy
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy
 from tests.loading import load
 
 PAGE: Final = Path(__file__).parents[2] / "docs" / "schedulers.md"
 START: Final = "<!-- `make generated` writes this table -->\n"
 END: Final = "<!-- end of the table -->\n"
-COLUMNS: Final[tuple[tuple[Request, SchedulingPolicy], ...]] = (
-    (Request("legacy"), TODAY),
-    (Request("kube", version=f"1.{NEWEST}"), TODAY),
-    (Request("legacy"), Hold()),
-    (Request("legacy"), Reserve()),
+COLUMNS: Final[tuple[tuple[SchedulerChoice, SchedulingPolicy], ...]] = (
+    (SchedulerChoice("legacy"), DEFAULT_POLICY),
+    (SchedulerChoice("kube", version=f"1.{NEWEST}"), DEFAULT_POLICY),
+    (SchedulerChoice("legacy"), Hold()),
+    (SchedulerChoice("legacy"), Reserve()),
 )
 """Each scheduler, and how its queue treats the pods of a rollout."""
 
 
-def column(request: Request, policy: SchedulingPolicy) -> tuple[str, RolloutRun]:
+def column(request: SchedulerChoice, policy: SchedulingPolicy) -> tuple[str, RolloutRun]:
     """Its heading, and the worst rollout."""
     snapshot = load(["example:upgrade"], release=lambda stated: release_of(request, stated))
     setup = set_up(request, snapshot.version)
     control_plane = ControlPlane(setup.scheduler, setup.server)
-    steps = [touched(snapshot.all(StatefulSet)["prod/db"])]
+    steps = [with_restart_annotation(snapshot.all(StatefulSet)["prod/db"])]
     rollout = Rollout(control_plane, snapshot, steps, policy=policy)
     simulated = explore(rollout.simulate, control_plane.decisions).worst
     heading = setup.scheduler.name
-    return heading if policy is TODAY else f"{heading} with `{policy.name}`", describe(simulated)
+    return heading if policy is DEFAULT_POLICY else f"{heading} with `{policy.name}`", describe(
+        simulated
+    )
 
 
 def until_first_ready(run: RolloutRun) -> dict[Seconds, list[str]]:
@@ -67,7 +69,7 @@ def side_by_side() -> str:
         ["", *(heading for heading, _ in columns)],
         ["---"] * (len(columns) + 1),
         *(
-            [f"t+{clock(time)}", *("<br>".join(each.get(time, ())) for each in happened)]
+            [f"t+{format_time(time)}", *("<br>".join(each.get(time, ())) for each in happened)]
             for time in times
         ),
         ["outcome", *(f"**{run.outcome}**" for _, run in columns)],
@@ -90,7 +92,7 @@ def test_the_table_is_current() -> None:
 def test_every_scheduler_and_every_rule_of_1_11_is_named() -> None:
     page = PAGE.read_text(encoding="utf-8")
     rules = [predicate.name for predicate in PREDICATES]
-    rules += [priority.name for priority in (*DEFAULT_PRIORITIES, *OFF)]
+    rules += [priority.name for priority in (*DEFAULT_PRIORITIES, *OPTIONAL_PRIORITIES)]
 
     assert [name for name in rules if name not in page] == []
     assert [name for name in ENGINES if f"--scheduler {name}`" not in page] == []

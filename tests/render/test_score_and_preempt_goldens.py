@@ -14,7 +14,7 @@ from kschedx.render.json import render_json
 from kschedx.render.text.page import Style
 from kschedx.render.text.preempt import render_preempt
 from kschedx.render.text.score import render_score
-from kschedx.schedulers.factory import Request
+from kschedx.schedulers.factory import SchedulerChoice
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import budget, node, pod, snapshot
 
@@ -107,7 +107,7 @@ def cluster(name: str) -> Snapshot:
 
 @pytest.mark.parametrize("name", CLUSTERS)
 def test_score_output_equals_the_golden_files(golden: Golden, name: str) -> None:
-    report = score(cluster(name), "wanted", None, set_up(Request(version="1.35")))
+    report = score(cluster(name), "wanted", None, set_up(SchedulerChoice(version="1.35")))
 
     golden(f"score/{name}.txt", render_score(report.top(2), Style()))
     golden(f"score/{name}.json", render_json(report.top(2)))
@@ -115,7 +115,7 @@ def test_score_output_equals_the_golden_files(golden: Golden, name: str) -> None
 
 @pytest.mark.parametrize("name", CLUSTERS)
 def test_preempt_output_equals_the_golden_files(golden: Golden, name: str) -> None:
-    report = preempt(cluster(name), "wanted", None, set_up(Request(version="1.35")))
+    report = preempt(cluster(name), "wanted", None, set_up(SchedulerChoice(version="1.35")))
 
     golden(f"preempt/{name}.txt", render_preempt(report, Style()))
     golden(f"preempt/{name}.json", render_json(report))
@@ -124,7 +124,7 @@ def test_preempt_output_equals_the_golden_files(golden: Golden, name: str) -> No
 @pytest.mark.parametrize("width", [60, 80, 200])
 def test_no_line_is_too_long(width: int) -> None:
     for name in CLUSTERS:
-        choice = set_up(Request(version="1.35"))
+        choice = set_up(SchedulerChoice(version="1.35"))
         scores = render_score(score(cluster(name), "wanted", None, choice), Style(width))
         victims = render_preempt(preempt(cluster(name), "wanted", None, choice), Style(width))
 
@@ -192,7 +192,7 @@ def configured(name: str, setting: dict[str, Any]) -> Setup:
         "apiVersion": "kubescheduler.config.k8s.io/v1",
         "kind": "KubeSchedulerConfiguration",
     }
-    return set_up(Request(version="1.35", configuration=kind | setting))
+    return set_up(SchedulerChoice(version="1.35", configuration=kind | setting))
 
 
 @pytest.mark.parametrize(("name", "point", "expected"), DRY_RUNS.values(), ids=DRY_RUNS)
@@ -258,7 +258,7 @@ def test_preempt_explains_the_effect_of_the_candidate_limit(alike: int, said: st
     wanted = pod("wanted", requests={"cpu": "2"}, priority=50)
     held = snapshot(*map(node, names), *victims, wanted)
     text = render_preempt(
-        preempt(held, "wanted", None, set_up(Request(version="1.35"))), Style(200)
+        preempt(held, "wanted", None, set_up(SchedulerChoice(version="1.35"))), Style(200)
     )
 
     assert text.startswith("default/wanted would evict 1 pod on n-000, n-001, n-002 or ")

@@ -17,7 +17,7 @@ from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
-from kschedx.schedulers.factory import Request, release_of
+from kschedx.schedulers.factory import SchedulerChoice, release_of
 from tests.loading import load
 
 SCREENS = Path(__file__).parents[2] / "docs" / "screens"
@@ -38,7 +38,9 @@ COLUMN = 12.2
 
 
 def screen(width: int, *, colour: bool) -> str:
-    snapshot = load(["example:pending"], release=lambda stated: release_of(Request(), stated))
+    snapshot = load(
+        ["example:pending"], release=lambda stated: release_of(SchedulerChoice(), stated)
+    )
     question = WhyQuestion("prod/api-7", with_fixes=True)
     return render_why(
         why(snapshot, question, set_up(stated=snapshot.version)), Style(width, colour)

@@ -20,7 +20,7 @@ from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
 from kschedx.render.yaml import render_yaml
 from kschedx.reports.why import WhyReport
-from kschedx.schedulers.factory import Request, release_of
+from kschedx.schedulers.factory import SchedulerChoice, release_of
 from kschedx.snapshot.files.sources import example_names
 from kschedx.snapshot.snapshot import Snapshot
 from tests.loading import load
@@ -49,7 +49,7 @@ QUESTIONS: dict[str, tuple[str, WhyQuestion]] = {
 
 @lru_cache
 def example(name: str) -> Snapshot:
-    return load([f"example:{name}"], release=lambda stated: release_of(Request(), stated))
+    return load([f"example:{name}"], release=lambda stated: release_of(SchedulerChoice(), stated))
 
 
 @lru_cache

@@ -21,17 +21,17 @@ from kschedx.simulate.scenarios.drain.maintenance import (
     Replacement,
     SimulatedMaintenance,
 )
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
 from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout
-from kschedx.simulate.world import TODAY, SchedulingPolicy
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.builders import setup as setup_of
 from tests.loading import snapshot_from_objects
 
 Raw = dict[str, Any]
-POLICIES = (TODAY, Hold(), Reserve())
+POLICIES = (DEFAULT_POLICY, Hold(), Reserve())
 TIMING = Timing(stop_seconds=10, gone_seconds=1, start_seconds=5)
 
 
@@ -222,7 +222,7 @@ def rolled(
     **conditions: Any,
 ) -> SimulatedRollout:
     """One order of a rollout, by default the least favourable; without steps the template is touched."""
-    first = steps or (touched(workload(snapshot, name)),)
+    first = steps or (with_restart_annotation(workload(snapshot, name)),)
     plane = control_plane(scheduler(version, gates))
     conditions = {"timing": TIMING, "policy": policy, **conditions}
     return Rollout(plane, snapshot, first, **conditions).simulate(choices)

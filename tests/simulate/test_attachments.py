@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.answers.upgrade import simulate_all, simulate_upgrade
 from kschedx.api.record import replace
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot
@@ -115,7 +115,9 @@ def test_an_unknown_driver_is_not_checked() -> None:
 
 
 def _fixes(snapshot: Snapshot) -> list[str]:
-    report = simulate_upgrade(snapshot, [touched(workload(snapshot, "web"))], choice(), options())
+    report = simulate_upgrade(
+        snapshot, [with_restart_annotation(workload(snapshot, "web"))], choice(), options()
+    )
     return [edit.code for fix in report.fixes for edit in fix.edits]
 
 

@@ -11,13 +11,13 @@ FULL = QuotaRefusal("quota-exceeded", "q pods", "ResourceQuota q: full", "defaul
 
 
 def _refuse(blocked: BlockedControllers, now: int) -> bool:
-    news = blocked.refuse(WEB, FULL)
-    blocked.synced(WEB, now)
+    news = blocked.record_refusal(WEB, FULL)
+    blocked.finish_sync(WEB, now)
     return news
 
 
 def _retry_at(blocked: BlockedControllers, now: int) -> list[float]:
-    return [float(at) for _, at in blocked.retries("default", now, lambda options: 0)]
+    return [float(at) for _, at in blocked.plan_retries("default", now, lambda options: 0)]
 
 
 @pytest.mark.parametrize("seconds", [1, 10, 100, 900])
@@ -40,7 +40,7 @@ def test_repeated_rejection_is_reported_once() -> None:
 def test_successful_sync_resets_backoff() -> None:
     blocked = BlockedControllers()
     _refuse(blocked, 0)
-    blocked.synced(WEB, 1)
+    blocked.finish_sync(WEB, 1)
 
     assert not blocked.reasons
     assert _retry_at(blocked, 1) == []

@@ -14,10 +14,10 @@ from kschedx.engine.scheduler import Decisions
 from kschedx.schedulers.kube.configuration import API_VERSION, KIND, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
-from kschedx.simulate.scenarios.rollout.room_to_spare import RoomToSpare
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
@@ -123,7 +123,7 @@ def forgetful(scheduler: KubeScheduler) -> ControlPlane:
 
 def run(snapshot: Snapshot, control_plane: ControlPlane, policy: SchedulingPolicy) -> list[str]:
     """All events, and where the pods are in the end."""
-    steps = [touched(workload(snapshot, "web"))]
+    steps = [with_restart_annotation(workload(snapshot, "web"))]
     rollout = Rollout(control_plane, snapshot, steps, TIMING, policy).simulate()
     happens = [f"{m.at}s {m.code} {m.pod.key} {m.facts}" for m in rollout.events]
     return [
@@ -230,8 +230,8 @@ def test_proved_rollout_completes_beside_pending_pods_with_affinity(
 ) -> None:
     snapshot = data.draw(on_small_nodes(make))
     web = workload(snapshot, "web")
-    assume(RoomToSpare(control_plane(scheduler()), snapshot).proves(web))
+    assume(CapacityProof(control_plane(scheduler()), snapshot).proves(web))
 
-    report = simulate_upgrade(snapshot, [touched(web)], choice(), options())
+    report = simulate_upgrade(snapshot, [with_restart_annotation(web)], choice(), options())
 
     assert report.outcome is RolloutOutcome.COMPLETES

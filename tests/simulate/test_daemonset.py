@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.change import replaced
+from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.simulate import simulation
 from kschedx.simulate.controllers import daemonset
@@ -26,8 +26,8 @@ def _step(snapshot: Snapshot, label: str, **spec: Any) -> DaemonSet:
     assert isinstance(item, DaemonSet)
     template = item.spec.template
     labels = {**template.metadata.labels, "step": label}
-    metadata = replaced(template.metadata, labels=labels)
-    changed = replaced(template, metadata=metadata, spec=replaced(template.spec, **spec))
+    metadata = replace(template.metadata, labels=labels)
+    changed = replace(template, metadata=metadata, spec=replace(template.spec, **spec))
     result = item.with_template(changed)
     assert isinstance(result, DaemonSet)
     return result
@@ -121,7 +121,7 @@ def test_syncing_changed_nodes_equals_syncing_all_nodes(
 
 
 def test_a_long_rollout_does_not_count_as_endless(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(simulation, "MOST_EVENTS", 20)
+    monkeypatch.setattr(simulation, "MAX_EVENTS", 20)
 
     rollout = rolled(_on_nodes(10, {"minReadySeconds": 5}))
 

@@ -11,13 +11,13 @@ from kschedx.api.pod import Pod
 from kschedx.api.release import Release, parse_release
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Preemption
-from kschedx.engine.decision import Decision, rejecting_plugins, texts_by_cause
+from kschedx.engine.decision import Decision, node_counts_by_cause, rejecting_plugins
 from kschedx.engine.scheduler import Decisions, Scheduler
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.schedulers.kube.queue import SchedulingQueue
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import POLICIES, TIMING, cluster, pod, scheduler, workload
@@ -39,7 +39,7 @@ class Checked(Decisions):
             assert decision.winners == own.winners
             if not decision.winners:
                 assert decision.rejected_by == rejecting_plugins(own)
-                assert decision.causes == texts_by_cause(own)
+                assert decision.causes == node_counts_by_cause(own)
                 assert _evicted(decision.preemption) == _evicted(own.preemption)
         return decisions
 
@@ -61,7 +61,9 @@ def _evicted(preemption: Preemption | None) -> dict[str, list[str]]:
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(clusters())
 def test_cached_decisions_equal_those_of_the_scheduler(snapshot: Snapshot) -> None:
-    Rollout(checked(), snapshot, [touched(workload(snapshot, "web"))], TIMING).simulate()
+    Rollout(
+        checked(), snapshot, [with_restart_annotation(workload(snapshot, "web"))], TIMING
+    ).simulate()
 
 
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -74,7 +76,7 @@ def test_decision_cache_can_be_shared_between_runs_and_snapshots(
 
     for policy in POLICIES:
         for snapshot in (one, less, other, one):
-            steps = [touched(workload(snapshot, "web"))]
+            steps = [with_restart_annotation(workload(snapshot, "web"))]
             Rollout(control_plane, snapshot, steps, TIMING, policy).simulate()
 
 
@@ -85,7 +87,7 @@ def test_pods_that_fail_together_end_as_if_each_was_tried(
 ) -> None:
     crowd = cluster(*(pod(f"crowd-{n}", cpu) for n, cpu in enumerate(cpus)))
     snapshot = snapshot.with_objects(crowd.all(Pod).values())
-    steps, release = [touched(workload(snapshot, "web"))], parse_release(version)
+    steps, release = [with_restart_annotation(workload(snapshot, "web"))], parse_release(version)
 
     def runs() -> Iterator[object]:
         rollout = Rollout(ControlPlane(KubeScheduler(release), release), snapshot, steps, TIMING)

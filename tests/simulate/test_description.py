@@ -1,7 +1,11 @@
 """The description of a simulated rollout: evictions, duration, and who holds the room."""
 
 from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.simulate.scenarios.rollout.change import touched, with_replicas, with_requests
+from kschedx.simulate.scenarios.rollout.change import (
+    with_replicas,
+    with_requests,
+    with_restart_annotation,
+)
 from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from tests.simulate.clusters import (
@@ -48,7 +52,7 @@ def test_pod_too_large_for_all_nodes_is_not_blocked_by_other_pods() -> None:
     snapshot = cluster(node("n1"), pod("waiter", "3"), SET)
     item = workload(snapshot, "web")
 
-    fitting = describe(rolled(snapshot, touched(item)))
+    fitting = describe(rolled(snapshot, with_restart_annotation(item)))
     oversized = describe(rolled(snapshot, with_requests(item, "c", {"cpu": "9"})))
 
     assert fitting.waits[0].message == "web-0 waits for room held by waiter"
@@ -59,7 +63,10 @@ def test_undoing_a_daemon_set_needs_no_deletion_by_hand() -> None:
     snapshot = cluster(node("n1"), daemon_set("web", "2", "n1"), pod("waiter", "4", priority=1))
 
     report = simulate_upgrade(
-        snapshot, [touched(workload(snapshot, "web"))], choice(), options(fixes=False)
+        snapshot,
+        [with_restart_annotation(workload(snapshot, "web"))],
+        choice(),
+        options(fixes=False),
     )
 
     assert report.worst.undo is not None
@@ -76,7 +83,7 @@ def test_every_pending_pod_is_reported_once_even_without_uids() -> None:
         raw["metadata"]["uid"] = ""
     snapshot = cluster(node("n1"), pod("full", "2", on="n1"), stateful_set("db", "1", "n1"), web)
 
-    run = describe(rolled(snapshot, also=(touched(workload(snapshot, "db")),)))
+    run = describe(rolled(snapshot, also=(with_restart_annotation(workload(snapshot, "db")),)))
 
     pending = [entry.pod for entry in run.timeline if entry.event == "unschedulable"]
     assert pending == ["default/web-0", "default/web-1"]

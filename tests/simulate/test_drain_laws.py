@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.cluster.budgets import health
 from kschedx.cluster.ownership import replicas_of
-from kschedx.simulate.scenarios.drain.maintenance import ComesBack, Replacement
+from kschedx.simulate.scenarios.drain.maintenance import NodeReturn, Replacement
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, budget, cluster, deployment, drained, node, stateful_set
 
@@ -31,9 +31,9 @@ WAYS = st.sampled_from(
         None,
         Replacement(),
         Replacement(at_once=2),
-        Replacement(surge=1, comes_back=ComesBack.NEW_NAME),
-        Replacement(surge=1, comes_back=ComesBack.SAME_NAME),
-        Replacement(cordon_first=True, surge=1, comes_back=ComesBack.NEW_NAME, by_force=True),
+        Replacement(surge=1, comes_back=NodeReturn.NEW_NAME),
+        Replacement(surge=1, comes_back=NodeReturn.SAME_NAME),
+        Replacement(cordon_first=True, surge=1, comes_back=NodeReturn.NEW_NAME, by_force=True),
     ]
 )
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.render.json import render_json
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
@@ -126,7 +126,7 @@ def _bare(snapshot: Snapshot) -> list[Any]:
 @LAWS
 @given(clusters())
 def test_the_same_input_gives_the_same_bytes(snapshot: Snapshot) -> None:
-    steps = [touched(workload(snapshot, "web"))]
+    steps = [with_restart_annotation(workload(snapshot, "web"))]
     texts = {render_json(simulate_upgrade(snapshot, steps, choice(), options())) for _ in range(2)}
 
     assert len(texts) == 1

@@ -1,6 +1,6 @@
 """A revision that never becomes Ready, and the pods of other workloads."""
 
-from kschedx.api.change import replaced
+from kschedx.api.record import replace
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
 from kschedx.simulate.scenarios.rollout.change import with_image
@@ -17,7 +17,7 @@ def test_pods_that_a_later_step_adds_are_not_ready_either() -> None:
     snapshot = cluster(node("n1"), node("n2"), web)
     broken = _step(snapshot, "app:bad")
     assert isinstance(broken, StatefulSet)
-    larger = replaced(broken, spec=replaced(broken.spec, replicas=2))
+    larger = replace(broken, spec=replace(broken.spec, replicas=2))
 
     rollout = rolled(snapshot, broken, larger, never_ready=True)
 

@@ -12,8 +12,8 @@ from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.pod import Pod
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.rollout.change import touched, with_requests
-from kschedx.simulate.scenarios.rollout.new_pods import MOST_SIMULATED, extra_pods
+from kschedx.simulate.scenarios.rollout.change import with_requests, with_restart_annotation
+from kschedx.simulate.scenarios.rollout.new_pods import MAX_SIMULATED_CASES, extra_pods
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
@@ -43,7 +43,7 @@ FULL = pod("full", "1", on="n2")
 
 
 def _report(snapshot: Snapshot, name: str = "db", **fields: Any) -> RolloutReport:
-    steps = [touched(workload(snapshot, name))]
+    steps = [with_restart_annotation(workload(snapshot, name))]
     return simulate_upgrade(snapshot, steps, choice(), options(**{"fixes": False, **fields}))
 
 
@@ -158,7 +158,7 @@ def test_the_report_shows_that_the_limit_was_reached() -> None:
     report = _report(snapshot)
 
     assert report.new_pods is not None
-    assert (report.new_pods.runs, report.new_pods.complete) == (MOST_SIMULATED, False)
+    assert (report.new_pods.runs, report.new_pods.complete) == (MAX_SIMULATED_CASES, False)
 
 
 def test_a_new_pod_may_be_created_after_the_scheduler_has_tried_the_waiting_ones() -> None:

@@ -6,7 +6,7 @@ from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.engine.scheduler import Decisions
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.simulate.orders import Choices, explore
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
@@ -27,7 +27,7 @@ HUNGRY = pod("hungry", "3")
 
 
 def _report(snapshot: Snapshot, order: str = "both") -> RolloutReport:
-    steps = [touched(workload(snapshot, "web"))]
+    steps = [with_restart_annotation(workload(snapshot, "web"))]
     return simulate_upgrade(snapshot, steps, choice(), options(fixes=False, order=order))
 
 
@@ -64,7 +64,7 @@ def test_the_search_ends_at_its_limit_and_reports_it() -> None:
     snapshot = cluster(*(node(n, "8") for n in names), stateful_set("web", "3", *names), big)
 
     explored = explore(
-        lambda choices: rolled(snapshot, choices=choices), Decisions(scheduler()), most_runs=3
+        lambda choices: rolled(snapshot, choices=choices), Decisions(scheduler()), max_runs=3
     )
 
     assert (explored.runs, explored.complete) == (3, False)

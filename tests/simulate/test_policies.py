@@ -4,10 +4,14 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.change import replaced
 from kschedx.api.pod import Pod
+from kschedx.api.record import replace
 from kschedx.cluster.clock import Timing
-from kschedx.simulate.scenarios.rollout.change import touched, with_replicas, with_requests
+from kschedx.simulate.scenarios.rollout.change import (
+    with_replicas,
+    with_requests,
+    with_restart_annotation,
+)
 from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
@@ -90,7 +94,7 @@ def test_rollback_does_not_resolve_the_deadlock() -> None:
     snapshot = cluster(*FULL, HUNGRY)
     old = workload(snapshot, "web")
 
-    rollout = rolled(snapshot, touched(old), old)
+    rollout = rolled(snapshot, with_restart_annotation(old), old)
 
     assert places(rollout)["web-1"] == ""
 
@@ -210,7 +214,7 @@ def test_under_hold_two_sets_upgraded_together_may_swap_places(
         stateful_set("db", "3", "n2"),
         stateful_set("web", "4", "n1"),
     )
-    also = (touched(workload(snapshot, "db")),)
+    also = (with_restart_annotation(workload(snapshot, "db")),)
 
     assert places(rolled(snapshot, policy=policy, also=also)) == end
 
@@ -294,7 +298,7 @@ def test_reservation_ends_when_the_replacement_is_assumed() -> None:
 def test_reservation_stays_if_the_set_is_scaled_down_meanwhile() -> None:
     snapshot = cluster(*FULL, HUNGRY)
     # Updated and smaller at once: web-1 is of the old revision when it goes, and never comes back.
-    smaller = with_replicas(touched(workload(snapshot, "web")), 1)
+    smaller = with_replicas(with_restart_annotation(workload(snapshot, "web")), 1)
 
     rollout = rolled(snapshot, smaller, policy=RESERVE)
 
@@ -386,4 +390,4 @@ def _with_port(cpu: str) -> dict[str, object]:
 def _arriving(name: str, cpu: str, **more: Any) -> Pod:
     found = cluster(pod(name, cpu, **more)).all(Pod)
     arriving = next(iter(found.values()))
-    return replaced(arriving, metadata=replaced(arriving.metadata, uid=""))
+    return replace(arriving, metadata=replace(arriving.metadata, uid=""))

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from kschedx.simulate.controllers.controller import MissedDeadline
-from kschedx.simulate.scenarios.rollout.change import touched, with_replicas
+from kschedx.simulate.scenarios.rollout.change import with_replicas, with_restart_annotation
 from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from tests.simulate.clusters import cluster, deployment, node, rolled, stateful_set, workload
@@ -41,7 +41,7 @@ def test_max_int32_or_a_paused_deployment_has_no_deadline() -> None:
 
 def test_scaling_up_after_a_complete_rollout_has_no_deadline() -> None:
     snapshot = cluster(*FULL, deployment("web", "2", "n1", "n2", own=_surging(60)))
-    item = touched(workload(snapshot, "web"))
+    item = with_restart_annotation(workload(snapshot, "web"))
 
     rollout = rolled(snapshot, item, with_replicas(item, 5))
 

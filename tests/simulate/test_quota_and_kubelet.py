@@ -97,7 +97,9 @@ def test_a_kubelet_compares_host_ports_by_address(taken: str, reason: str | None
     snapshot = cluster(node("n1"), pod("old", "1", on="n1", **_port(taken)), new)
     initial = control_plane(scheduler()).initial_state(snapshot)
 
-    found = kubelet.refusal(initial.store.pods["default/new"], initial.cluster.nodes["n1"])
+    found = kubelet.admission_failure(
+        initial.store.pods["default/new"], initial.cluster.nodes["n1"]
+    )
 
     assert (found[0] if found else None) == reason
 
@@ -108,7 +110,9 @@ def test_kubelet_admits_or_rejects_a_pod_with_the_expected_reason(case: str) -> 
     snapshot = cluster(raw_node, pod("there", "2", on="n1"), raw)
     initial = control_plane(scheduler()).initial_state(snapshot)
 
-    found = kubelet.refusal(initial.store.pods["default/new"], initial.cluster.nodes["n1"])
+    found = kubelet.admission_failure(
+        initial.store.pods["default/new"], initial.cluster.nodes["n1"]
+    )
 
     assert (found[0] if found else None) == reason
     assert snapshot.all(Pod)

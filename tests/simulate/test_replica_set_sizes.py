@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.change import replaced
+from kschedx.api.record import replace
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.cluster.clock import Timing
@@ -171,7 +171,7 @@ def test_empty_replica_set_does_not_trigger_a_scaling_event() -> None:
     world, item = world_of(case, paused=False)
     empty = world.store.workloads[Owner("ReplicaSet", "default", "v1")]
     notes = {"deployment.kubernetes.io/desired-replicas": "9"}
-    world.set_workload(replaced(empty, metadata=replaced(empty.metadata, annotations=notes)))
+    world.set_workload(replace(empty, metadata=replace(empty.metadata, annotations=notes)))
 
     controller_of(world, Owner.of(item)).sync()
 

@@ -4,7 +4,7 @@ from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.fixes.edits.workloads import HoldPods, ScaleDown
 from kschedx.fixes.fix import Fix
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.simulate.scenarios.rollout.change import touched, with_requests
+from kschedx.simulate.scenarios.rollout.change import with_requests, with_restart_annotation
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     choice,
@@ -23,7 +23,7 @@ HUNGRY = pod("hungry", "3")
 
 
 def _report(snapshot: Snapshot) -> RolloutReport:
-    steps = [touched(workload(snapshot, "web"))]
+    steps = [with_restart_annotation(workload(snapshot, "web"))]
     return simulate_upgrade(snapshot, steps, choice(), options())
 
 

@@ -7,7 +7,7 @@ from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.schedulers.volcano.configuration import parse_text
 from kschedx.schedulers.volcano.scheduler import VolcanoScheduler
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from tests.simulate.clusters import (
     Raw,
@@ -47,7 +47,7 @@ def gang(name: str, cpu: str) -> list[Raw]:
 def report(*parts: Any, setup: Setup | None = None) -> RolloutReport:
     """The rollout of "web"."""
     snapshot = cluster(QUEUE, *parts)
-    change = [touched(workload(snapshot, "web"))]
+    change = [with_restart_annotation(workload(snapshot, "web"))]
     return simulate_upgrade(snapshot, change, setup or set_up(), options())
 
 

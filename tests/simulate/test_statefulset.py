@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.change import replaced
+from kschedx.api.record import replace
 from kschedx.api.workloads.statefulset import StatefulSet, StatefulSetOrdinals
-from kschedx.simulate.scenarios.rollout.change import touched, with_replicas
+from kschedx.simulate.scenarios.rollout.change import with_replicas, with_restart_annotation
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, cluster, node, places, pod, rolled, stateful_set, workload
@@ -87,7 +87,7 @@ def test_a_partition_counts_from_the_first_ordinal() -> None:
 
 def test_scale_down_precedes_the_update_and_starts_at_the_highest_ordinal() -> None:
     snapshot = _snapshot(3)
-    item = with_replicas(touched(workload(snapshot, "web")), 1)
+    item = with_replicas(with_restart_annotation(workload(snapshot, "web")), 1)
 
     assert _told(rolled(snapshot, item), "deleted") == ["deleted 2", "deleted 1", "deleted 0"]
 
@@ -96,7 +96,7 @@ def test_moving_the_ordinals_creates_the_high_ones_first() -> None:
     snapshot = cluster(node("n0", "8"), node("n1", "8"), stateful_set("web", "3", "n0", "n1"))
     old = workload(snapshot, "web")
     assert isinstance(old, StatefulSet)
-    moved = replaced(old, spec=replaced(old.spec, ordinals=StatefulSetOrdinals(start=1)))
+    moved = replace(old, spec=replace(old.spec, ordinals=StatefulSetOrdinals(start=1)))
 
     assert _told(rolled(snapshot, moved), "created", "deleted") == ["created 2", "deleted 0"]
 

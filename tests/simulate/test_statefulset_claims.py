@@ -9,7 +9,7 @@ import pytest
 
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.statefulset import StatefulSet
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, cluster, node, pod, rolled, stateful_set, workload
@@ -144,7 +144,7 @@ def test_scale_down_deletes_claims_by_the_retention_policy(
 
 def test_a_rollout_keeps_claims() -> None:
     snapshot = three(DELETED, SET_OWNS)
-    rollout = rolled(snapshot, touched(workload(snapshot, "web")))
+    rollout = rolled(snapshot, with_restart_annotation(workload(snapshot, "web")))
 
     assert (rollout.complete, left(rollout)) == (True, ["0", "1", "2"])
 

@@ -10,7 +10,7 @@ import pytest
 
 from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.snapshot import allow_list
-from kschedx.snapshot.allow_list import TEXTS, Rewriter, allowed, fields_of_types
+from kschedx.snapshot.allow_list import TEXTS, Rewriter, apply_allow_list, fields_of_types
 from tests.builders import pod
 
 
@@ -47,7 +47,7 @@ def test_allow_list_also_applies_to_a_nested_object() -> None:
     template = {"metadata": {"labels": {"app": "db"}, "annotations": annotations}}
     revision = msgspec.convert({"data": {"spec": {"template": template}}}, ControllerRevision)
 
-    kept = allowed(revision).data.spec.template
+    kept = apply_allow_list(revision).data.spec.template
     assert kept is not None
     assert kept.metadata.labels == {"app": "db"}
     assert kept.metadata.annotations == {"kubernetes.io/config.mirror": "true"}
@@ -61,6 +61,6 @@ def test_only_the_message_of_the_scheduler_is_saved() -> None:
     }
     status = {"conditions": conditions, "containerStatuses": [waiting], "message": "hunter2"}
 
-    saved = allowed(pod(status=status)).status
+    saved = apply_allow_list(pod(status=status)).status
     assert [condition.message for condition in saved.conditions] == ["", "PodScheduled"]
     assert "hunter2" not in repr(saved)

@@ -10,8 +10,8 @@ from kschedx.api.config_map import ConfigMap
 from kschedx.api.karpenter import EC2NodeClass, NodePool
 from kschedx.api.meta import StringMap
 from kschedx.api.node import Node
-from kschedx.snapshot.allow_list import allowed
-from kschedx.snapshot.autoscaler_status import read_status, status_alone
+from kschedx.snapshot.allow_list import apply_allow_list
+from kschedx.snapshot.autoscaler_status import read_status, trim_to_status
 from kschedx.snapshot.group_members import group_members
 from kschedx.snapshot.redact.redact import Redaction
 from kschedx.snapshot.snapshot import Snapshot
@@ -42,7 +42,7 @@ CASES: dict[str, tuple[StringMap, bool]] = {
 def test_only_sizes_and_health_are_kept(case: str) -> None:
     data, known = CASES[case]
 
-    kept = status_alone(data)
+    kept = trim_to_status(data)
 
     assert "hunter2" not in json.dumps(kept)
     assert (read_status(kept) is not None) is known
@@ -133,8 +133,8 @@ def test_node_pools_keep_only_fields_that_affect_scheduling() -> None:
     )
     plain = msgspec.convert(raw, NodePool)
 
-    assert "hunter2" not in repr([allowed(plain), allowed(node_class)])
-    made = Redaction(snapshot(allowed(plain), allowed(node_class))).snapshot
+    assert "hunter2" not in repr([apply_allow_list(plain), apply_allow_list(node_class)])
+    made = Redaction(snapshot(apply_allow_list(plain), apply_allow_list(node_class))).snapshot
     (own,) = made.all(NodePool).values()
     assert "secret" not in repr(made.objects)
     assert own.spec.limits == {"cpu": "8"}

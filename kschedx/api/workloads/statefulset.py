@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar, Self
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import IntOrString, LabelSelector, Struct
 from kschedx.api.numbers import Int32, Int64, scaled_value
 from kschedx.api.pod import PodTemplate
+from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.strategy import (
@@ -137,7 +137,7 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
     def with_partition(self, partition: int) -> Self:
         """Return a copy with a rolling update that stops at this partition."""
         rolling = self.spec.update_strategy.rolling_update or RollingUpdateStatefulSet()
-        rolling = replaced(rolling, partition=partition)
+        rolling = replace(rolling, partition=partition)
         return self._with_spec(update_strategy=StatefulSetUpdateStrategy(ROLLING_UPDATE, rolling))
 
     def one_pod_at_a_time(self) -> Self:

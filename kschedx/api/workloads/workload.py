@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import Any, ClassVar, Final, Self
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import LabelSelector, Object, Struct
 from kschedx.api.pod import Pod, PodTemplate
+from kschedx.api.record import replace
 from kschedx.api.selectors import SelectorError, parse
 from kschedx.api.validation import RECREATE_OBJECT, InvalidField
 
@@ -51,7 +51,7 @@ class Workload(Object, frozen=True, kw_only=True):
         return getattr(self, "spec")  # noqa: B009 - each kind declares its own type
 
     def _with_spec(self, **changes: Any) -> Self:
-        return replaced(self, spec=replaced(self._spec, **changes))
+        return replace(self, spec=replace(self._spec, **changes))
 
     @property
     def kind(self) -> str:

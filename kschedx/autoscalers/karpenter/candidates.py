@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.api.karpenter import READY, NodePool
-from kschedx.api.label_syntax import key_complaint, value_complaint
+from kschedx.api.karpenter import READY_CONDITIONS, NodePool
+from kschedx.api.label_syntax import label_key_error, label_value_error
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
@@ -23,7 +23,7 @@ from kschedx.api.selectors import (
     parse,
 )
 from kschedx.autoscalers.karpenter.requirements import of_pod
-from kschedx.autoscalers.karpenter.volumes import complaint
+from kschedx.autoscalers.karpenter.volumes import claim_error
 from kschedx.ecosystem.karpenter_labels import (
     ALIASES,
     CAPACITY_TYPE,
@@ -36,18 +36,18 @@ from kschedx.ecosystem.karpenter_labels import (
 from kschedx.ecosystem.karpenter_providers import AWS, PROVIDERS
 from kschedx.snapshot.snapshot import Snapshot
 
-_STAYS: Final = "karpenter.sh/do-not-disrupt"
+_DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
 
 AVOIDS_KARPENTER: Final = (
     f"configured to not run on a Karpenter provisioned node (requirement={NODE_POOL} DoesNotExist)"
 )
 OTHER_PROVIDER: Final = "nodepool of another provider"
 NOT_READY: Final = "ignoring nodepool, not ready"
-NOTHING_FOR_SALE: Final = "skipping, nodepool requirements filtered out all instance types"
+ALL_TYPES_FILTERED_OUT: Final = "skipping, nodepool requirements filtered out all instance types"
 NO_INSTANCE_TYPES: Final = "skipping, no resolved instance types found"
 
 
-def unusable(node_pool: NodePool) -> str:
+def skip_reason(node_pool: NodePool) -> str:
     """Return the reason why a NodePool cannot provision nodes on demand; empty if it can."""
     if node_pool.spec.replicas is not None:
         return "static nodepool"
@@ -56,7 +56,7 @@ def unusable(node_pool: NodePool) -> str:
     if node_pool.provider not in PROVIDERS:
         return OTHER_PROVIDER
     states = {condition.type: condition.status for condition in node_pool.status.conditions}
-    return "" if all(states.get(type_) == "True" for type_ in READY) else NOT_READY
+    return "" if all(states.get(type_) == "True" for type_ in READY_CONDITIONS) else NOT_READY
 
 
 LABEL_HELP: Final = (
@@ -67,18 +67,18 @@ LABEL_HELP: Final = (
 """The long help text that Karpenter appends to its error about a restricted label."""
 
 
-def in_order(node_pools: Iterable[NodePool]) -> list[NodePool]:
+def sort_node_pools(node_pools: Iterable[NodePool]) -> list[NodePool]:
     """Sort NodePools as Karpenter tries them: highest weight first, then by name descending."""
-    by_name = sorted(node_pools, key=lambda own: own.name, reverse=True)
-    return sorted(by_name, key=lambda own: -(own.spec.weight or 0))
+    by_name = sorted(node_pools, key=lambda node_pool: node_pool.name, reverse=True)
+    return sorted(by_name, key=lambda node_pool: -(node_pool.spec.weight or 0))
 
 
-def provisionable(pod: Pod) -> bool:
+def is_provisionable(pod: Pod) -> bool:
     """Return whether Karpenter provisions for the pod, which must be marked Unschedulable."""
     return (
         any(
-            own.type == "PodScheduled" and own.reason == "Unschedulable"
-            for own in pod.status.conditions
+            condition.type == "PodScheduled" and condition.reason == "Unschedulable"
+            for condition in pod.status.conditions
         )
         and not pod.spec.node_name
         and not pod.status.nominated_node_name
@@ -86,17 +86,19 @@ def provisionable(pod: Pod) -> bool:
     )
 
 
-def moves(pod: Pod, snapshot: Snapshot) -> bool:
+def is_reschedulable(pod: Pod, snapshot: Snapshot) -> bool:
     """Return whether a pod on a node that is being deleted needs to be rescheduled."""
     ends = pod.terminating and not _owned_by(pod, "StatefulSet")
     if pod.terminal or ends or _owned_by(pod, "DaemonSet", "Node"):
         return False
     if pod.terminating:
         return True
-    return pod.metadata.annotations.get(_STAYS) != "true" and not _held(pod, snapshot)
+    return pod.metadata.annotations.get(_DO_NOT_DISRUPT) != "true" and not _eviction_is_blocked(
+        pod, snapshot
+    )
 
 
-def _held(pod: Pod, snapshot: Snapshot) -> bool:
+def _eviction_is_blocked(pod: Pod, snapshot: Snapshot) -> bool:
     """Return whether PodDisruptionBudgets block the pod's eviction permanently."""
     budgets = [
         budget
@@ -119,23 +121,23 @@ def _owned_by(pod: Pod, *kinds: str) -> bool:
 def rejection(pod: Pod, snapshot: Snapshot) -> str:
     """Return Karpenter's message on why it ignores a pending pod; empty if it does not."""
     reasons = []
-    own = of_pod(pod, preferences=True).get(NODE_POOL)
-    if own is not None and own.operator == DOES_NOT_EXIST:
+    pool_requirement = of_pod(pod, preferences=True).get(NODE_POOL)
+    if pool_requirement is not None and pool_requirement.operator == DOES_NOT_EXIST:
         reasons.append(AVOIDS_KARPENTER)
     for key, value in pod.spec.node_selector.items():
-        reasons += _complaints(NodeSelectorRequirement(key, IN, (value,)))
+        reasons += _validation_errors(NodeSelectorRequirement(key, IN, (value,)))
     affinity = pod.spec.affinity.node_affinity if pod.spec.affinity is not None else None
     if affinity is not None and affinity.required is not None:
         for term in affinity.required.node_selector_terms:
             if term.match_fields:
                 reasons.append("node selector term with matchFields is not supported")
             for requirement in term.match_expressions:
-                reasons += _complaints(requirement)
-    reasons.append(complaint(pod, snapshot))
+                reasons += _validation_errors(requirement)
+    reasons.append(claim_error(pod, snapshot))
     return "; ".join(filter(None, reasons))
 
 
-def _complaints(requirement: NodeSelectorRequirement) -> Iterator[str]:
+def _validation_errors(requirement: NodeSelectorRequirement) -> Iterator[str]:
     """Yield Karpenter's validation errors for a node selector requirement."""
     key = ALIASES.get(requirement.key, requirement.key)
     values, operator = requirement.values, requirement.operator
@@ -148,10 +150,10 @@ def _complaints(requirement: NodeSelectorRequirement) -> Iterator[str]:
             f"no valid values found in [{shown}] for {key}, expected one of: map[{known}], "
             f"got: [{shown}]"
         )
-    if problem := key_complaint(key):
+    if problem := label_key_error(key):
         yield f"key {key} is not a qualified name, {problem}"
     for value in values:
-        if problem := value_complaint(value):
+        if problem := label_value_error(value):
             yield f"invalid value {value} for key {key}, {problem}"
     if operator == IN and not values:
         yield f"key {key} with operator {operator} must have a value defined"

@@ -12,7 +12,7 @@ from kschedx.api.selectors import (
     NOT_IN,
 )
 from kschedx.autoscalers.karpenter.refusals import Clash, Clashes, UnknownLabel
-from kschedx.autoscalers.karpenter.requirements import Requirement, Requirements
+from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement, Requirements
 
 
 def clash(node: Requirements, pod: Requirements) -> Clashes | None:
@@ -21,20 +21,20 @@ def clash(node: Requirements, pod: Requirements) -> Clashes | None:
     Labels that only one of them names are ignored.
     """
     few, many = (node, pod) if len(node) <= len(pod) else (pod, node)
-    found = []
+    clashes = []
     for key in few:
         if key not in many:
             continue
-        own, incoming = node[key], pod[key]
-        if own.meets(incoming):
+        existing, incoming = node[key], pod[key]
+        if existing.intersects(incoming):
             continue
-        if _accepts_absence(own) and _accepts_absence(incoming):
+        if _accepts_absence(existing) and _accepts_absence(incoming):
             continue
-        found.append(Clash(key, incoming, own))
-    return Clashes(tuple(sorted(found, key=str))) if found else None
+        clashes.append(Clash(key, incoming, existing))
+    return Clashes(tuple(sorted(clashes, key=str))) if clashes else None
 
 
-def _accepts_absence(requirement: Requirement) -> bool:
+def _accepts_absence(requirement: KarpenterRequirement) -> bool:
     return requirement.operator in (NOT_IN, DOES_NOT_EXIST)
 
 
@@ -48,12 +48,12 @@ def mismatch(
     """
     for key, requirement in pod.items():
         if key not in node and not _accepts_absence(requirement) and key not in well_known:
-            return UnknownLabel(key, _resembling(node, key, well_known))
+            return UnknownLabel(key, _similar_label(node, key, well_known))
     return clash(node, pod)
 
 
-def _resembling(node: Requirements, key: str, well_known: Collection[str]) -> str:
+def _similar_label(node: Requirements, key: str, well_known: Collection[str]) -> str:
     """Return a known label that resembles the unknown key; empty if there is none."""
     suffix = key.partition("/")[2] or key
-    known = sorted(well_known) + sorted(node)
-    return next((own for own in known if key in own or own.endswith(suffix)), "")
+    labels = sorted(well_known) + sorted(node)
+    return next((label for label in labels if key in label or label.endswith(suffix)), "")

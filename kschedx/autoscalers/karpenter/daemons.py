@@ -9,18 +9,18 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Affinity, Container, NodeAffinity, Pod, Toleration
+from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import clash, mismatch
-from kschedx.autoscalers.karpenter.existing import Machinery
-from kschedx.autoscalers.karpenter.host_ports import HostPorts
-from kschedx.autoscalers.karpenter.machines import Machine
-from kschedx.autoscalers.karpenter.market import Daemons
+from kschedx.autoscalers.karpenter.existing import StateNode
+from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
+from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
+from kschedx.autoscalers.karpenter.market import DaemonOverheadGroup
 from kschedx.autoscalers.karpenter.relaxation import without_first_term
 from kschedx.autoscalers.karpenter.requirements import Requirements, of_labels, of_pod
 from kschedx.autoscalers.karpenter.topology import untolerated
@@ -42,8 +42,8 @@ class DaemonPods:
         for pod in snapshot.all(Pod).values():
             owner = pod.metadata.controller
             if owner is not None and owner.kind == "DaemonSet":
-                known = by_owner.get(owner.uid)
-                if known is None or _created(pod) > _created(known):
+                newest = by_owner.get(owner.uid)
+                if newest is None or _created(pod) > _created(newest):
                     by_owner[owner.uid] = pod
         self._pods = [
             _pod_of(daemon_set, by_owner.get(daemon_set.metadata.uid))
@@ -52,45 +52,52 @@ class DaemonPods:
         self._pods = [pod for pod in self._pods if not pod.spec.resource_claims]
 
     def groups(
-        self, node_pool: NodePool, requirements: Requirements, machines: Iterable[Machine]
-    ) -> tuple[Daemons, ...]:
+        self,
+        node_pool: NodePool,
+        requirements: Requirements,
+        machines: Iterable[ParsedInstanceType],
+    ) -> tuple[DaemonOverheadGroup, ...]:
         """Group the NodePool's instance types by the set of DaemonSets that would run on them."""
         taints = node_pool.spec.template.spec.taints
-        found: dict[tuple[str, ...], tuple[list[Machine], list[Pod]]] = {}
+        by_daemons: dict[tuple[str, ...], tuple[list[ParsedInstanceType], list[Pod]]] = {}
         for machine in machines:
             here = [
-                self._pods[place]
-                for place in range(len(self._pods))
-                if not untolerated(taints, self._tolerant(place).spec.tolerations)
-                and self._runs_on(place, machine, requirements, well_known(node_pool.provider))
+                self._pods[index]
+                for index in range(len(self._pods))
+                if not untolerated(taints, self._add_toleration(index).spec.tolerations)
+                and self._runs_on(index, machine, requirements, well_known(node_pool.provider))
             ]
             key = tuple(sorted(pod.key for pod in here))
-            found.setdefault(key, ([], here))[0].append(machine)
-        return tuple(_group(own, pods) for own, pods in found.values())
+            by_daemons.setdefault(key, ([], here))[0].append(machine)
+        return tuple(_group(group_machines, pods) for group_machines, pods in by_daemons.values())
 
-    def _tolerant(self, place: int) -> Pod:
-        pod = self._pods[place]
+    def _add_toleration(self, index: int) -> Pod:
+        pod = self._pods[index]
         if _ANY_PREFERENCE not in pod.spec.tolerations:
             pod = pod.with_spec(tolerations=(*pod.spec.tolerations, _ANY_PREFERENCE))
-            self._pods[place] = pod
+            self._pods[index] = pod
         return pod
 
     def _runs_on(
-        self, place: int, machine: Machine, requirements: Requirements, labels: Collection[str]
+        self,
+        index: int,
+        machine: ParsedInstanceType,
+        requirements: Requirements,
+        labels: Collection[str],
     ) -> bool:
         while True:
-            wanted = of_pod(self._pods[place], preferences=False)
+            wanted = of_pod(self._pods[index], preferences=False)
             if (
                 mismatch(requirements, wanted, labels) is None
                 and clash(machine.requirements, wanted) is None
             ):
                 return True
-            relaxed = without_first_term(self._pods[place])
+            relaxed = without_first_term(self._pods[index])
             if relaxed is None:
                 return False
-            self._pods[place] = relaxed
+            self._pods[index] = relaxed
 
-    def needs_on(self, node: Machinery) -> dict[str, int]:
+    def overhead_on(self, node: StateNode) -> dict[str, int]:
         """Return the total requests of the DaemonSet pods that should run on the node."""
         labels = of_labels(node.labels)
         return room.total(
@@ -107,12 +114,12 @@ def _created(pod: Pod) -> str:
     return pod.metadata.creation_timestamp or ""
 
 
-def _group(machines: Sequence[Machine], pods: Sequence[Pod]) -> Daemons:
+def _group(machines: Sequence[ParsedInstanceType], pods: Sequence[Pod]) -> DaemonOverheadGroup:
     units: dict[str, str] = {}
     for pod in pods:
         units = {**room.units_of(pod), **units}
     needs = room.total(*map(room.requests_of, pods))
-    return Daemons(frozenset(machines), needs, units, HostPorts(pods))
+    return DaemonOverheadGroup(frozenset(machines), needs, units, HostPortUsage(pods))
 
 
 def _pod_of(daemon_set: DaemonSet, running: Pod | None) -> Pod:
@@ -128,11 +135,11 @@ def _pod_of(daemon_set: DaemonSet, running: Pod | None) -> Pod:
     if wanted is None or wanted.required is None:
         return pod
     affinity = pod.spec.affinity or Affinity()
-    nodes = replaced(affinity.node_affinity or NodeAffinity(), required=wanted.required)
-    return pod.with_spec(affinity=replaced(affinity, node_affinity=nodes))
+    nodes = replace(affinity.node_affinity or NodeAffinity(), required=wanted.required)
+    return pod.with_spec(affinity=replace(affinity, node_affinity=nodes))
 
 
 def _limits_as_requests(container: Container) -> Container:
     resources = container.resources
     requests = {**resources.limits, **resources.requests}
-    return replaced(container, resources=replaced(resources, requests=requests))
+    return replace(container, resources=replace(resources, requests=requests))

@@ -15,16 +15,21 @@ from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node, Taint
 from kschedx.api.pod import Pod
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import mismatch
-from kschedx.autoscalers.karpenter.host_ports import HostPorts
-from kschedx.autoscalers.karpenter.machines import Machine
-from kschedx.autoscalers.karpenter.request import Request
-from kschedx.autoscalers.karpenter.requirements import Requirements, exactly, narrowed, of_labels
-from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
+from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
+from kschedx.autoscalers.karpenter.request import PodToProvision
+from kschedx.autoscalers.karpenter.requirements import (
+    Requirements,
+    exactly,
+    intersect_requirements,
+    of_labels,
+)
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.topology import Topology, untolerated
 from kschedx.autoscalers.karpenter.volumes import (
-    attached,
     attachment_limits,
-    both,
+    claims_by_driver,
+    merge_claims,
 )
 from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter_labels import (
@@ -36,7 +41,7 @@ from kschedx.ecosystem.karpenter_labels import (
 )
 from kschedx.snapshot.snapshot import Snapshot
 
-_PASSING: Final = frozenset(
+_EPHEMERAL_TAINTS: Final = frozenset(
     {
         ("node.kubernetes.io/not-ready", NO_SCHEDULE),
         ("node.kubernetes.io/not-ready", NO_EXECUTE),
@@ -50,7 +55,7 @@ _READINESS: Final = "readiness.k8s.io/"
 _TERMINATING: Final = "InstanceTerminating"
 
 
-class Machinery:
+class StateNode:
     """A node, its NodeClaim, or both, as Karpenter tracks them. Upstream: StateNode."""
 
     def __init__(self, node: Node | None, claim: NodeClaim | None) -> None:
@@ -73,7 +78,7 @@ class Machinery:
         return self.node is not None and self.node.labels.get(label) == "true"
 
     @property
-    def _shown(self) -> Node | NodeClaim:
+    def _label_source(self) -> Node | NodeClaim:
         """The source of the name and labels: the Node once it is registered, else the NodeClaim."""
         if self.node is not None and self.registered:
             return self.node
@@ -82,20 +87,20 @@ class Machinery:
 
     @property
     def name(self) -> str:
-        return self._shown.name
+        return self._label_source.name
 
     @property
     def labels(self) -> StringMap:
-        return self._shown.metadata.labels
+        return self._label_source.metadata.labels
 
     @property
-    def leaving(self) -> bool:
+    def is_being_deleted(self) -> bool:
         """Whether the node is being deleted, so that its pods need to be rescheduled."""
         if self.claim is None:
             return self.node is not None and self.node.metadata.deletion_timestamp is not None
         return self.claim.metadata.deletion_timestamp is not None or any(
-            own.type == _TERMINATING and own.status == "True"
-            for own in self.claim.status.conditions
+            condition.type == _TERMINATING and condition.status == "True"
+            for condition in self.claim.status.conditions
         )
 
     @property
@@ -113,7 +118,7 @@ class Machinery:
         return tuple(
             taint
             for taint in taints
-            if (taint.key, taint.effect) not in _PASSING | declared
+            if (taint.key, taint.effect) not in _EPHEMERAL_TAINTS | declared
             and not taint.key.startswith(_READINESS)
         )
 
@@ -131,32 +136,34 @@ class Machinery:
 
         Until the node is initialized, missing or zero values are taken from its NodeClaim.
         """
-        own = thousandths(getattr(self.node.status, which)) if self.node is not None else {}
+        amounts = thousandths(getattr(self.node.status, which)) if self.node is not None else {}
         if not self.initialized and self.claim is not None:
             for name, value in thousandths(getattr(self.claim.status, which)).items():
-                own[name] = own.get(name) or value
-        return own
+                amounts[name] = amounts.get(name) or value
+        return amounts
 
 
-def machinery(snapshot: Snapshot) -> list[Machinery]:
+def state_nodes(snapshot: Snapshot) -> list[StateNode]:
     """Return all nodes and launched NodeClaims with their pods, as Karpenter tracks them."""
-    found: dict[str, Machinery] = {}
+    by_provider_id: dict[str, StateNode] = {}
     for claim in snapshot.all(NodeClaim).values():
         if claim.status.provider_id:
-            found[claim.status.provider_id] = Machinery(None, claim)
-    by_node: dict[str, Machinery] = {}
+            by_provider_id[claim.status.provider_id] = StateNode(None, claim)
+    by_node: dict[str, StateNode] = {}
     for node in snapshot.all(Node).values():
         owned = bool(node.labels.get(NODE_POOL))
         starting = not node.labels.get(INSTANCE_TYPE) and not node.labels.get(INITIALIZED)
         if owned and (not node.spec.provider_id or starting):
             continue
         key = node.spec.provider_id or node.name
-        known = found.get(key)
-        found[key] = by_node[node.name] = Machinery(node, known.claim if known else None)
+        from_claim = by_provider_id.get(key)
+        by_provider_id[key] = by_node[node.name] = StateNode(
+            node, from_claim.claim if from_claim else None
+        )
     for pod in snapshot.all(Pod).values():
         if pod.spec.node_name in by_node and not pod.terminal:
             by_node[pod.spec.node_name].pods.append(pod)
-    return list(found.values())
+    return list(by_provider_id.values())
 
 
 class ExistingNode:
@@ -164,9 +171,9 @@ class ExistingNode:
 
     def __init__(
         self,
-        source: Machinery,
-        machine: Machine | None,
-        daemons: Room,
+        source: StateNode,
+        machine: ParsedInstanceType | None,
+        daemons: ResourceAmounts,
         topology: Topology,
         snapshot: Snapshot,
     ) -> None:
@@ -179,14 +186,14 @@ class ExistingNode:
         self.name = source.name
         self.taints = source.taints
         self.pods: list[Pod] = []
-        self.refused: set[str] = set()
+        self.rejected_keys: set[str] = set()
         """Equivalence keys of the pods that were found not to fit this node.
 
         The set is cleared when a new pod changes the node's requirements, because a rejected pod
         may fit afterwards.
         """
         host = source.labels.get(HOSTNAME) or source.name
-        self._requirements: Requirements = narrowed(
+        self._requirements: Requirements = intersect_requirements(
             of_labels(source.labels), (exactly(HOSTNAME, host),)
         )
         self._topology = topology
@@ -196,32 +203,32 @@ class ExistingNode:
             name: max(0, value - running.get(name, 0)) for name, value in daemons.items()
         }
         taken = room.total(*map(room.requests_of, source.pods))
-        self._room = room.less(room.less(source.allocatable, taken), still_to_come)
-        self._ports = HostPorts(source.pods)
+        self._room = room.subtract(room.subtract(source.allocatable, taken), still_to_come)
+        self._ports = HostPortUsage(source.pods)
         self._volumes: dict[str, frozenset[str]] = {}
         for pod in source.pods:
-            self._volumes = both(self._volumes, attached(pod, snapshot))
+            self._volumes = merge_claims(self._volumes, claims_by_driver(pod, snapshot))
         published = attachment_limits(source.node.name, snapshot) if source.node is not None else {}
         assumed = machine.volume_limits if machine is not None else {}
         self._volume_limits = {**assumed, **published}
 
-    def join(self, request: Request) -> bool:
+    def try_add(self, request: PodToProvision) -> bool:
         """Add the pod to the node if it fits, and return whether it was added."""
-        requirements = self._room_for(request)
+        requirements = self._requirements_with(request)
         if requirements is None:
             return False
         pod = request.pod
         self.pods.append(pod)
-        self._room = room.less(self._room, request.needs)
+        self._room = room.subtract(self._room, request.needs)
         if requirements != self._requirements:
-            self.refused.clear()
+            self.rejected_keys.clear()
         self._requirements = requirements
         self._topology.record(pod, self.taints, requirements)
         self._ports.add(pod)
-        self._volumes = both(self._volumes, request.volumes)
+        self._volumes = merge_claims(self._volumes, request.volumes)
         return True
 
-    def _room_for(self, request: Request) -> Requirements | None:
+    def _requirements_with(self, request: PodToProvision) -> Requirements | None:
         """Return the node's requirements after adding the pod; None if the pod does not fit."""
         pod = request.pod
         if (
@@ -232,18 +239,18 @@ class ExistingNode:
             or mismatch(self._requirements, request.requirements) is not None
         ):
             return None
-        base = narrowed(self._requirements, request.requirements.values())
-        for places in request.places:
+        base = intersect_requirements(self._requirements, request.requirements.values())
+        for places in request.volume_requirements:
             if mismatch(base, places) is not None:
                 continue
-            here = narrowed(base, places.values())
+            here = intersect_requirements(base, places.values())
             domains = self._topology.narrow(pod, self.taints, request.strict, here)
             if isinstance(domains, dict) and mismatch(here, domains) is None:
-                return narrowed(here, domains.values())
+                return intersect_requirements(here, domains.values())
         return None
 
-    def _too_many_volumes(self, request: Request) -> bool:
-        volumes = both(self._volumes, request.volumes)
+    def _too_many_volumes(self, request: PodToProvision) -> bool:
+        volumes = merge_claims(self._volumes, request.volumes)
         return any(
             (limit := self._volume_limits.get(driver)) is not None and len(claims) > limit
             for driver, claims in volumes.items()
@@ -257,6 +264,6 @@ def _of_daemon_set(pod: Pod) -> bool:
     )
 
 
-def in_order(nodes: Iterable[ExistingNode]) -> list[ExistingNode]:
+def sort_nodes(nodes: Iterable[ExistingNode]) -> list[ExistingNode]:
     """Sort nodes as Karpenter tries them: initialized nodes first, then by name."""
     return sorted(nodes, key=lambda node: (not node.source.initialized, node.name))

@@ -25,7 +25,7 @@ def _ports(pod: Pod) -> list[Port]:
     ]
 
 
-class HostPorts:
+class HostPortUsage:
     """The host ports that the pods on one node use."""
 
     def __init__(self, pods: Iterable[Pod] = ()) -> None:
@@ -33,9 +33,9 @@ class HostPorts:
         for pod in pods:
             self.add(pod)
 
-    def copy(self) -> HostPorts:
+    def copy(self) -> HostPortUsage:
         """Return an independent copy, to which more pods can be added."""
-        twin = HostPorts()
+        twin = HostPortUsage()
         twin._taken = dict(self._taken)
         return twin
 

@@ -12,10 +12,10 @@ from kschedx.api.karpenter import NodeClaim
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import Node, NodeSpec, NodeStatus
 from kschedx.autoscalers.karpenter import room
-from kschedx.autoscalers.karpenter.machines import by_price
+from kschedx.autoscalers.karpenter.machines import sort_by_price
 from kschedx.autoscalers.karpenter.planned import PlannedNode
-from kschedx.autoscalers.karpenter.requirements import narrowed
-from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.requirements import intersect_requirements
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.ecosystem.karpenter_labels import ALIASES, HOSTNAME, INITIALIZED, REGISTERED
 from kschedx.ecosystem.karpenter_providers import AZURE_DISK_ZONE, AZURE_NO_ZONE, PROVIDERS
 
@@ -23,16 +23,17 @@ from kschedx.ecosystem.karpenter_providers import AZURE_DISK_ZONE, AZURE_NO_ZONE
 def node_of(planned: PlannedNode, name: str) -> Node:
     """Return the Ready node that a planned node becomes, with its cheapest instance type."""
     wanted = planned.requirements
-    machine = by_price(planned.machines, wanted)[0]
-    offerings = [own for own in machine.offerings if own.launchable and own.suits(wanted)]
+    machine = sort_by_price(planned.machines, wanted)[0]
+    offerings = [own for own in machine.offerings if own.launchable and own.is_compatible(wanted)]
     offering = min(offerings, key=lambda own: (own.price, str(own.requirements)))
-    decided = narrowed(
-        narrowed(wanted, machine.requirements.values()), offering.requirements.values()
+    decided = intersect_requirements(
+        intersect_requirements(wanted, machine.requirements.values()),
+        offering.requirements.values(),
     )
     labels = {
         key: min(own.values)
         for key, own in sorted(decided.items())
-        if own.values and not own.others
+        if own.values and not own.complement
     }
     labels |= _aliases(labels, planned.template.node_pool.provider)
     return Node(
@@ -48,15 +49,15 @@ def _aliases(labels: Mapping[str, str], provider: str) -> dict[str, str]:
     """Return the alias labels that the kubelet and the provider's disk driver would add."""
     others = {label for own in PROVIDERS.values() for label in own.zone_labels}
     others -= set(PROVIDERS[provider].zone_labels)
-    found = {
+    aliases = {
         name: labels[own] for name, own in ALIASES.items() if own in labels and name not in others
     }
-    if found.get(AZURE_DISK_ZONE) == AZURE_NO_ZONE:
-        found[AZURE_DISK_ZONE] = ""
-    return found
+    if aliases.get(AZURE_DISK_ZONE) == AZURE_NO_ZONE:
+        aliases[AZURE_DISK_ZONE] = ""
+    return aliases
 
 
-def started(claim: NodeClaim) -> Node:
+def node_of_claim(claim: NodeClaim) -> Node:
     """Return the Ready node that the NodeClaim becomes once it has started."""
     labels = {
         **claim.metadata.labels,
@@ -71,5 +72,5 @@ def started(claim: NodeClaim) -> Node:
     )
 
 
-def _quantities(amounts: Room) -> dict[str, str | int | float]:
-    return {name: room.written(name, value) for name, value in amounts.items()}
+def _quantities(amounts: ResourceAmounts) -> dict[str, str | int | float]:
+    return {name: room.to_quantity(name, value) for name, value in amounts.items()}

@@ -15,20 +15,20 @@ from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record
 from kschedx.autoscalers.karpenter.compatibility import mismatch
 from kschedx.autoscalers.karpenter.requirements import (
-    Requirement,
+    KarpenterRequirement,
     Requirements,
     anything,
     exactly,
-    narrowed,
+    intersect_requirements,
     of_selector,
 )
-from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter_labels import (
     CAPACITY_TYPE,
     CORE,
     INSTANCE_TYPE,
-    OF_TYPES,
+    INSTANCE_TYPE_LABELS,
     RESERVATION,
     RESERVED,
     ZONE,
@@ -38,7 +38,7 @@ UNPRICED: Final = math.inf
 _OF_OFFERINGS: Final = CORE | {RESERVATION}
 
 
-class Offering(Record):
+class ParsedOffering(Record):
     """An instance type in one zone, as spot, on-demand or reserved capacity."""
 
     requirements: Requirements
@@ -54,47 +54,50 @@ class Offering(Record):
         """Whether an instance can be launched from this offering now."""
         return self.available and (not self.reservation or self.reserved > 0)
 
-    def suits(self, requirements: Requirements) -> bool:
+    def is_compatible(self, requirements: Requirements) -> bool:
         """Return whether the offering is compatible with a node's requirements."""
         return mismatch(requirements, self.requirements, _OF_OFFERINGS) is None
 
 
-class Machine(Record, eq=False):
+class ParsedInstanceType(Record, eq=False):
     """An instance type with parsed requirements and offerings."""
 
     name: str
     requirements: Requirements
     """The instance type's requirements, with an entry for every well-known label."""
-    capacity: Room
-    allocatable: Room
-    offerings: tuple[Offering, ...]
+    capacity: ResourceAmounts
+    allocatable: ResourceAmounts
+    offerings: tuple[ParsedOffering, ...]
     volume_limits: Mapping[str, int]
     node_pools: tuple[str, ...]
 
     def price(self, requirements: Requirements) -> float:
         """Return the lowest price of a compatible offering that can be launched now."""
         return min(
-            (o.price for o in self.offerings if o.launchable and o.suits(requirements)),
+            (o.price for o in self.offerings if o.launchable and o.is_compatible(requirements)),
             default=UNPRICED,
         )
 
-    def sold(self, requirements: Requirements) -> bool:
+    def has_offering(self, requirements: Requirements) -> bool:
         """Return whether a compatible offering is available, even if its reservation is full."""
-        return any(own.available and own.suits(requirements) for own in self.offerings)
+        return any(
+            offering.available and offering.is_compatible(requirements)
+            for offering in self.offerings
+        )
 
     def capacity_types(self, requirements: Requirements) -> set[str]:
         """Return the capacity types, such as "spot", of the compatible, launchable offerings."""
         return {
             value
-            for own in self.offerings
-            if own.launchable and own.suits(requirements)
-            for value in own.requirements[CAPACITY_TYPE].values
+            for offering in self.offerings
+            if offering.launchable and offering.is_compatible(requirements)
+            for value in offering.requirements[CAPACITY_TYPE].values
         }
 
 
-def machine(item: api.InstanceType) -> Machine:
+def parse_instance_type(item: api.InstanceType) -> ParsedInstanceType:
     """Parse an instance type's requirements, resources and offerings for fast matching."""
-    requirements = narrowed(
+    requirements = intersect_requirements(
         of_selector(item.requirements),
         (
             exactly(INSTANCE_TYPE, item.name),
@@ -105,11 +108,11 @@ def machine(item: api.InstanceType) -> Machine:
     reservations = [o.reservation_id for o in item.offerings if o.reservation_id]
     if reservations:
         requirements[RESERVATION] = exactly(RESERVATION, *reservations)
-    for label in OF_TYPES:
-        requirements.setdefault(label, Requirement(label))
+    for label in INSTANCE_TYPE_LABELS:
+        requirements.setdefault(label, KarpenterRequirement(label))
     capacity = thousandths(item.capacity)
     usable = capacity if item.allocatable is None else {**capacity, **thousandths(item.allocatable)}
-    return Machine(
+    return ParsedInstanceType(
         item.name,
         requirements,
         capacity,
@@ -120,19 +123,19 @@ def machine(item: api.InstanceType) -> Machine:
     )
 
 
-def _zones(item: api.InstanceType) -> Requirement:
+def _zones(item: api.InstanceType) -> KarpenterRequirement:
     """Return the requirement for the offered zones; any zone if an offering names none."""
     zones = {offering.zone for offering in item.offerings}
     return anything(ZONE) if "" in zones else exactly(ZONE, *zones)
 
 
-def _without_huge_pages(usable: Room, capacity: Room) -> Room:
+def _without_huge_pages(usable: ResourceAmounts, capacity: ResourceAmounts) -> ResourceAmounts:
     pages = sum(value for name, value in capacity.items() if name.startswith("hugepages-"))
     return {**usable, MEMORY: max(0, usable.get(MEMORY, 0) - pages)} if pages else usable
 
 
-def _offering(item: api.Offering) -> Offering:
-    return Offering(
+def _offering(item: api.Offering) -> ParsedOffering:
+    return ParsedOffering(
         {
             ZONE: exactly(ZONE, item.zone) if item.zone else anything(ZONE),
             CAPACITY_TYPE: exactly(CAPACITY_TYPE, item.capacity_type),
@@ -147,12 +150,16 @@ def _offering(item: api.Offering) -> Offering:
     )
 
 
-def by_price(machines: Iterable[Machine], requirements: Requirements) -> list[Machine]:
+def sort_by_price(
+    machines: Iterable[ParsedInstanceType], requirements: Requirements
+) -> list[ParsedInstanceType]:
     """Sort instance types by their lowest compatible price, and then by name."""
     return sorted(machines, key=lambda machine: (machine.price(requirements), machine.name))
 
 
-def missing_choice(machines: Collection[Machine], requirements: Requirements) -> dict[str, int]:
+def unmet_min_values(
+    machines: Collection[ParsedInstanceType], requirements: Requirements
+) -> dict[str, int]:
     """Return the number of offered values for each label whose minValues is not reached."""
     missing = {}
     for key, requirement in requirements.items():

@@ -11,71 +11,74 @@ from collections.abc import Mapping, Sequence, Set
 from kschedx.api.record import Record
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import clash
-from kschedx.autoscalers.karpenter.host_ports import HostPorts
-from kschedx.autoscalers.karpenter.machines import Machine, missing_choice
-from kschedx.autoscalers.karpenter.refusals import NoInstanceType, Tests
-from kschedx.autoscalers.karpenter.request import Request
-from kschedx.autoscalers.karpenter.requirements import Requirement, Requirements
-from kschedx.autoscalers.karpenter.room import Room, Units
+from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
+from kschedx.autoscalers.karpenter.machines import ParsedInstanceType, unmet_min_values
+from kschedx.autoscalers.karpenter.refusals import NoInstanceType, PassedChecks
+from kschedx.autoscalers.karpenter.request import PodToProvision
+from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement, Requirements
+from kschedx.autoscalers.karpenter.room import ResourceAmounts, Units
 from kschedx.ecosystem.karpenter_labels import HOSTNAME
 
 
-class Daemons(Record):
+class DaemonOverheadGroup(Record):
     """A group of instance types that run the same DaemonSets, with the overhead of these."""
 
-    machines: frozenset[Machine]
-    needs: Room
+    machines: frozenset[ParsedInstanceType]
+    needs: ResourceAmounts
     units: Units
-    ports: HostPorts
+    ports: HostPortUsage
 
 
 class Load(Record):
     """The DaemonSet overhead and pod requests that a planned node has to accommodate."""
 
-    daemons: tuple[Daemons, ...]
-    taken: Room
+    daemons: tuple[DaemonOverheadGroup, ...]
+    taken: ResourceAmounts
     """The total requests of the pods that are already assigned to the node."""
-    request: Request | None = None
+    request: PodToProvision | None = None
     """The pod to add next; None if only the NodePool itself is being checked."""
 
 
-class Market:
+class InstanceTypeFilter:
     """All instance types of a provisioning pass, with a cache of matches by requirements."""
 
-    def __init__(self, machines: Sequence[Machine]) -> None:
+    def __init__(self, machines: Sequence[ParsedInstanceType]) -> None:
         self._machines = machines
-        self._known: dict[
-            frozenset[Requirement], tuple[frozenset[Machine], frozenset[Machine]]
+        self._cache: dict[
+            frozenset[KarpenterRequirement],
+            tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]],
         ] = {}
 
-    def _suiting(self, requirements: Requirements) -> tuple[frozenset[Machine], frozenset[Machine]]:
+    def _compatible_types(
+        self, requirements: Requirements
+    ) -> tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]]:
         """Return the instance types whose labels match, and those with a matching offering."""
         key = frozenset(own for label, own in requirements.items() if label != HOSTNAME)
-        found = self._known.get(key)
-        if found is None:
+        cached = self._cache.get(key)
+        if cached is None:
             suit = (own for own in self._machines if clash(own.requirements, requirements) is None)
-            sold = (own for own in self._machines if own.sold(requirements))
-            found = self._known[key] = frozenset(suit), frozenset(sold)
-        return found
+            sold = (own for own in self._machines if own.has_offering(requirements))
+            cached = self._cache[key] = frozenset(suit), frozenset(sold)
+        return cached
 
     def choose(
         self,
-        machines: frozenset[Machine],
+        machines: frozenset[ParsedInstanceType],
         requirements: Requirements,
         load: Load,
         *,
-        relax_choice: bool,
-    ) -> tuple[frozenset[Machine], Mapping[str, int]] | NoInstanceType:
+        relax_min_values: bool,
+    ) -> tuple[frozenset[ParsedInstanceType], Mapping[str, int]] | NoInstanceType:
         """Filter instance types by requirements, offerings and size; if none is left, say why.
 
         On success, also return the number of offered values for each label whose minValues is not
-        reached. Unless `relax_choice` is set, such a label is a failure.
+        reached. Unless `relax_min_values` is set, such a label is a failure.
         """
         pod = load.request.pod if load.request is not None else None
         needs = room.total(load.taken, load.request.needs if load.request is not None else {})
-        tried: set[Machine] = set()
-        fit: set[Machine] = set()
-        overheads: list[Room] = []
+        tried: set[ParsedInstanceType] = set()
+        fit: set[ParsedInstanceType] = set()
+        overheads: list[ResourceAmounts] = []
         units: dict[str, str] = {}
         for group in load.daemons:
             if pod is not None and group.ports.conflict(pod):
@@ -86,30 +89,32 @@ class Market:
             whole = room.total(needs, group.needs)
             here = group.machines & machines
             tried |= here
-            fit.update(own for own in here if room.fits(whole, own.allocatable))
-        suit, sold = self._suiting(requirements)
+            fit.update(item for item in here if room.fits(whole, item.allocatable))
+        suit, sold = self._compatible_types(requirements)
         able = suit & sold & fit
-        choice = missing_choice(able, requirements)
-        if able and (relax_choice or not choice):
+        choice = unmet_min_values(able, requirements)
+        if able and (relax_min_values or not choice):
             return able, choice
         tested = suit & tried, sold & tried, fit & sold
         return NoInstanceType(
             _tests(*tested),
-            {label: own for label, own in requirements.items() if label != HOSTNAME},
+            {label: item for label, item in requirements.items() if label != HOSTNAME},
             load.request.needs if load.request is not None else {},
             tuple(overheads),
             {**(room.units_of(pod) if pod is not None else {}), **units},
-            () if relax_choice else tuple(sorted(choice)),
+            () if relax_min_values else tuple(sorted(choice)),
         )
 
 
-def _tests(suit: Set[Machine], sold: Set[Machine], fit: Set[Machine]) -> Tests:
+def _tests(
+    suit: Set[ParsedInstanceType], sold: Set[ParsedInstanceType], fit: Set[ParsedInstanceType]
+) -> PassedChecks:
     """Summarize which checks at least one instance type passed.
 
     `suit` has the types with compatible labels, `sold` those with a compatible offering, and `fit`
     those that have an offering and are large enough.
     """
-    return Tests(
+    return PassedChecks(
         requirements_met=bool(suit),
         fits=bool(fit),
         has_offering=bool(sold),

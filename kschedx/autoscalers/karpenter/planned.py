@@ -13,27 +13,27 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import mismatch
-from kschedx.autoscalers.karpenter.machines import Machine
-from kschedx.autoscalers.karpenter.market import Daemons, Load, Market
+from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
+from kschedx.autoscalers.karpenter.market import DaemonOverheadGroup, InstanceTypeFilter, Load
 from kschedx.autoscalers.karpenter.refusals import (
     Incompatible,
-    Refusal,
+    NodePoolRefusal,
     TooManyVolumes,
     Untolerated,
 )
-from kschedx.autoscalers.karpenter.request import Request
+from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.requirements import (
-    Requirement,
+    KarpenterRequirement,
     Requirements,
     exactly,
-    narrowed,
+    intersect_requirements,
     of_labels,
     of_selector,
 )
 from kschedx.autoscalers.karpenter.reservations import Reservations
-from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.topology import Topology, untolerated
-from kschedx.autoscalers.karpenter.volumes import Attached, both
+from kschedx.autoscalers.karpenter.volumes import ClaimsByDriver, merge_claims
 from kschedx.ecosystem.karpenter_labels import (
     CAPACITY_TYPE,
     HOSTNAME,
@@ -53,8 +53,8 @@ class Template(Record, eq=False):
 
     node_pool: NodePool
     requirements: Requirements
-    machines: frozenset[Machine]
-    daemons: tuple[Daemons, ...]
+    machines: frozenset[ParsedInstanceType]
+    daemons: tuple[DaemonOverheadGroup, ...]
 
     @property
     def name(self) -> str:
@@ -66,7 +66,7 @@ class Template(Record, eq=False):
         return well_known(self.node_pool.provider)
 
 
-def template_requirements(node_pool: NodePool) -> dict[str, Requirement]:
+def template_requirements(node_pool: NodePool) -> dict[str, KarpenterRequirement]:
     """Return the requirements for a NodePool's nodes: its fixed labels and allowed values."""
     template = node_pool.spec.template
     owner = template.spec.node_class_ref
@@ -77,43 +77,49 @@ def template_requirements(node_pool: NodePool) -> dict[str, Requirement]:
         f"{owner.group}/{owner.kind.lower()}": owner.name,
     }
     ready = of_labels({REGISTERED: "true", INITIALIZED: "true"})
-    own = narrowed(of_selector(template.spec.requirements), of_labels(labels).values())
-    return narrowed(own, ready.values())
+    requirements = intersect_requirements(
+        of_selector(template.spec.requirements), of_labels(labels).values()
+    )
+    return intersect_requirements(requirements, ready.values())
 
 
 class Fit(Record):
     """The state that a planned node would have after adding a pod."""
 
     requirements: Requirements
-    machines: frozenset[Machine]
+    machines: frozenset[ParsedInstanceType]
     reservations: frozenset[str]
 
 
-class Shared(Record):
+class SharedPassState(Record):
     """The state that all planned nodes of one provisioning pass share."""
 
     topology: Topology
     reservations: Reservations
-    market: Market
+    market: InstanceTypeFilter
 
 
 class PlannedNode:
     """A node that Karpenter plans to create in this pass, with the pods assigned to it."""
 
     def __init__(
-        self, template: Template, machines: frozenset[Machine], host: str, shared: Shared
+        self,
+        template: Template,
+        machines: frozenset[ParsedInstanceType],
+        host: str,
+        shared: SharedPassState,
     ) -> None:
         """Create an empty node; `machines` are the instance types within the NodePool's limits."""
         self.template = template
         self.machines = machines
         self.host = host
         self.pods: list[Pod] = []
-        self.refused: set[str] = set()
+        self.rejected_keys: set[str] = set()
         """Equivalence keys of rejected pods; cleared when the node's requirements change."""
-        self.needs: Room = {}
-        self.relaxed_choice = False
+        self.needs: ResourceAmounts = {}
+        self.min_values_relaxed = False
         """Whether the NodePool's minValues had to be lowered for this node."""
-        self.requirements: Requirements = narrowed(
+        self.requirements: Requirements = intersect_requirements(
             template.requirements, (exactly(HOSTNAME, host),)
         )
         self._taints = template.node_pool.spec.template.spec.taints
@@ -121,40 +127,42 @@ class PlannedNode:
         self._daemons = tuple(
             replace(group, ports=group.ports.copy()) for group in template.daemons
         )
-        self._volumes: Attached = {}
+        self._volumes: ClaimsByDriver = {}
 
-    def fit(self, request: Request, *, relax_choice: bool) -> Fit | Refusal:
+    def fit(self, request: PodToProvision, *, relax_min_values: bool) -> Fit | NodePoolRefusal:
         """Return the node's state with the pod added, or the reason why the pod does not fit.
 
-        If `relax_choice` is set, minValues is treated as best effort.
+        If `relax_min_values` is set, minValues is treated as best effort.
         """
         pod = request.pod
         taints = untolerated(self._taints, pod.spec.tolerations)
         if taints:
             return Untolerated(taints)
         machines = self._with_volumes(request.volumes)
-        if isinstance(machines, Refusal):
+        if isinstance(machines, NodePoolRefusal):
             return machines
         reason = mismatch(self.requirements, request.requirements, self.template.well_known)
         if reason is not None:
             return Incompatible(reason)
-        base = narrowed(self.requirements, request.requirements.values())
-        found: Fit | Refusal | None = None
-        for places in request.places:
-            found = self._fit_at(request, machines, base, places, relax_choice=relax_choice)
-            if isinstance(found, Fit):
+        base = intersect_requirements(self.requirements, request.requirements.values())
+        result: Fit | NodePoolRefusal | None = None
+        for places in request.volume_requirements:
+            result = self._fit_at(
+                request, machines, base, places, relax_min_values=relax_min_values
+            )
+            if isinstance(result, Fit):
                 break
-        assert found is not None
-        return found
+        assert result is not None
+        return result
 
-    def join(self, request: Request, fit: Fit) -> None:
+    def add(self, request: PodToProvision, fit: Fit) -> None:
         """Add the pod to the node, and apply the state that `fit` computed."""
         self.pods.append(request.pod)
         self.machines = fit.machines
-        self._volumes = both(self._volumes, request.volumes)
+        self._volumes = merge_claims(self._volumes, request.volumes)
         self.needs = room.total(self.needs, request.needs)
         if fit.requirements != self.requirements:
-            self.refused.clear()
+            self.rejected_keys.clear()
         self.requirements = fit.requirements
         self._shared.topology.register(HOSTNAME, self.host)
         self._shared.topology.record(request.pod, self._taints, fit.requirements)
@@ -164,32 +172,34 @@ class PlannedNode:
 
     def finish(self) -> None:
         """Finalize the node: turn reservations into requirements and add DaemonSet overhead."""
-        own = {key: value for key, value in self.requirements.items() if key != HOSTNAME}
+        requirements = {key: value for key, value in self.requirements.items() if key != HOSTNAME}
         held = self._shared.reservations.held_by(self.host)
         if held:
-            own[CAPACITY_TYPE] = exactly(CAPACITY_TYPE, RESERVED)
-            own = narrowed(own, (exactly(RESERVATION, *held),))
-        self.requirements = own
-        least: Room = {}
+            requirements[CAPACITY_TYPE] = exactly(CAPACITY_TYPE, RESERVED)
+            requirements = intersect_requirements(requirements, (exactly(RESERVATION, *held),))
+        self.requirements = requirements
+        least: ResourceAmounts = {}
         for group in self._daemons:
             if not group.machines.isdisjoint(self.machines):
                 least = room.smallest(least, group.needs) if least else group.needs
         self.needs = room.total(self.needs, least)
 
-    def claimed(self) -> list[Requirement]:
+    def claim_requirements(self) -> list[KarpenterRequirement]:
         """Return the requirements of the NodeClaim that Karpenter would create."""
         types = {
-            kind: own for own in self.machines for kind in own.capacity_types(self.requirements)
+            kind: instance_type
+            for instance_type in self.machines
+            for kind in instance_type.capacity_types(self.requirements)
         }
         more = [exactly(INSTANCE_TYPE, *(machine.name for machine in self.machines))]
         if types:
             more.append(exactly(CAPACITY_TYPE, *types))
-        return list(narrowed(self.requirements, more).values())
+        return list(intersect_requirements(self.requirements, more).values())
 
-    def _with_volumes(self, more: Attached) -> frozenset[Machine] | TooManyVolumes:
+    def _with_volumes(self, more: ClaimsByDriver) -> frozenset[ParsedInstanceType] | TooManyVolumes:
         if not more:
             return self.machines
-        volumes = both(self._volumes, more)
+        volumes = merge_claims(self._volumes, more)
         able = frozenset(
             machine
             for machine in self.machines
@@ -202,38 +212,38 @@ class PlannedNode:
 
     def _fit_at(
         self,
-        request: Request,
-        machines: frozenset[Machine],
+        request: PodToProvision,
+        machines: frozenset[ParsedInstanceType],
         base: Requirements,
         places: Requirements,
         *,
-        relax_choice: bool,
-    ) -> Fit | Refusal:
+        relax_min_values: bool,
+    ) -> Fit | NodePoolRefusal:
         reason = mismatch(base, places, self.template.well_known)
         if reason is not None:
             return Incompatible(reason, of_volumes=True)
-        here = narrowed(base, places.values())
+        here = intersect_requirements(base, places.values())
         domains = self._shared.topology.narrow(request.pod, self._taints, request.strict, here)
-        if isinstance(domains, Refusal):
+        if isinstance(domains, NodePoolRefusal):
             return domains
         reason = mismatch(here, domains, self.template.well_known)
         if reason is not None:
             return reason
-        here = narrowed(here, domains.values())
+        here = intersect_requirements(here, domains.values())
         load = Load(self._daemons, self.needs, request)
-        left = self._shared.market.choose(machines, here, load, relax_choice=relax_choice)
-        if isinstance(left, Refusal):
+        left = self._shared.market.choose(machines, here, load, relax_min_values=relax_min_values)
+        if isinstance(left, NodePoolRefusal):
             return left
         able, choice = left
         for key, count in choice.items():
             here[key] = replace(here[key], min_values=count)
         reservations = self._shared.reservations.available_to(self.host, able, here)
-        if isinstance(reservations, Refusal):
+        if isinstance(reservations, NodePoolRefusal):
             return reservations
         return Fit(here, able, reservations)
 
 
-def _too_many(machines: Collection[Machine], volumes: Attached) -> TooManyVolumes:
+def _too_many(machines: Collection[ParsedInstanceType], volumes: ClaimsByDriver) -> TooManyVolumes:
     for driver in sorted(volumes):
         count = len(volumes[driver])
         limits = [machine.volume_limits.get(driver, count) for machine in machines]

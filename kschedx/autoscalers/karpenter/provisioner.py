@@ -23,21 +23,21 @@ from kschedx.autoscalers.karpenter import candidates, room
 from kschedx.autoscalers.karpenter.daemons import DaemonPods
 from kschedx.autoscalers.karpenter.existing import (
     ExistingNode,
-    Machinery,
-    in_order,
-    machinery,
+    StateNode,
+    sort_nodes,
+    state_nodes,
 )
-from kschedx.autoscalers.karpenter.host_ports import HostPorts
+from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
 from kschedx.autoscalers.karpenter.machines import (
-    Machine,
-    by_price,
-    missing_choice,
+    ParsedInstanceType,
+    sort_by_price,
+    unmet_min_values,
 )
-from kschedx.autoscalers.karpenter.market import Daemons, Load, Market
+from kschedx.autoscalers.karpenter.market import DaemonOverheadGroup, InstanceTypeFilter, Load
 from kschedx.autoscalers.karpenter.planned import (
     Fit,
     PlannedNode,
-    Shared,
+    SharedPassState,
     Template,
     template_requirements,
 )
@@ -47,32 +47,32 @@ from kschedx.autoscalers.karpenter.refusals import (
     NO_NODE_POOLS,
     Deferred,
     LimitReached,
+    MinValuesNotMet,
+    NodePoolRefusal,
+    NodePoolRefusals,
     NoInstanceType,
-    Refusal,
-    Refused,
-    TooLittleChoice,
 )
 from kschedx.autoscalers.karpenter.relaxation import relax
-from kschedx.autoscalers.karpenter.request import Request
+from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.requirements import of_pod
 from kschedx.autoscalers.karpenter.reservations import Reservations
-from kschedx.autoscalers.karpenter.room import Room
-from kschedx.autoscalers.karpenter.topology import Domains, Located, Topology
-from kschedx.autoscalers.karpenter.volumes import alternatives, attached
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.autoscalers.karpenter.topology import Domains, PodOnExistingNode, Topology
+from kschedx.autoscalers.karpenter.volumes import claims_by_driver, topology_alternatives
 from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter_labels import INSTANCE_TYPE, NODE_POOL
 from kschedx.snapshot.snapshot import Snapshot
 
-MOST_INSTANCE_TYPES: Final = 600
+MAX_INSTANCE_TYPES: Final = 600
 """The maximum number of instance types that Karpenter sends to the cloud provider for a node."""
 
 
-class Settings(Record):
+class KarpenterSettings(Record):
     """The flags of Karpenter's controller that affect provisioning."""
 
     respect_preferences: bool = True
     """Whether --preference-policy is Respect, so that pods' preferences are considered."""
-    strict_choice: bool = True
+    strict_min_values: bool = True
     """Whether --min-values-policy is Strict, so that minValues has to be met."""
 
 
@@ -90,32 +90,32 @@ class Plan(Record):
 
     These are not marked Unschedulable, have a nominated node, or are DaemonSet or static pods.
     """
-    waits_for_machine: bool = False
+    waits_for_launch: bool = False
     """Whether a NodeClaim is not launched yet; Karpenter starts no new pass until it is."""
     existing: Mapping[str, tuple[Pod, ...]] = field(default_factory=dict)
     """The pending pods that fit on existing or starting nodes, by node name."""
     new: tuple[PlannedNode, ...] = ()
-    refused: Mapping[str, Refused] = field(default_factory=dict)
+    refused: Mapping[str, NodePoolRefusals] = field(default_factory=dict)
     templates: Mapping[str, Template] = field(default_factory=dict)
     """The usable NodePools with the instance types that they allow, by name."""
 
 
 def plan(
     snapshot: Snapshot,
-    machines: Sequence[Machine],
-    settings: Settings = Settings(),  # noqa: B008 - immutable
+    machines: Sequence[ParsedInstanceType],
+    settings: KarpenterSettings = KarpenterSettings(),  # noqa: B008 - immutable
     on_progress: Callable[[int, int], None] = lambda done, total: None,
 ) -> Plan:
     """Simulate one provisioning pass over all pending pods.
 
     `on_progress` is called with the number of pods done and their total.
     """
-    nodes = machinery(snapshot)
+    nodes = state_nodes(snapshot)
     rejected: dict[str, str] = {}
     waiting: list[Pod] = []
     passed_over: list[str] = []
     for pod in snapshot.all(Pod).values():
-        if candidates.provisionable(pod):
+        if candidates.is_provisionable(pod):
             why = candidates.rejection(pod, snapshot)
             if why:
                 rejected[pod.key] = why
@@ -124,27 +124,37 @@ def plan(
         elif not pod.spec.node_name and not pod.terminal:
             passed_over.append(pod.key)
     waiting += [
-        pod for own in nodes if own.leaving for pod in own.pods if candidates.moves(pod, snapshot)
+        pod
+        for own in nodes
+        if own.is_being_deleted
+        for pod in own.pods
+        if candidates.is_reschedulable(pod, snapshot)
     ]
     skipped = {
         own.name: why
         for own in _pools(snapshot)
-        if (why := candidates.unusable(own))
+        if (why := candidates.skip_reason(own))
         and (waiting or why != candidates.NOT_READY)  # it asks only if there is a pod to place
     }
-    node_pools = candidates.in_order(own for own in _pools(snapshot) if own.name not in skipped)
+    node_pools = candidates.sort_node_pools(
+        own for own in _pools(snapshot) if own.name not in skipped
+    )
     common = {
         "rejected": rejected,
         "not_considered": tuple(sorted(passed_over)),
-        "waits_for_machine": any(
+        "waits_for_launch": any(
             not claim.status.provider_id for claim in snapshot.all(NodeClaim).values()
         ),
     }
     if not node_pools or not waiting:
-        refused = {} if node_pools else {pod.key: Refused(overall=NO_NODE_POOLS) for pod in waiting}
+        refused = (
+            {}
+            if node_pools
+            else {pod.key: NodePoolRefusals(overall=NO_NODE_POOLS) for pod in waiting}
+        )
         names = tuple(own.name for own in node_pools)
         return Plan(names, skipped, refused=refused, **common)  # type: ignore[arg-type]
-    start = _Start(snapshot, nodes, node_pools, waiting)
+    start = _PassInput(snapshot, nodes, node_pools, waiting)
     run = _Pass(start, machines, settings)
     skipped |= run.skipped
     refused = run.solve(waiting, on_progress)
@@ -163,11 +173,11 @@ def _pools(snapshot: Snapshot) -> Iterable[NodePool]:
     return snapshot.all(NodePool).values()
 
 
-class _Start(Record):
+class _PassInput(Record):
     """The input of a provisioning pass: the nodes, the NodePools and the pending pods."""
 
     snapshot: Snapshot
-    nodes: Sequence[Machinery]
+    nodes: Sequence[StateNode]
     node_pools: Sequence[NodePool]
     waiting: Sequence[Pod]
 
@@ -175,7 +185,9 @@ class _Start(Record):
 class _Pass:
     """The mutable state of one provisioning pass."""
 
-    def __init__(self, start: _Start, machines: Sequence[Machine], settings: Settings) -> None:
+    def __init__(
+        self, start: _PassInput, machines: Sequence[ParsedInstanceType], settings: KarpenterSettings
+    ) -> None:
         snapshot, node_pools = start.snapshot, start.node_pools
         self.skipped: dict[str, str] = {}
         self.planned: list[PlannedNode] = []
@@ -190,10 +202,12 @@ class _Pass:
             own.name: tuple(m for m in machines if own.name in (m.node_pools or (own.name,)))
             for own in node_pools
         }
-        staying = [own for own in start.nodes if not own.leaving]
+        staying = [own for own in start.nodes if not own.is_being_deleted]
         self._topology = self._make_topology(start, sold, staying)
-        self._shared = Shared(
-            self._topology, Reservations(m for own in sold.values() for m in own), Market(machines)
+        self._shared = SharedPassState(
+            self._topology,
+            Reservations(m for own in sold.values() for m in own),
+            InstanceTypeFilter(machines),
         )
         self._daemon_pods = DaemonPods(snapshot)
         self.templates = [
@@ -201,15 +215,15 @@ class _Pass:
             for own in node_pools
             if (template := self._make_template(own, sold[own.name])) is not None
         ]
-        self._limits: dict[str, Room] = {
+        self._limits: dict[str, ResourceAmounts] = {
             own.name: thousandths(own.spec.limits) for own in node_pools
         }
         by_name = {(pool, m.name): m for pool, own in sold.items() for m in own}
-        self.existing = in_order(
+        self.existing = sort_nodes(
             ExistingNode(
                 own,
                 by_name.get((own.labels.get(NODE_POOL, ""), own.labels.get(INSTANCE_TYPE, ""))),
-                self._daemon_pods.needs_on(own),
+                self._daemon_pods.overhead_on(own),
                 self._topology,
                 snapshot,
             )
@@ -218,20 +232,20 @@ class _Pass:
         for own in staying:
             name = own.labels.get(NODE_POOL, "")
             if name in self._limits:
-                self._limits[name] = room.less(self._limits[name], own.capacity)
+                self._limits[name] = room.subtract(self._limits[name], own.capacity)
         self._hosts = count(1)
-        self._refused: dict[tuple[str, str, int], Refusal] = {}
+        self._refusal_cache: dict[tuple[str, str, int], NodePoolRefusal] = {}
         """Cached rejections, by pod equivalence key, NodePool and number of allowed types."""
 
     def _make_topology(
         self,
-        start: _Start,
-        sold: Mapping[str, Sequence[Machine]],
-        staying: Sequence[Machinery],
+        start: _PassInput,
+        sold: Mapping[str, Sequence[ParsedInstanceType]],
+        staying: Sequence[StateNode],
     ) -> Topology:
         moving = {pod.key for pod in start.waiting}
         placed = [
-            Located(pod, own.node.name, own.node.labels, own.node.spec.taints)
+            PodOnExistingNode(pod, own.node.name, own.node.labels, own.node.spec.taints)
             for own in start.nodes
             if own.node is not None
             for pod in own.pods
@@ -248,30 +262,32 @@ class _Pass:
             topology.update(pod)
         return topology
 
-    def _make_template(self, node_pool: NodePool, machines: Sequence[Machine]) -> Template | None:
+    def _make_template(
+        self, node_pool: NodePool, machines: Sequence[ParsedInstanceType]
+    ) -> Template | None:
         if not machines:
             self.skipped[node_pool.name] = candidates.NO_INSTANCE_TYPES
             return None
         requirements = template_requirements(node_pool)
-        everything = Load((Daemons(frozenset(machines), {}, {}, HostPorts()),), {})
-        relax_choice = not self._settings.strict_choice
+        everything = Load((DaemonOverheadGroup(frozenset(machines), {}, {}, HostPortUsage()),), {})
+        relax_min_values = not self._settings.strict_min_values
         able = self._shared.market.choose(
-            frozenset(machines), requirements, everything, relax_choice=relax_choice
+            frozenset(machines), requirements, everything, relax_min_values=relax_min_values
         )
-        if isinstance(able, Refusal):
-            why = candidates.NOTHING_FOR_SALE
+        if isinstance(able, NodePoolRefusal):
+            why = candidates.ALL_TYPES_FILTERED_OUT
             if able.too_few_values:
                 labels = " ".join(able.too_few_values)
                 why += f": minValues requirement is not met for label(s) (label(s)=[{labels}])"
             self.skipped[node_pool.name] = why
             return None
-        in_order = tuple(own for own in machines if own in able[0])
+        in_order = tuple(instance_type for instance_type in machines if instance_type in able[0])
         daemons = self._daemon_pods.groups(node_pool, requirements, in_order)
         return Template(node_pool, requirements, able[0], daemons)
 
     def solve(
         self, waiting: Sequence[Pod], on_progress: Callable[[int, int], None]
-    ) -> dict[str, Refused]:
+    ) -> dict[str, NodePoolRefusals]:
         """Place all pods, and return the reasons for those that get no node.
 
         Pods that fail are retried as long as other pods succeed.
@@ -280,7 +296,7 @@ class _Pass:
         requests.sort(key=_largest_first)
         queue = deque(requests)
         length_when_pushed: dict[str, int] = {}
-        refused: dict[str, Refused] = {}
+        refused: dict[str, NodePoolRefusals] = {}
         while queue and length_when_pushed.get(queue[0].pod.key) != len(queue):
             request = queue.popleft()
             on_progress(len(waiting) - len(queue), len(waiting))
@@ -295,58 +311,60 @@ class _Pass:
         self._finish(refused)
         return refused
 
-    def _try(self, request: Request) -> Refused | None:
+    def _try(self, request: PodToProvision) -> NodePoolRefusals | None:
         """Place the pod, relaxing its preferences one by one; on failure return the last reason."""
         while True:
             reason = self._place(request)
             if reason is None or reason.overall is DEVICE_CLAIMS:
                 return reason
-            if any(isinstance(own, Deferred) for own in reason.by_pool.values()):
+            if any(isinstance(refusal, Deferred) for refusal in reason.by_pool.values()):
                 return reason
             relaxed = relax(request.pod, tolerate_preferences=self._tolerate_preferences)
             if relaxed is None:
                 return reason
             self._topology.update(relaxed)
-            request = request.relaxed(relaxed, preferences=self._settings.respect_preferences)
+            request = request.with_relaxed_pod(
+                relaxed, preferences=self._settings.respect_preferences
+            )
 
-    def _place(self, request: Request) -> Refused | None:
+    def _place(self, request: PodToProvision) -> NodePoolRefusals | None:
         if request.pod.spec.resource_claims:
-            return Refused(overall=DEVICE_CLAIMS)
-        steady = not self._topology.concerns(request.pod)
+            return NodePoolRefusals(overall=DEVICE_CLAIMS)
+        cacheable = not self._topology.concerns(request.pod)
         for existing in self.existing:
-            if steady and request.shape in existing.refused:
+            if cacheable and request.equivalence_key in existing.rejected_keys:
                 continue
-            if existing.join(request):
+            if existing.try_add(request):
                 return None
-            existing.refused.add(request.shape)
+            existing.rejected_keys.add(request.equivalence_key)
         self.planned.sort(key=lambda node: len(node.pods))
         for node in self.planned:
-            if steady and request.shape in node.refused:
+            if cacheable and request.equivalence_key in node.rejected_keys:
                 continue
-            fit = node.fit(request, relax_choice=False)
+            fit = node.fit(request, relax_min_values=False)
             if isinstance(fit, Fit):
-                node.join(request, fit)
+                node.add(request, fit)
                 return None
             if not isinstance(fit, Deferred):
-                node.refused.add(request.shape)
+                node.rejected_keys.add(request.equivalence_key)
         if not self.templates:
-            return Refused(overall=NO_INSTANCE_TYPES)
-        return self._make_node(request, steady=steady)
+            return NodePoolRefusals(overall=NO_INSTANCE_TYPES)
+        return self._make_node(request, cacheable=cacheable)
 
-    def _make_node(self, request: Request, *, steady: bool) -> Refused | None:
-        reasons: dict[str, Refusal] = {}
+    def _make_node(self, request: PodToProvision, *, cacheable: bool) -> NodePoolRefusals | None:
+        reasons: dict[str, NodePoolRefusal] = {}
         for template in self.templates:
             machines = self._within_limits(template)
-            if isinstance(machines, Refusal):
+            if isinstance(machines, NodePoolRefusal):
                 reasons[template.name] = machines
                 continue
-            known = request.shape, template.name, len(machines)
-            if steady and known in self._refused:
-                reasons[template.name] = self._refused[known]
+            cache_key = request.equivalence_key, template.name, len(machines)
+            if cacheable and cache_key in self._refusal_cache:
+                reasons[template.name] = self._refusal_cache[cache_key]
                 continue
             host = f"hostname-placeholder-{next(self._hosts):04}"
             node = PlannedNode(template, machines, host, self._shared)
-            fit = node.fit(request, relax_choice=not self._settings.strict_choice)
+            fit = node.fit(request, relax_min_values=not self._settings.strict_min_values)
             if isinstance(fit, Fit):
                 self._add(node, request, fit)
                 return None
@@ -355,35 +373,35 @@ class _Pass:
             reasons[template.name] = fit
             if isinstance(fit, Deferred):
                 break
-            self._refused[known] = fit
-        return Refused(reasons)
+            self._refusal_cache[cache_key] = fit
+        return NodePoolRefusals(reasons)
 
-    def _add(self, node: PlannedNode, request: Request, fit: Fit) -> None:
+    def _add(self, node: PlannedNode, request: PodToProvision, fit: Fit) -> None:
         """Add a planned node, counting its largest instance type against the NodePool's limits."""
-        node.relaxed_choice = any(
+        node.min_values_relaxed = any(
             own.min_values is not None and (fit.requirements[key].min_values or 0) < own.min_values
             for key, own in node.requirements.items()
         )
-        node.join(request, fit)
+        node.add(request, fit)
         self.planned.append(node)
         name = node.template.name
         used = room.largest(own.capacity for own in node.machines)
-        self._limits[name] = room.less(self._limits[name], used)
+        self._limits[name] = room.subtract(self._limits[name], used)
 
-    def _within_limits(self, template: Template) -> frozenset[Machine] | LimitReached:
+    def _within_limits(self, template: Template) -> frozenset[ParsedInstanceType] | LimitReached:
         left = self._limits[template.name]
         if left.get(room.NODES, 1) == 0:
             return LimitReached(template.name, left, nodes=True)
         if not left:
             return template.machines
         able = frozenset(
-            own
-            for own in template.machines
-            if all(own.capacity.get(name, 0) <= value for name, value in left.items())
+            instance_type
+            for instance_type in template.machines
+            if all(instance_type.capacity.get(name, 0) <= value for name, value in left.items())
         )
         return able or LimitReached(template.name, left)
 
-    def _finish(self, refused: dict[str, Refused]) -> None:
+    def _finish(self, refused: dict[str, NodePoolRefusals]) -> None:
         """Finalize the planned nodes, keeping no more instance types than the provider accepts.
 
         A node that then misses a strict minValues is dropped, and its pods are added to `refused`.
@@ -392,30 +410,30 @@ class _Pass:
         for node in self.planned:
             node.finish()
             node.machines = frozenset(
-                by_price(node.machines, node.requirements)[:MOST_INSTANCE_TYPES]
+                sort_by_price(node.machines, node.requirements)[:MAX_INSTANCE_TYPES]
             )
-            choice = missing_choice(node.machines, node.requirements)
-            if choice and self._settings.strict_choice:
-                reason = TooLittleChoice(node.template.name, tuple(sorted(choice)))
-                refused |= {pod.key: Refused(overall=reason) for pod in node.pods}
+            choice = unmet_min_values(node.machines, node.requirements)
+            if choice and self._settings.strict_min_values:
+                reason = MinValuesNotMet(node.template.name, tuple(sorted(choice)))
+                refused |= {pod.key: NodePoolRefusals(overall=reason) for pod in node.pods}
             else:
                 kept.append(node)
         self.planned = kept
 
 
-def request_of(pod: Pod, snapshot: Snapshot, settings: Settings) -> Request:
+def request_of(pod: Pod, snapshot: Snapshot, settings: KarpenterSettings) -> PodToProvision:
     """Compute a pod's requests and requirements, before any preference is relaxed."""
-    return Request(
+    return PodToProvision(
         pod,
         room.requests_of(pod),
         of_pod(pod, preferences=settings.respect_preferences),
         of_pod(pod, preferences=False),
-        attached(pod, snapshot),
-        alternatives(pod, snapshot) or ({},),
+        claims_by_driver(pod, snapshot),
+        topology_alternatives(pod, snapshot) or ({},),
     )
 
 
-def _largest_first(request: Request) -> tuple[int, int, str, str]:
+def _largest_first(request: PodToProvision) -> tuple[int, int, str, str]:
     metadata = request.pod.metadata
     needs = request.needs
     created = metadata.creation_timestamp or ""

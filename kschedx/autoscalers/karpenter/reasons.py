@@ -11,36 +11,36 @@ from typing import Final
 
 from kschedx.api.quantity import milli
 from kschedx.api.selectors import NodeSelectorRequirement, show_requirement
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import clash
-from kschedx.autoscalers.karpenter.machines import Machine
+from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.autoscalers.karpenter.planned import Template
 from kschedx.autoscalers.karpenter.refusals import (
     Clashes,
     Deferred,
     Incompatible,
     LimitReached,
+    NodePoolRefusal,
     NoDomain,
     NoInstanceType,
-    Refusal,
     TooManyVolumes,
     UnknownLabel,
     Untolerated,
 )
-from kschedx.autoscalers.karpenter.request import Request
-from kschedx.autoscalers.karpenter.requirements import Requirement
-from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.request import PodToProvision
+from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, ZONE
 
-_MOST_SHOWN: Final = 3
+_MAX_COUNTS_SHOWN: Final = 3
 
 
-def why_not(refusal: Refusal, template: Template, request: Request) -> str:
+def explain_refusal(refusal: NodePoolRefusal, template: Template, request: PodToProvision) -> str:
     """Explain in one short sentence why the NodePool creates no node for the pod."""
     match refusal:
         case Untolerated():
-            taints = listed([str(taint) for taint in refusal.taints])
+            taints = join_names([str(taint) for taint in refusal.taints])
             return f"does not tolerate taint{'s' if len(refusal.taints) > 1 else ''} {taints}"
         case Incompatible():
             where = "the volume needs" if refusal.of_volumes else "the pod requires"
@@ -71,7 +71,7 @@ def _labels(reason: UnknownLabel | Clashes, subject: str) -> str:
     return f"{subject} {first.label} {wanted}, the NodePool has {offered}"
 
 
-def _condition(requirement: Requirement, operator: str = "in ") -> str:
+def _condition(requirement: KarpenterRequirement, operator: str = "in ") -> str:
     """Format a plain list of values as "in (a, b)", and anything else as Karpenter does.
 
     `operator` is the text before a list of allowed values.
@@ -79,22 +79,24 @@ def _condition(requirement: Requirement, operator: str = "in ") -> str:
     limits = (requirement.at_least, requirement.at_most, requirement.min_values)
     if not requirement.values or any(limit is not None for limit in limits):
         return requirement.condition()
-    return f"{'not in ' if requirement.others else operator}({requirement.values_text(', ')})"
+    return f"{'not in ' if requirement.complement else operator}({requirement.values_text(', ')})"
 
 
-def _limit(left: Room, template: Template, machines: Collection[Machine], which: str) -> str:
+def _limit(
+    left: ResourceAmounts, template: Template, machines: Collection[ParsedInstanceType], which: str
+) -> str:
     """Describe the NodePool limit that even the smallest of the instance types would exceed.
 
     `which` is the phrase that refers to this type.
     """
     limits = template.node_pool.spec.limits
     for name, rest in sorted(left.items()):
-        smallest = min(own.capacity.get(name, 0) for own in machines)
+        smallest = min(instance_type.capacity.get(name, 0) for instance_type in machines)
         if smallest > rest and not milli(limits[name]):
             return f"limits.{name} is {limits[name]}, so it makes no nodes"
         if smallest > rest:
-            used = room.readable(name, milli(limits[name]) - rest)
-            needed = room.readable(name, smallest)
+            used = room.format_amount(name, milli(limits[name]) - rest)
+            needed = room.format_amount(name, smallest)
             return f"limits.{name} is {limits[name]}, {used} in use; {which} has {needed}"
     return "every instance type would exceed its limits"
 
@@ -102,21 +104,25 @@ def _limit(left: Room, template: Template, machines: Collection[Machine], which:
 def _domains(refusal: NoDomain) -> str:
     label = refusal.label.removeprefix("topology.kubernetes.io/")
     counts = [f"{domain} has {count}" for domain, count in sorted(refusal.counts.items())]
-    shown = f": {listed(counts)}" if 0 < len(counts) <= _MOST_SHOWN else ""
+    shown = f": {join_names(counts)}" if 0 < len(counts) <= _MAX_COUNTS_SHOWN else ""
     return f"{refusal.rule} allows no {label} that its nodes can have{shown}"
 
 
-def _no_instance_type(refusal: NoInstanceType, template: Template, request: Request) -> str:
+def _no_instance_type(refusal: NoInstanceType, template: Template, request: PodToProvision) -> str:
     """Describe the first check that leaves no instance type, applying the checks in order."""
     if refusal.too_few_values:
-        return f"too little choice for minValues of {listed(refusal.too_few_values)}"
-    wanted = {key: own for key, own in refusal.requirements.items() if isinstance(own, Requirement)}
+        return f"too little choice for minValues of {join_names(refusal.too_few_values)}"
+    wanted = {
+        key: own
+        for key, own in refusal.requirements.items()
+        if isinstance(own, KarpenterRequirement)
+    }
     suit = [own for own in template.machines if clash(own.requirements, wanted) is None]
     if not suit:
         return _unmet(wanted.values(), template.machines)
-    sold = [own for own in suit if own.sold(wanted)]
+    sold = [own for own in suit if own.has_offering(wanted)]
     if not sold:
-        return _not_sold(wanted, suit)
+        return _describe_missing_offering(wanted, suit)
     groups = [group for group in template.daemons if not group.machines.isdisjoint(sold)]
     if all(group.ports.conflict(request.pod) for group in groups):
         return "a DaemonSet uses the pod's host port on every new node"
@@ -126,17 +132,17 @@ def _no_instance_type(refusal: NoInstanceType, template: Template, request: Requ
     return _too_large(sold, template, request)
 
 
-def _unmet(wanted: Iterable[Requirement], machines: Collection[Machine]) -> str:
+def _unmet(wanted: Iterable[KarpenterRequirement], machines: Collection[ParsedInstanceType]) -> str:
     """Describe the first requirement that no instance type meets, even taken on its own."""
-    for own in wanted:
-        if all(clash(machine.requirements, {own.key: own}) for machine in machines):
-            if own.key in (ZONE, CAPACITY_TYPE):
-                return _not_sold({own.key: own}, machines)
-            return f"no instance type has {_plain(own)}"
-    return f"none of {counted(len(machines), 'instance type')} has all labels"
+    for requirement in wanted:
+        if all(clash(machine.requirements, {requirement.key: requirement}) for machine in machines):
+            if requirement.key in (ZONE, CAPACITY_TYPE):
+                return _describe_missing_offering({requirement.key: requirement}, machines)
+            return f"no instance type has {_format_requirement(requirement)}"
+    return f"none of {format_count(len(machines), 'instance type')} has all labels"
 
 
-def _plain(requirement: Requirement) -> str:
+def _format_requirement(requirement: KarpenterRequirement) -> str:
     """Format a requirement for users, such as "kubernetes.io/arch in (arm64)"."""
     values = tuple(sorted(requirement.values))
     if requirement.at_least is not None or requirement.at_most is not None:
@@ -144,10 +150,12 @@ def _plain(requirement: Requirement) -> str:
     return show_requirement(NodeSelectorRequirement(requirement.key, requirement.operator, values))
 
 
-def _not_sold(wanted: dict[str, Requirement], machines: Collection[Machine]) -> str:
+def _describe_missing_offering(
+    wanted: dict[str, KarpenterRequirement], machines: Collection[ParsedInstanceType]
+) -> str:
     kinds = wanted[CAPACITY_TYPE].values if CAPACITY_TYPE in wanted else ()
     zones = wanted[ZONE].values if ZONE in wanted else frozenset()
-    kind = f"{listed(sorted(kinds), 'or')} " if kinds else ""
+    kind = f"{join_names(sorted(kinds), 'or')} " if kinds else ""
     text = f"no {kind}capacity for sale"
     if not zones:
         return text
@@ -158,22 +166,24 @@ def _not_sold(wanted: dict[str, Requirement], machines: Collection[Machine]) -> 
         if ZONE in offering.requirements
         for zone in offering.requirements[ZONE].values
     }
-    only = f", only in {listed(sorted(sold))}" if sold - zones else ""
-    return f"{text} in {listed(sorted(zones), 'or')}{only}"
+    only = f", only in {join_names(sorted(sold))}" if sold - zones else ""
+    return f"{text} in {join_names(sorted(zones), 'or')}{only}"
 
 
-def _too_large(machines: Collection[Machine], template: Template, request: Request) -> str:
+def _too_large(
+    machines: Collection[ParsedInstanceType], template: Template, request: PodToProvision
+) -> str:
     """Describe the resource of which even the largest instance type has too little."""
     daemons = [group for group in template.daemons if not group.machines.isdisjoint(machines)]
     for name in sorted(request.needs):
         need = request.needs[name]
-        most = max(own.allocatable.get(name, 0) for own in machines)
+        most = max(instance_type.allocatable.get(name, 0) for instance_type in machines)
         taken = min((group.needs.get(name, 0) for group in daemons), default=0)
         if need + taken <= most:
             continue
         if not most:
             return f"none of its instance types is known to have {name}"
-        asked, has = room.readable(name, need), room.readable(name, most)
-        beside = f", and DaemonSets {room.readable(name, taken)}" if taken else ""
+        asked, has = room.format_amount(name, need), room.format_amount(name, most)
+        beside = f", and DaemonSets {room.format_amount(name, taken)}" if taken else ""
         return f"the pod needs {asked} {name}{beside}; the largest type has {has} for pods"
     return "no instance type has enough of everything"

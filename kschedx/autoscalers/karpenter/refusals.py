@@ -14,9 +14,9 @@ from typing import ClassVar, Final
 from kschedx.api.node import Taint
 from kschedx.api.quantity import CPU
 from kschedx.api.record import Record, field
-from kschedx.autoscalers.karpenter.requirements import Requirement
+from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement
 from kschedx.autoscalers.karpenter.room import (
-    Room,
+    ResourceAmounts,
     Units,
     largest,
     show,
@@ -24,12 +24,12 @@ from kschedx.autoscalers.karpenter.room import (
     total,
 )
 
-_MOST_COUNTS: Final = 25
+_MAX_COUNTS_SHOWN: Final = 25
 _CPU_LOOKS_LIKE_A_TYPO: Final = 10**9
 """The cpu request, in millicores, from which Karpenter suspects a typo: a million cores."""
 
 
-class Refusal(Record):
+class NodePoolRefusal(Record):
     """A reason why Karpenter creates no node for a pod, in one NodePool or in general."""
 
     kind: ClassVar[str]
@@ -39,7 +39,7 @@ class Refusal(Record):
         return (str(self),)
 
 
-class Untolerated(Refusal):
+class Untolerated(NodePoolRefusal):
     """The pod does not tolerate taints of the NodePool."""
 
     kind: ClassVar[str] = "taint"
@@ -49,7 +49,7 @@ class Untolerated(Refusal):
         return tuple(f"did not tolerate taint (taint={taint})" for taint in self.taints)
 
 
-class UnknownLabel(Refusal):
+class UnknownLabel(NodePoolRefusal):
     """The pod asks for a label that the NodePool does not define."""
 
     kind: ClassVar[str] = "requirements"
@@ -65,14 +65,14 @@ class Clash(Record):
     """A label for which the wanted values and the offered values do not overlap."""
 
     label: str
-    wanted: Requirement
-    offered: Requirement
+    wanted: KarpenterRequirement
+    offered: KarpenterRequirement
 
     def __str__(self) -> str:
         return f"key {self.label}, {self.wanted} not in {self.offered}"
 
 
-class Clashes(Refusal):
+class Clashes(NodePoolRefusal):
     """The pod's and the node's requirements have no common value for some labels."""
 
     kind: ClassVar[str] = "topology"
@@ -82,7 +82,7 @@ class Clashes(Refusal):
         return "; ".join(map(str, self.clashes))
 
 
-class Incompatible(Refusal):
+class Incompatible(NodePoolRefusal):
     """The requirements of the pod or of its volumes are incompatible with the NodePool."""
 
     reason: UnknownLabel | Clashes
@@ -96,7 +96,7 @@ class Incompatible(Refusal):
         return f"incompatible {'volume ' if self.of_volumes else ''}requirements, {self.reason}"
 
 
-class NoDomain(Refusal):
+class NoDomain(NodePoolRefusal):
     """A topology spread, pod affinity or anti-affinity rule allows no domain for the pod."""
 
     kind: ClassVar[str] = "topology"
@@ -109,20 +109,20 @@ class NoDomain(Refusal):
 
     def __str__(self) -> str:
         shown = [f"{domain}: {self.counts[domain]}" for domain in sorted(self.counts)]
-        counts = ", ".join(shown[:_MOST_COUNTS])
-        if len(shown) > _MOST_COUNTS:
-            counts += f" and {len(shown) - _MOST_COUNTS} other(s)"
+        counts = ", ".join(shown[:_MAX_COUNTS_SHOWN])
+        if len(shown) > _MAX_COUNTS_SHOWN:
+            counts += f" and {len(shown) - _MAX_COUNTS_SHOWN} other(s)"
         return (
             f"unsatisfiable topology constraint for {self.rule}, key={self.label} (counts = {counts}, "
             f"podDomains = {self.pod_domains}, nodeDomains = {self.node_domains}"
         )
 
 
-class LimitReached(Refusal):
+class LimitReached(NodePoolRefusal):
     """Every instance type would exceed the NodePool's limits, or its node limit is reached."""
 
     node_pool: str
-    left: Room
+    left: ResourceAmounts
     """The remaining amount of each resource that the NodePool limits."""
     nodes: bool = False
 
@@ -139,7 +139,7 @@ class LimitReached(Refusal):
         return f"{problem} for nodepool (NodePool={self.node_pool})"
 
 
-class TooManyVolumes(Refusal):
+class TooManyVolumes(NodePoolRefusal):
     """The pod's volumes would exceed the attachment limit of every instance type."""
 
     kind: ClassVar[str] = "volumeLimit"
@@ -158,7 +158,7 @@ class TooManyVolumes(Refusal):
         return text
 
 
-class Tests(Record):
+class PassedChecks(Record):
     """The checks, single and in pairs, that at least one instance type has passed."""
 
     requirements_met: bool
@@ -169,19 +169,19 @@ class Tests(Record):
     fits_and_offering: bool
 
 
-class NoInstanceType(Refusal):
+class NoInstanceType(NodePoolRefusal):
     """No instance type passes all checks for requirements, resources and offerings."""
 
     kind: ClassVar[str] = "instanceTypes"
-    tests: Tests
+    tests: PassedChecks
     requirements: Mapping[str, object]
-    needs: Room
-    overheads: tuple[Room, ...]
+    needs: ResourceAmounts
+    overheads: tuple[ResourceAmounts, ...]
     """The DaemonSet overhead of each group of instance types."""
     units: Units
     too_few_values: tuple[str, ...] = ()
     """Labels for which the NodePool's minValues is not met."""
-    left: Room = field(default_factory=dict)
+    left: ResourceAmounts = field(default_factory=dict)
     """The NodePool's remaining limits, if they exclude some instance types; otherwise empty."""
 
     def __str__(self) -> str:
@@ -236,7 +236,7 @@ class NoInstanceType(Refusal):
 _TOO_LARGE: Final = "no instance type has enough resources"
 
 
-class Deferred(Refusal):
+class Deferred(NodePoolRefusal):
     """The pod has to wait for the next pass because of capacity reservations.
 
     No further NodePool is tried for it.
@@ -262,7 +262,7 @@ RESERVATION_LOST: Final = (
 )
 
 
-class TooLittleChoice(Refusal):
+class MinValuesNotMet(NodePoolRefusal):
     """After all pods were placed, too few instance types are left for the NodePool's minValues."""
 
     kind: ClassVar[str] = "minValues"
@@ -278,7 +278,7 @@ class TooLittleChoice(Refusal):
         )
 
 
-class WholePass(Refusal):
+class GeneralRefusal(NodePoolRefusal):
     """A reason for creating no node that is not specific to one NodePool."""
 
     kind: ClassVar[str]
@@ -288,19 +288,19 @@ class WholePass(Refusal):
         return self.text
 
 
-class NoNodePools(WholePass):
+class NoNodePools(GeneralRefusal):
     """No NodePool is ready."""
 
     kind: ClassVar[str] = "noNodePools"
 
 
-class NoInstanceTypes(WholePass):
+class NoInstanceTypes(GeneralRefusal):
     """Every NodePool was skipped, because none allows an available instance type."""
 
     kind: ClassVar[str] = "noInstanceTypes"
 
 
-class HasDeviceClaims(WholePass):
+class HasDeviceClaims(GeneralRefusal):
     """The pod has ResourceClaims, which Karpenter does not support."""
 
     kind: ClassVar[str] = "dynamicResources"
@@ -315,11 +315,11 @@ DEVICE_CLAIMS: Final = HasDeviceClaims(
 )
 
 
-class Refused(Record):
+class NodePoolRefusals(Record):
     """The reasons why a pod gets no new node, by NodePool in the order they were tried."""
 
-    by_pool: Mapping[str, Refusal] = field(default_factory=dict)
-    overall: Refusal | None = None
+    by_pool: Mapping[str, NodePoolRefusal] = field(default_factory=dict)
+    overall: NodePoolRefusal | None = None
     """A reason that applies regardless of NodePool; if set, it replaces `by_pool`."""
 
     @property

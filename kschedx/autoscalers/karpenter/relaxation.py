@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Affinity, Pod, PodAffinity, Toleration
+from kschedx.api.record import replace
 from kschedx.autoscalers.karpenter.topology import SCHEDULE_ANYWAY
 
 _ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE)
@@ -48,8 +48,8 @@ def _next_term(affinity: Affinity) -> Affinity | None:
     if nodes is None or nodes.required is None or len(nodes.required.node_selector_terms) < 2:
         return None
     terms = nodes.required.node_selector_terms[1:]
-    required = replaced(nodes.required, node_selector_terms=terms)
-    return replaced(affinity, node_affinity=replaced(nodes, required=required))
+    required = replace(nodes.required, node_selector_terms=terms)
+    return replace(affinity, node_affinity=replace(nodes, required=required))
 
 
 def _relax_affinity(affinity: Affinity) -> Affinity | None:
@@ -58,15 +58,15 @@ def _relax_affinity(affinity: Affinity) -> Affinity | None:
         return relaxed
     near, apart, nodes = affinity.pod_affinity, affinity.pod_anti_affinity, affinity.node_affinity
     if near is not None and near.preferred:
-        return replaced(affinity, pod_affinity=_without_heaviest(near))
+        return replace(affinity, pod_affinity=_without_heaviest(near))
     if apart is not None and apart.preferred:
-        return replaced(affinity, pod_anti_affinity=_without_heaviest(apart))
+        return replace(affinity, pod_anti_affinity=_without_heaviest(apart))
     if nodes is not None and nodes.preferred:
         left = sorted(nodes.preferred, key=lambda term: -term.weight)[1:]
-        return replaced(affinity, node_affinity=replaced(nodes, preferred=tuple(left)))
+        return replace(affinity, node_affinity=replace(nodes, preferred=tuple(left)))
     return None
 
 
 def _without_heaviest(side: PodAffinity) -> PodAffinity:
     left = sorted(side.preferred, key=lambda term: -term.weight)[1:]
-    return replaced(side, preferred=tuple(left))
+    return replace(side, preferred=tuple(left))

@@ -8,37 +8,37 @@ from functools import cached_property
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.autoscalers.karpenter.requirements import Requirements, of_pod
-from kschedx.autoscalers.karpenter.room import Room
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
 
 
-class Request(Record, dict=True):
+class PodToProvision(Record, dict=True):
     """A pending pod with its computed requests and requirements, possibly after relaxation."""
 
     pod: Pod
-    needs: Room
+    needs: ResourceAmounts
     requirements: Requirements
     """The pod's requirements on node labels, including its highest-weighted preference."""
     strict: Requirements
     """The pod's requirements without preferences; only these limit its topology domains."""
     volumes: Mapping[str, frozenset[str]]
-    places: tuple[Requirements, ...]
+    volume_requirements: tuple[Requirements, ...]
     """The alternative node requirements of the pod's volumes; a node has to meet one.
 
     The tuple is never empty.
     """
 
     @cached_property
-    def shape(self) -> str:
+    def equivalence_key(self) -> str:
         """A key that is equal for pods that every node treats alike, topology rules aside."""
         return f"{self.pod.namespace} {self.pod.spec!r}"
 
-    def relaxed(self, pod: Pod, *, preferences: bool) -> Request:
+    def with_relaxed_pod(self, pod: Pod, *, preferences: bool) -> PodToProvision:
         """Return this request for the relaxed pod, with its requirements recomputed."""
-        return Request(
+        return PodToProvision(
             pod,
             self.needs,
             of_pod(pod, preferences=preferences),
             of_pod(pod, preferences=False),
             self.volumes,
-            self.places,
+            self.volume_requirements,
         )

@@ -27,15 +27,15 @@ from kschedx.ecosystem.karpenter_providers import AZURE_DISK_ZONE, AZURE_NO_ZONE
 
 _AT_LEAST: Final = "Gte"
 _AT_MOST: Final = "Lte"
-_MOST_SHOWN: Final = 5
+_MAX_VALUES_SHOWN: Final = 5
 
 
-class Requirement(Record):
+class KarpenterRequirement(Record):
     """The set of values that one node label may have."""
 
     key: str
     values: frozenset[str] = frozenset()
-    others: bool = False
+    complement: bool = False
     """Whether `values` lists the forbidden values instead of the allowed ones."""
     at_least: int | None = None
     at_most: int | None = None
@@ -44,24 +44,24 @@ class Requirement(Record):
 
     def allows(self, value: str) -> bool:
         """Return whether the requirement allows this label value."""
-        return (value in self.values) is not self.others and _within(
+        return (value in self.values) is not self.complement and _within(
             value, self.at_least, self.at_most
         )
 
-    def also(self, other: Requirement) -> Requirement:
+    def intersect(self, other: KarpenterRequirement) -> KarpenterRequirement:
         """Return the intersection of this requirement and the other one."""
         low, high = _tighter(self, other)
         min_values = max(
             (n for n in (self.min_values, other.min_values) if n is not None), default=None
         )
         if low is not None and high is not None and low > high:
-            return Requirement(self.key, min_values=min_values)
-        others = self.others and other.others
+            return KarpenterRequirement(self.key, min_values=min_values)
+        others = self.complement and other.complement
         if others:
             values = self.values | other.values
-        elif self.others:
+        elif self.complement:
             values = other.values - self.values
-        elif other.others:
+        elif other.complement:
             values = self.values - other.values
         else:
             values = self.values & other.values
@@ -69,17 +69,17 @@ class Requirement(Record):
             values = frozenset(value for value in values if _within(value, low, high))
         if not others:
             low = high = None
-        return Requirement(self.key, values, others, low, high, min_values)
+        return KarpenterRequirement(self.key, values, others, low, high, min_values)
 
-    def meets(self, other: Requirement) -> bool:
+    def intersects(self, other: KarpenterRequirement) -> bool:
         """Return whether this requirement and the other one allow a common value."""
         low, high = _tighter(self, other)
         if low is not None and high is not None and low > high:
             return False
-        if self.others and other.others:
+        if self.complement and other.complement:
             return True
-        if self.others or other.others:
-            listed, excluded = (other, self) if self.others else (self, other)
+        if self.complement or other.complement:
+            listed, excluded = (other, self) if self.complement else (self, other)
             values = listed.values - excluded.values
         else:
             values = self.values & other.values
@@ -90,7 +90,7 @@ class Requirement(Record):
     @property
     def operator(self) -> str:
         """The node selector operator that matches the requirement; numeric bounds give Exists."""
-        if self.others:
+        if self.complement:
             return NOT_IN if self.values else EXISTS
         return IN if self.values else DOES_NOT_EXIST
 
@@ -107,8 +107,8 @@ class Requirement(Record):
 
     def values_text(self, separator: str) -> str:
         """Join the first few values in sorted order, and count the rest."""
-        text = separator.join(sorted(self.values)[:_MOST_SHOWN])
-        rest = len(self.values) - _MOST_SHOWN
+        text = separator.join(sorted(self.values)[:_MAX_VALUES_SHOWN])
+        rest = len(self.values) - _MAX_VALUES_SHOWN
         return f"{text} and {rest} others" if rest > 0 else text
 
     def condition(self) -> str:
@@ -125,11 +125,13 @@ class Requirement(Record):
         return text
 
 
-Requirements = Mapping[str, Requirement]
+Requirements = Mapping[str, KarpenterRequirement]
 """Requirements on a node's labels, by label key."""
 
 
-def _tighter(one: Requirement, other: Requirement) -> tuple[int | None, int | None]:
+def _tighter(
+    one: KarpenterRequirement, other: KarpenterRequirement
+) -> tuple[int | None, int | None]:
     low, high = one.at_least, one.at_most
     if low is None or (other.at_least is not None and other.at_least > low):
         low = other.at_least
@@ -148,72 +150,80 @@ def _within(value: str, low: int | None, high: int | None) -> bool:
 
 
 @lru_cache(maxsize=65536)
-def exactly(key: str, *values: str) -> Requirement:
+def exactly(key: str, *values: str) -> KarpenterRequirement:
     """Return a requirement that allows only these values; with none, the label must be absent."""
-    return Requirement(ALIASES.get(key, key), _normalized(key, values))
+    return KarpenterRequirement(ALIASES.get(key, key), _normalize_values(key, values))
 
 
-def _normalized(key: str, values: Iterable[str]) -> frozenset[str]:
+def _normalize_values(key: str, values: Iterable[str]) -> frozenset[str]:
     return (
-        frozenset(own or AZURE_NO_ZONE for own in values)
+        frozenset(value or AZURE_NO_ZONE for value in values)
         if key == AZURE_DISK_ZONE
         else frozenset(values)
     )
 
 
 @lru_cache
-def anything(key: str) -> Requirement:
+def anything(key: str) -> KarpenterRequirement:
     """Return a requirement that allows any value for the label."""
-    return Requirement(key, others=True)
+    return KarpenterRequirement(key, complement=True)
 
 
 @lru_cache(maxsize=65536)
-def requirement_of(item: NodeSelectorRequirement) -> Requirement:
+def requirement_of(item: NodeSelectorRequirement) -> KarpenterRequirement:
     """Convert a node selector requirement of a pod, NodePool or instance type."""
     key = ALIASES.get(item.key, item.key)
     min_values = item.min_values if isinstance(item, FlexibleRequirement) else None
     if item.operator in (IN, DOES_NOT_EXIST):
-        values = _normalized(item.key, item.values if item.operator == IN else ())
-        return Requirement(key, values, min_values=min_values)
+        values = _normalize_values(item.key, item.values if item.operator == IN else ())
+        return KarpenterRequirement(key, values, min_values=min_values)
     if item.operator in (GREATER_THAN, LESS_THAN, _AT_LEAST, _AT_MOST):
-        return _bounded(key, item.operator, parse_integer(item.values[0]) or 0, min_values)
-    values = _normalized(item.key, item.values if item.operator == NOT_IN else ())
-    return Requirement(key, values, others=True, min_values=min_values)
+        return _bound_requirement(
+            key, item.operator, parse_integer(item.values[0]) or 0, min_values
+        )
+    values = _normalize_values(item.key, item.values if item.operator == NOT_IN else ())
+    return KarpenterRequirement(key, values, complement=True, min_values=min_values)
 
 
-def _bounded(key: str, operator: str, bound: int, min_values: int | None) -> Requirement:
+def _bound_requirement(
+    key: str, operator: str, bound: int, min_values: int | None
+) -> KarpenterRequirement:
     if operator == GREATER_THAN:
         if bound == MAX_INT64:
-            return Requirement(key)
+            return KarpenterRequirement(key)
         bound += 1
     if operator == LESS_THAN:
         bound -= 1
-    requirement = Requirement(key, others=True, min_values=min_values)
+    requirement = KarpenterRequirement(key, complement=True, min_values=min_values)
     if operator in (GREATER_THAN, _AT_LEAST):
         return replace(requirement, at_least=bound)
     return replace(requirement, at_most=bound)
 
 
-def narrowed(base: Requirements, more: Iterable[Requirement]) -> dict[str, Requirement]:
+def intersect_requirements(
+    base: Requirements, more: Iterable[KarpenterRequirement]
+) -> dict[str, KarpenterRequirement]:
     """Return the base requirements intersected with the additional ones."""
     result = dict(base)
     for requirement in more:
-        own = result.get(requirement.key)
-        result[requirement.key] = requirement if own is None else requirement.also(own)
+        existing = result.get(requirement.key)
+        result[requirement.key] = (
+            requirement if existing is None else requirement.intersect(existing)
+        )
     return result
 
 
-def of_selector(items: Iterable[NodeSelectorRequirement]) -> dict[str, Requirement]:
+def of_selector(items: Iterable[NodeSelectorRequirement]) -> dict[str, KarpenterRequirement]:
     """Convert node selector requirements, intersecting those that have the same key."""
-    return narrowed({}, map(requirement_of, items))
+    return intersect_requirements({}, map(requirement_of, items))
 
 
-def of_labels(labels: Mapping[str, str]) -> dict[str, Requirement]:
+def of_labels(labels: Mapping[str, str]) -> dict[str, KarpenterRequirement]:
     """Return requirements that allow exactly these label values."""
-    return narrowed({}, (exactly(key, value) for key, value in labels.items()))
+    return intersect_requirements({}, (exactly(key, value) for key, value in labels.items()))
 
 
-def of_pod(pod: Pod, *, preferences: bool) -> dict[str, Requirement]:
+def of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
     """Return the requirements from a pod's nodeSelector and first required affinity term.
 
     If `preferences` is set, the highest-weighted preferred term is included. Other terms apply only
@@ -225,8 +235,10 @@ def of_pod(pod: Pod, *, preferences: bool) -> dict[str, Requirement]:
         return result
     if preferences and affinity.preferred:
         heaviest = max(affinity.preferred, key=lambda term: term.weight)
-        result = narrowed(result, of_selector(heaviest.preference.match_expressions).values())
+        result = intersect_requirements(
+            result, of_selector(heaviest.preference.match_expressions).values()
+        )
     if affinity.required is not None and affinity.required.node_selector_terms:
         first = affinity.required.node_selector_terms[0]
-        result = narrowed(result, of_selector(first.match_expressions).values())
+        result = intersect_requirements(result, of_selector(first.match_expressions).values())
     return result

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kschedx.autoscalers.karpenter.machines import Machine
+from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.autoscalers.karpenter.refusals import (
     RESERVATION_LOST,
     RESERVATIONS_FULL,
@@ -21,20 +21,20 @@ from kschedx.autoscalers.karpenter.requirements import Requirements
 class Reservations:
     """The free capacity of each reservation, and the reservations that planned nodes hold."""
 
-    def __init__(self, machines: Iterable[Machine]) -> None:
+    def __init__(self, machines: Iterable[ParsedInstanceType]) -> None:
         self._free: dict[str, int] = {}
         self._held: dict[str, frozenset[str]] = {}
         for offering in (own for machine in machines for own in machine.offerings):
             if offering.reservation:
-                known = self._free.get(offering.reservation, offering.reserved)
-                self._free[offering.reservation] = min(known, offering.reserved)
+                free = self._free.get(offering.reservation, offering.reserved)
+                self._free[offering.reservation] = min(free, offering.reserved)
 
     def held_by(self, host: str) -> frozenset[str]:
         """Return the IDs of the reservations that a planned node holds."""
         return self._held.get(host, frozenset())
 
     def available_to(
-        self, host: str, machines: Iterable[Machine], requirements: Requirements
+        self, host: str, machines: Iterable[ParsedInstanceType], requirements: Requirements
     ) -> frozenset[str] | Deferred:
         """Return the reservations that a planned node can hold; empty if it needs none.
 
@@ -42,33 +42,33 @@ class Reservations:
         """
         if not self._free:
             return frozenset()
-        exists = full = bought = False
-        found = set()
+        exists = full = has_unreserved_offering = False
+        reservable = set()
         own = self.held_by(host)
         for offering in (own for machine in machines for own in machine.offerings):
-            if not offering.available or not offering.suits(requirements):
+            if not offering.available or not offering.is_compatible(requirements):
                 continue
             if not offering.reservation:
-                bought = True
+                has_unreserved_offering = True
             elif offering.reserved == 0:
                 full = True
             else:
                 exists = True
                 if offering.reservation in own or self._free[offering.reservation] > 0:
-                    found.add(offering.reservation)
-        if exists and not found:
+                    reservable.add(offering.reservation)
+        if exists and not reservable:
             return Deferred(RESERVED_BY_ANOTHER)
-        if full and not exists and not bought:
+        if full and not exists and not has_unreserved_offering:
             return Deferred(RESERVATIONS_FULL)
-        if own and not found:
+        if own and not reservable:
             return Deferred(RESERVATION_LOST)
-        return frozenset(found)
+        return frozenset(reservable)
 
     def hold(self, host: str, reservations: frozenset[str]) -> None:
         """Make the planned node hold exactly these reservations, releasing any others."""
-        own = self.held_by(host)
-        for reservation in own - reservations:
+        held = self.held_by(host)
+        for reservation in held - reservations:
             self._free[reservation] += 1
-        for reservation in reservations - own:
+        for reservation in reservations - held:
             self._free[reservation] -= 1
         self._held[host] = reservations

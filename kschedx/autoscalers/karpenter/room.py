@@ -12,7 +12,7 @@ from typing import Final
 
 from kschedx.api import quantity
 from kschedx.api.pod import Pod, ResourceList
-from kschedx.api.quantity import CPU, PODS, stored, suffix_of
+from kschedx.api.quantity import CPU, PODS, format_as_stored, suffix_of
 from kschedx.cluster.accounting import Accounting, pod_requests
 
 NODES: Final = "nodes"
@@ -20,13 +20,13 @@ NODES: Final = "nodes"
 _ACCOUNTING: Final = Accounting()
 _EXPONENT: Final = "e1"
 
-Room = Mapping[str, int]
+ResourceAmounts = Mapping[str, int]
 """Resource amounts in thousandths, by resource name."""
 Units = Mapping[str, str]
 """The unit suffix with which each resource is printed, by resource name."""
 
 
-def total(*amounts: Room) -> dict[str, int]:
+def total(*amounts: ResourceAmounts) -> dict[str, int]:
     """Return the sum of the amounts for each resource."""
     result: dict[str, int] = {}
     for each in amounts:
@@ -35,12 +35,12 @@ def total(*amounts: Room) -> dict[str, int]:
     return result
 
 
-def less(room: Room, taken: Room) -> dict[str, int]:
+def subtract(room: ResourceAmounts, taken: ResourceAmounts) -> dict[str, int]:
     """Subtract `taken` from each resource in `room`."""
     return {name: value - taken.get(name, 0) for name, value in room.items()}
 
 
-def largest(amounts: Iterable[Room]) -> dict[str, int]:
+def largest(amounts: Iterable[ResourceAmounts]) -> dict[str, int]:
     """Return the largest of the amounts for each resource."""
     result: dict[str, int] = {}
     for each in amounts:
@@ -50,12 +50,12 @@ def largest(amounts: Iterable[Room]) -> dict[str, int]:
     return result
 
 
-def smallest(one: Room, other: Room) -> dict[str, int]:
+def smallest(one: ResourceAmounts, other: ResourceAmounts) -> dict[str, int]:
     """Return the smaller amount for each resource that appears in both mappings."""
     return {name: min(value, other[name]) for name, value in one.items() if name in other}
 
 
-def fits(need: Room, room: Room) -> bool:
+def fits(need: ResourceAmounts, room: ResourceAmounts) -> bool:
     """Return whether the needed resources fit; nothing fits if any free amount is negative."""
     for name, value in need.items():  # asked millions of times: loops are faster than all()
         if value > room.get(name, 0):
@@ -82,19 +82,19 @@ def units_of(pod: Pod) -> dict[str, str]:
     return units
 
 
-def readable(resource: str, value: int) -> str:
+def format_amount(resource: str, value: int) -> str:
     """Format an amount, given in thousandths, for display to users."""
     return quantity.show(resource, value if resource == CPU else -(-value // 1000))
 
 
-def written(resource: str, value: int) -> str:
+def to_quantity(resource: str, value: int) -> str:
     """Format an amount, given in thousandths, as a quantity for a manifest, never rounding down."""
     return quantity.exact(resource, value if resource == CPU else -(-value // 1000))
 
 
-def show(amounts: Room, units: Units) -> str:
+def show(amounts: ResourceAmounts, units: Units) -> str:
     """Format resource amounts as the JSON object that Karpenter's messages contain."""
     if not amounts:
         return "{}"
-    texts = {name: stored(amounts[name], units.get(name, "")) for name in sorted(amounts)}
+    texts = {name: format_as_stored(amounts[name], units.get(name, "")) for name in sorted(amounts)}
     return json.dumps(texts, separators=(",", ":"))

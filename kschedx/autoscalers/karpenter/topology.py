@@ -22,14 +22,14 @@ from kschedx.api.pod import Pod, PodAffinityTerm, Toleration, TopologySpreadCons
 from kschedx.api.record import Record
 from kschedx.api.selectors import EVERYTHING, IN, NOTHING, Selector, SelectorError, parse
 from kschedx.autoscalers.karpenter.compatibility import mismatch
-from kschedx.autoscalers.karpenter.machines import Machine
+from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.autoscalers.karpenter.refusals import NoDomain
 from kschedx.autoscalers.karpenter.requirements import (
-    Requirement,
+    KarpenterRequirement,
     Requirements,
     anything,
     exactly,
-    narrowed,
+    intersect_requirements,
     of_labels,
     of_selector,
 )
@@ -50,7 +50,7 @@ def untolerated(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> t
     return tuple(taint for taint in taints if not tolerated(taint, tolerations, comparing=True))
 
 
-class Located(Record):
+class PodOnExistingNode(Record):
     """A pod on an existing node, with that node's name, labels and taints."""
 
     pod: Pod
@@ -60,7 +60,7 @@ class Located(Record):
     taints: tuple[Taint, ...]
 
 
-class NodeFilter(Record):
+class TopologyNodeFilter(Record):
     """The filter that selects the nodes which a topology spread constraint counts."""
 
     terms: tuple[Requirements, ...] = ()
@@ -87,25 +87,25 @@ class NodeFilter(Record):
         return (
             self.taints,
             self.affinity,
-            _odd(frozenset(term) for term in self.terms),
-            _odd(self.tolerations),
+            _with_odd_count(frozenset(term) for term in self.terms),
+            _with_odd_count(self.tolerations),
         )
 
 
-def _odd(items: Iterable[Hashable]) -> frozenset[Hashable]:
+def _with_odd_count(items: Iterable[Hashable]) -> frozenset[Hashable]:
     return frozenset(item for item, count in Counter(items).items() if count % 2)
 
 
-def _filter_of(pod: Pod, constraint: TopologySpreadConstraint) -> NodeFilter:
+def _filter_of(pod: Pod, constraint: TopologySpreadConstraint) -> TopologyNodeFilter:
     selector = of_labels(pod.spec.node_selector)
     affinity = pod.spec.affinity.node_affinity if pod.spec.affinity is not None else None
     terms: tuple[Requirements, ...] = (selector,)
     if affinity is not None and affinity.required is not None:
         terms = tuple(
-            narrowed(selector, of_selector(term.match_expressions).values())
+            intersect_requirements(selector, of_selector(term.match_expressions).values())
             for term in affinity.required.node_selector_terms
         )
-    return NodeFilter(
+    return TopologyNodeFilter(
         terms,
         pod.spec.tolerations,
         constraint.node_taints_policy or IGNORE,
@@ -114,7 +114,7 @@ def _filter_of(pod: Pod, constraint: TopologySpreadConstraint) -> NodeFilter:
 
 
 @dataclass(slots=True, eq=False)
-class Rule:
+class TopologyGroup:
     """A spread or affinity rule with its pod counts, shared by the pods that have it.
 
     Upstream: TopologyGroup.
@@ -124,7 +124,7 @@ class Rule:
     label: str
     namespaces: frozenset[str]
     raw_selector: LabelSelector | None
-    filter: NodeFilter = NodeFilter()  # noqa: RUF009 - immutable
+    filter: TopologyNodeFilter = TopologyNodeFilter()  # noqa: RUF009 - immutable
     max_skew: int = 0
     min_domains: int | None = None
     counts: dict[str, int] = field(default_factory=dict)
@@ -143,11 +143,20 @@ class Rule:
         """Return a key that is equal for rules which share their pod counts."""
         selector = self.raw_selector or LabelSelector()
         expressions = frozenset(
-            (own.key, own.operator, _odd(own.values)) for own in selector.match_expressions
+            (expression.key, expression.operator, _with_odd_count(expression.values))
+            for expression in selector.match_expressions
         )
         labels = frozenset(selector.match_labels.items())
-        known = self.filter.identity()
-        return (self.kind, self.label, self.namespaces, self.max_skew, known, expressions, labels)
+        filter_key = self.filter.identity()
+        return (
+            self.kind,
+            self.label,
+            self.namespaces,
+            self.max_skew,
+            filter_key,
+            expressions,
+            labels,
+        )
 
     def selects(self, pod: Pod) -> bool:
         """Return whether the pod matches the rule's namespaces and selector."""
@@ -169,11 +178,13 @@ class Rule:
             self.counts[domain] = self.counts.get(domain, 0) + 1
             self.empty.discard(domain)
 
-    def allowed(self, pod: Pod, of_pod: Requirement, of_node: Requirement) -> Requirement:
+    def allowed_domains(
+        self, pod: Pod, of_pod: KarpenterRequirement, of_node: KarpenterRequirement
+    ) -> KarpenterRequirement:
         """Return the domains that the rule allows for the pod on this node; possibly none."""
         if self.label == HOSTNAME and len(of_node.values) == 1:
             (host,) = of_node.values
-            return exactly(self.label, *((host,) if self._host(pod, of_pod, host) else ()))
+            return exactly(self.label, *((host,) if self._allows_host(pod, of_pod, host) else ()))
         if self.kind == SPREAD:
             return exactly(self.label, *self._emptiest(pod, of_pod, of_node))
         if self.kind == ANTI_AFFINITY:
@@ -185,7 +196,7 @@ class Rule:
             taken = self._first(of_pod, of_node)
         return exactly(self.label, *taken)
 
-    def _host(self, pod: Pod, of_pod: Requirement, host: str) -> bool:
+    def _allows_host(self, pod: Pod, of_pod: KarpenterRequirement, host: str) -> bool:
         """Return whether the rule allows the pod on this host; a new host counts as empty."""
         count = self.counts.get(host, 0)
         if self.kind == SPREAD:
@@ -194,18 +205,20 @@ class Rule:
             return count == 0
         return of_pod.allows(host) and (count > 0 or self._may_be_first(pod, of_pod))
 
-    def _emptiest(self, pod: Pod, of_pod: Requirement, of_node: Requirement) -> Iterator[str]:
-        least = self._least(of_pod)
-        own = int(self.selects(pod))
+    def _emptiest(
+        self, pod: Pod, of_pod: KarpenterRequirement, of_node: KarpenterRequirement
+    ) -> Iterator[str]:
+        least = self._min_count(of_pod)
+        self_match = int(self.selects(pod))
         open_to = [
             (count, domain)
             for domain, count in self.counts.items()
-            if of_node.allows(domain) and count + own - least <= self.max_skew
+            if of_node.allows(domain) and count + self_match - least <= self.max_skew
         ]
         if open_to:
             yield min(open_to)[1]
 
-    def _least(self, of_pod: Requirement) -> int:
+    def _min_count(self, of_pod: KarpenterRequirement) -> int:
         if self.label == HOSTNAME:
             return 0
         counts = [count for domain, count in self.counts.items() if of_pod.allows(domain)]
@@ -213,15 +226,15 @@ class Rule:
             return 0
         return min(counts, default=2**31 - 1)
 
-    def _may_be_first(self, pod: Pod, of_pod: Requirement) -> bool:
+    def _may_be_first(self, pod: Pod, of_pod: KarpenterRequirement) -> bool:
         """Return whether the pod matches its own affinity and no allowed domain has a match yet."""
         return self.selects(pod) and (
             len(self.counts) == len(self.empty)
             or not any(count and of_pod.allows(domain) for domain, count in self.counts.items())
         )
 
-    def _first(self, of_pod: Requirement, of_node: Requirement) -> list[str]:
-        both = of_pod.also(of_node)
+    def _first(self, of_pod: KarpenterRequirement, of_node: KarpenterRequirement) -> list[str]:
+        both = of_pod.intersect(of_node)
         domains = sorted(self.counts)
         here = next((domain for domain in domains if both.allows(domain)), None)
         anywhere = next((domain for domain in domains if of_pod.allows(domain)), None)
@@ -234,7 +247,7 @@ class Topology:
     def __init__(
         self,
         domains: Domains,
-        placed: Collection[Located],
+        placed: Collection[PodOnExistingNode],
         nodes: Collection[tuple[Mapping[str, str], tuple[Taint, ...]]],
         namespaces: Mapping[str, Mapping[str, str]],
         *,
@@ -250,23 +263,23 @@ class Topology:
         self._nodes = nodes
         self._namespaces = namespaces
         self._preferences = preferences
-        self._rules: dict[Hashable, Rule] = {}
-        self._keep_away: dict[Hashable, Rule] = {}
+        self._rules: dict[Hashable, TopologyGroup] = {}
+        self._inverse_anti_affinities: dict[Hashable, TopologyGroup] = {}
         """Required anti-affinity rules, indexed to keep matching pods away from their owners."""
         for located in placed:
-            self._add_keep_away(located.pod, located.labels)
+            self._add_inverse_anti_affinity(located.pod, located.labels)
 
     def update(self, pod: Pod) -> None:
         """Register the pod's current topology rules, replacing those that it had before."""
         for rule in self._rules.values():
             rule.owners.discard(pod.key)
-        self._add_keep_away(pod, {})
+        self._add_inverse_anti_affinity(pod, {})
         for rule in self._rules_of(pod):
-            known = self._rules.get(rule.identity())
-            if known is None:
+            shared_rule = self._rules.get(rule.identity())
+            if shared_rule is None:
                 self._count(rule)
-                known = self._rules[rule.identity()] = rule
-            known.owners.add(pod.key)
+                shared_rule = self._rules[rule.identity()] = rule
+            shared_rule.owners.add(pod.key)
 
     def concerns(self, pod: Pod) -> bool:
         """Return whether any topology rule applies to the pod.
@@ -274,24 +287,24 @@ class Topology:
         If so, a node that rejected the pod earlier may accept it later.
         """
         return any(pod.key in rule.owners for rule in self._rules.values()) or any(
-            rule.selects(pod) for rule in self._keep_away.values()
+            rule.selects(pod) for rule in self._inverse_anti_affinities.values()
         )
 
     def narrow(
         self, pod: Pod, taints: Sequence[Taint], of_pod: Requirements, of_node: Requirements
-    ) -> dict[str, Requirement] | NoDomain:
+    ) -> dict[str, KarpenterRequirement] | NoDomain:
         """Restrict the node's requirements to the domains that all rules allow for the pod."""
-        left: list[Requirement] = []
+        left: list[KarpenterRequirement] = []
         for rule in self._rules_for(pod, taints, of_node):
             pod_domains = of_pod.get(rule.label) or anything(rule.label)
             node_domains = of_node.get(rule.label) or anything(rule.label)
-            domains = rule.allowed(pod, pod_domains, node_domains)
+            domains = rule.allowed_domains(pod, pod_domains, node_domains)
             if not domains.values:
                 return NoDomain(
                     rule.kind, rule.label, dict(rule.counts), str(pod_domains), str(node_domains)
                 )
             left.append(domains)
-        return narrowed(of_node, left)
+        return intersect_requirements(of_node, left)
 
     def record(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> None:
         """Update the rules' counts for a pod placed on a node with these requirements."""
@@ -299,26 +312,28 @@ class Topology:
             if not rule.counts_on(pod, taints, requirements):
                 continue
             domains = requirements.get(rule.label, anything(rule.label))
-            if rule.kind == ANTI_AFFINITY or (len(domains.values) == 1 and not domains.others):
+            if rule.kind == ANTI_AFFINITY or (len(domains.values) == 1 and not domains.complement):
                 rule.record(domains.values)
-        for rule in self._keep_away.values():
+        for rule in self._inverse_anti_affinities.values():
             if pod.key in rule.owners:
                 rule.record(requirements.get(rule.label, anything(rule.label)).values)
 
     def register(self, label: str, domain: str) -> None:
         """Add a domain of an existing or planned node to all rules that use this label."""
-        for rules in (self._rules, self._keep_away):
+        for rules in (self._rules, self._inverse_anti_affinities):
             for rule in rules.values():
                 if rule.label == label:
                     rule.register(domain)
 
     def _rules_for(
         self, pod: Pod, taints: Sequence[Taint], of_node: Requirements
-    ) -> Iterator[Rule]:
+    ) -> Iterator[TopologyGroup]:
         yield from (rule for rule in self._rules.values() if pod.key in rule.owners)
-        yield from (r for r in self._keep_away.values() if r.counts_on(pod, taints, of_node))
+        yield from (
+            r for r in self._inverse_anti_affinities.values() if r.counts_on(pod, taints, of_node)
+        )
 
-    def _rules_of(self, pod: Pod) -> Iterator[Rule]:
+    def _rules_of(self, pod: Pod) -> Iterator[TopologyGroup]:
         for constraint in pod.spec.topology_spread_constraints:
             if self._preferences or constraint.when_unsatisfiable != SCHEDULE_ANYWAY:
                 yield self._spread(pod, constraint)
@@ -336,7 +351,7 @@ class Topology:
                 terms += tuple(term.pod_affinity_term for term in side.preferred)
             yield from (self._affinity(pod, kind, term) for term in terms)
 
-    def _spread(self, pod: Pod, constraint: TopologySpreadConstraint) -> Rule:
+    def _spread(self, pod: Pod, constraint: TopologySpreadConstraint) -> TopologyGroup:
         selector = constraint.label_selector
         same = tuple(
             LabelSelectorRequirement(key, IN, (pod.labels[key],))
@@ -345,9 +360,9 @@ class Topology:
         )
         if same and selector is not None:
             selector = LabelSelector(selector.match_labels, selector.match_expressions + same)
-        return self._domains.known_to(
+        return self._domains.register_with(
             pod,
-            Rule(
+            TopologyGroup(
                 SPREAD,
                 constraint.topology_key,
                 frozenset((pod.namespace,)),
@@ -358,9 +373,12 @@ class Topology:
             ),
         )
 
-    def _affinity(self, pod: Pod, kind: str, term: PodAffinityTerm) -> Rule:
-        return self._domains.known_to(
-            pod, Rule(kind, term.topology_key, self._namespaces_of(pod, term), term.label_selector)
+    def _affinity(self, pod: Pod, kind: str, term: PodAffinityTerm) -> TopologyGroup:
+        return self._domains.register_with(
+            pod,
+            TopologyGroup(
+                kind, term.topology_key, self._namespaces_of(pod, term), term.label_selector
+            ),
         )
 
     def _namespaces_of(self, pod: Pod, term: PodAffinityTerm) -> frozenset[str]:
@@ -370,18 +388,18 @@ class Topology:
         selected = (name for name, labels in self._namespaces.items() if selector.matches(labels))
         return frozenset((*term.namespaces, *selected))
 
-    def _add_keep_away(self, pod: Pod, domains: Mapping[str, str]) -> None:
+    def _add_inverse_anti_affinity(self, pod: Pod, domains: Mapping[str, str]) -> None:
         affinity = pod.spec.affinity
         if affinity is None or affinity.pod_anti_affinity is None:
             return
         for term in affinity.pod_anti_affinity.required:
             rule = self._affinity(pod, ANTI_AFFINITY, term)
-            rule = self._keep_away.setdefault(rule.identity(), rule)
+            rule = self._inverse_anti_affinities.setdefault(rule.identity(), rule)
             if rule.label in domains:
                 rule.record((domains[rule.label],))
             rule.owners.add(pod.key)
 
-    def _count(self, rule: Rule) -> None:
+    def _count(self, rule: TopologyGroup) -> None:
         """Initialize a new rule with the domains of all nodes and the counts of running pods."""
         for labels, taints in self._nodes:
             if rule.label in labels and rule.filter.counts(taints, of_labels(labels)):
@@ -406,34 +424,40 @@ class Domains:
     """The label values that new nodes can have, with the taints of the NodePools offering them."""
 
     def __init__(
-        self, node_pools: Sequence[NodePool], machines: Callable[[NodePool], Sequence[Machine]]
+        self,
+        node_pools: Sequence[NodePool],
+        machines: Callable[[NodePool], Sequence[ParsedInstanceType]],
     ) -> None:
-        self._sold = [(own, sold) for own in node_pools if (sold := machines(own))]
+        self._pools_with_types = [(own, sold) for own in node_pools if (sold := machines(own))]
         self._taints: dict[str, dict[str, list[tuple[Taint, ...]]]] = {}
         """A cache of the NodePools' taints, by label and value."""
 
-    def _of(self, label: str) -> dict[str, list[tuple[Taint, ...]]]:
+    def _taints_by_domain(self, label: str) -> dict[str, list[tuple[Taint, ...]]]:
         if label in self._taints:
             return self._taints[label]
-        known = self._taints[label] = {}
-        for node_pool, machines in self._sold:
+        taints_by_domain = self._taints[label] = {}
+        for node_pool, machines in self._pools_with_types:
             template = node_pool.spec.template
-            own = narrowed(
+            pool_requirements = intersect_requirements(
                 of_selector(template.spec.requirements),
                 of_labels(template.metadata.labels).values(),
             )
-            base = {label: own[label]} if label in own else {}
+            base = {label: pool_requirements[label]} if label in pool_requirements else {}
             offered = {machine.requirements.get(label) for machine in machines}
-            found = [narrowed(base, (each,))[label] for each in offered if each is not None]
-            if label in own and (own[label].operator == IN or None in offered):
-                found.append(own[label])
-            for domain in {value for each in found for value in each.values}:
-                _insert(known, domain, template.spec.taints)
-        return known
+            requirements = [
+                intersect_requirements(base, (each,))[label] for each in offered if each is not None
+            ]
+            if label in pool_requirements and (
+                pool_requirements[label].operator == IN or None in offered
+            ):
+                requirements.append(pool_requirements[label])
+            for domain in {value for each in requirements for value in each.values}:
+                _insert(taints_by_domain, domain, template.spec.taints)
+        return taints_by_domain
 
-    def known_to(self, pod: Pod, rule: Rule) -> Rule:
+    def register_with(self, pod: Pod, rule: TopologyGroup) -> TopologyGroup:
         """Register with the rule the domains of new nodes that the pod may use; return the rule."""
-        for domain, groups in self._of(rule.label).items():
+        for domain, groups in self._taints_by_domain(rule.label).items():
             if rule.filter.taints != HONOR or any(
                 not untolerated(taints, pod.spec.tolerations) for taints in groups
             ):
@@ -442,9 +466,9 @@ class Domains:
 
 
 def _insert(
-    known: dict[str, list[tuple[Taint, ...]]], domain: str, taints: tuple[Taint, ...]
+    taints_by_domain: dict[str, list[tuple[Taint, ...]]], domain: str, taints: tuple[Taint, ...]
 ) -> None:
-    if not taints or domain not in known:
-        known[domain] = [taints]
-    elif known[domain][0]:
-        known[domain].append(taints)
+    if not taints or domain not in taints_by_domain:
+        taints_by_domain[domain] = [taints]
+    elif taints_by_domain[domain][0]:
+        taints_by_domain[domain].append(taints)

@@ -12,12 +12,17 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim, StorageClass
 from kschedx.autoscalers.karpenter.compatibility import clash
-from kschedx.autoscalers.karpenter.requirements import Requirements, exactly, narrowed, of_selector
+from kschedx.autoscalers.karpenter.requirements import (
+    Requirements,
+    exactly,
+    intersect_requirements,
+    of_selector,
+)
 from kschedx.cluster.claims import claim_name
 from kschedx.ecosystem.karpenter_labels import HOSTNAME
 from kschedx.snapshot.snapshot import Snapshot
 
-Attached = Mapping[str, frozenset[str]]
+ClaimsByDriver = Mapping[str, frozenset[str]]
 """The keys of the claims that are attached to a node, by CSI driver."""
 
 _BOUND: Final = "pv.kubernetes.io/bind-completed"
@@ -40,7 +45,7 @@ def _claims(pod: Pod) -> Iterator[str]:
             yield name
 
 
-def complaint(pod: Pod, snapshot: Snapshot) -> str:
+def claim_error(pod: Pod, snapshot: Snapshot) -> str:
     """Return Karpenter's message if it ignores the pod because of a claim; otherwise ""."""
     for name in _claims(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
@@ -49,7 +54,7 @@ def complaint(pod: Pod, snapshot: Snapshot) -> str:
                 f'getting persistent volume claim, PersistentVolumeClaim "{name}" not found '
                 f"(PersistentVolumeClaim={name})"
             )
-        problem = _claim_complaint(claim, snapshot)
+        problem = _validate_claim(claim, snapshot)
         if problem:
             return problem
     return ""
@@ -72,7 +77,7 @@ def unread_kind(pod: Pod, snapshot: Snapshot) -> str:
     return ""
 
 
-def _claim_complaint(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
+def _validate_claim(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
     key = f"PersistentVolumeClaim={claim.namespace}/{claim.name}"
     volume_name = claim.spec.volume_name
     class_name = claim.spec.storage_class_name or ""
@@ -112,16 +117,16 @@ def _claim_complaint(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
     return ""
 
 
-def attached(pod: Pod, snapshot: Snapshot) -> dict[str, frozenset[str]]:
+def claims_by_driver(pod: Pod, snapshot: Snapshot) -> dict[str, frozenset[str]]:
     """Return the pod's claims by CSI driver, leaving out claims without a known driver."""
-    found: dict[str, set[str]] = {}
+    by_driver: dict[str, set[str]] = {}
     for name in _claims(pod):
         key = f"{pod.namespace}/{name}"
         claim = snapshot.get(PersistentVolumeClaim, key)
         driver = _driver(claim, snapshot) if claim is not None else ""
         if driver:
-            found.setdefault(driver, set()).add(key)
-    return {driver: frozenset(keys) for driver, keys in found.items()}
+            by_driver.setdefault(driver, set()).add(key)
+    return {driver: frozenset(keys) for driver, keys in by_driver.items()}
 
 
 def _driver(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
@@ -137,7 +142,7 @@ def _driver(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
     return _CSI_DRIVERS.get(provisioner, provisioner)
 
 
-def both(one: Attached, other: Attached) -> dict[str, frozenset[str]]:
+def merge_claims(one: ClaimsByDriver, other: ClaimsByDriver) -> dict[str, frozenset[str]]:
     """Return the union of two sets of attached claims, by CSI driver."""
     return {
         driver: one.get(driver, frozenset()) | other.get(driver, frozenset())
@@ -155,7 +160,7 @@ def attachment_limits(node: str, snapshot: Snapshot) -> dict[str, int | None]:
     }
 
 
-def alternatives(pod: Pod, snapshot: Snapshot) -> tuple[Requirements, ...]:
+def topology_alternatives(pod: Pod, snapshot: Snapshot) -> tuple[Requirements, ...]:
     """Return alternative node requirements under which all the pod's volumes are usable.
 
     A node has to meet one of them. The result is empty if any node will do.
@@ -163,25 +168,27 @@ def alternatives(pod: Pod, snapshot: Snapshot) -> tuple[Requirements, ...]:
     found: list[Requirements] = []
     for name in _claims(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
-        places = list(_places(claim, snapshot)) if claim is not None else []
+        places = list(_claim_topologies(claim, snapshot)) if claim is not None else []
         if places:
-            found = _combined(found, places) if found else places
+            found = _intersect_alternatives(found, places) if found else places
     return tuple(found)
 
 
-def _combined(found: Sequence[Requirements], places: Sequence[Requirements]) -> list[Requirements]:
+def _intersect_alternatives(
+    found: Sequence[Requirements], places: Sequence[Requirements]
+) -> list[Requirements]:
     """Intersect each pair of alternatives, dropping contradictory pairs unless all are."""
     pairs = [(one, other) for one in found for other in places]
     possible = [(one, other) for one, other in pairs if clash(one, other) is None]
-    return [narrowed(one, other.values()) for one, other in possible or pairs]
+    return [intersect_requirements(one, other.values()) for one, other in possible or pairs]
 
 
-def _places(claim: PersistentVolumeClaim, snapshot: Snapshot) -> Iterator[Requirements]:
+def _claim_topologies(claim: PersistentVolumeClaim, snapshot: Snapshot) -> Iterator[Requirements]:
     if not claim.spec.volume_name:
         storage_class = snapshot.get(StorageClass, claim.spec.storage_class_name or "")
         for term in storage_class.allowed_topologies if storage_class is not None else ():
             if term.match_label_expressions:
-                yield narrowed(
+                yield intersect_requirements(
                     {}, (exactly(e.key, *e.values) for e in term.match_label_expressions)
                 )
         return

@@ -59,7 +59,7 @@ class Cause(Record):
         """
         raise NotImplementedError
 
-    def shared(self) -> str:
+    def shared_sentence(self) -> str:
         """Describe the cause without names specific to one pod, so that pods can be grouped."""
         return self.sentence()
 
@@ -74,7 +74,7 @@ class Cause(Record):
         """
         return self.code.replace("-", " ")
 
-    def alike(self) -> str:
+    def generic_subject(self) -> str:
         """Return the cause's table label without the value that differs from node to node.
 
         If many nodes differ in that value alone, they share one row as well.

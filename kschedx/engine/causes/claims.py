@@ -96,7 +96,7 @@ class ClaimNotBound(ClaimCause):
             "binds immediately"
         )
 
-    def shared(self) -> str:
+    def shared_sentence(self) -> str:
         if self.storage_class and not self.class_exists:
             return f"StorageClass {self.storage_class} does not exist"
         return self.sentence()
@@ -283,7 +283,7 @@ class StorageClassNotFound(ClaimCause):
     def sentence(self) -> str:
         return f"{self._claim} needs StorageClass {self.storage_class}, which does not exist"
 
-    def shared(self) -> str:
+    def shared_sentence(self) -> str:
         return f"StorageClass {self.storage_class} does not exist"
 
 

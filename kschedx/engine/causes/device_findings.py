@@ -13,10 +13,10 @@ from typing import ClassVar, Final
 from kschedx.api.published import published
 from kschedx.api.quantity import is_quantity, nano
 from kschedx.api.record import Record
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 
 _QUANTITY: Final = re.compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
-_MOST_TEXT: Final = 120
+_MAX_TEXT_LENGTH: Final = 120
 """The maximum length at which part of a selector is shown; longer text is truncated."""
 
 
@@ -38,7 +38,7 @@ class Obstacle(Record):
         """Describe the obstacle when all devices have it, such as "all in use"."""
         return f"all {self.text()}"
 
-    def found(self) -> str:
+    def describe_values(self) -> str:
         """Describe the device's values that fail the request; empty if there are none to show."""
         return ""
 
@@ -47,7 +47,7 @@ class Obstacle(Record):
         return ()
 
 
-def _rest(claims: Sequence[str]) -> str:
+def _rest_in_use_suffix(claims: Sequence[str]) -> str:
     """Return the suffix that introduces the claims which use the remaining capacity, if any."""
     return ", the rest in use" if claims else ""
 
@@ -102,16 +102,16 @@ class NotSelected(Obstacle):
     The value is None if the device lacks it.
     """
 
-    def found(self) -> str:
-        return listed(
+    def describe_values(self) -> str:
+        return join_names(
             [
-                f"{_last(source)} is {'missing' if value is None else value + self._nearly(value)}"
+                f"{_last_name(source)} is {'missing' if value is None else value + self._near_miss_hint(value)}"
                 for source, value in self.readings
                 if source != "device.driver"
             ]
         )
 
-    def _nearly(self, value: str) -> str:
+    def _near_miss_hint(self, value: str) -> str:
         """Return a hint if the value is up to 5% below a quantity that the selector asks for.
 
         Drivers report a little less than a device's nominal size.
@@ -123,7 +123,7 @@ class NotSelected(Obstacle):
 
     def _condition(self) -> str:
         part = " ".join(self.part.split())
-        return part if len(part) <= _MOST_TEXT else f"{part[:_MOST_TEXT]}..."
+        return part if len(part) <= _MAX_TEXT_LENGTH else f"{part[:_MAX_TEXT_LENGTH]}..."
 
     def text(self) -> str:
         return f"not matching {self._condition()}"
@@ -132,7 +132,7 @@ class NotSelected(Obstacle):
         return f"none matching {self._condition()}"
 
 
-def _last(source: str) -> str:
+def _last_name(source: str) -> str:
     """Return the last name in a CEL path, such as "memory" for "device.capacity['x'].memory"."""
     return source.rpartition(".")[2].lstrip("?") or source
 
@@ -158,7 +158,7 @@ class CapacityShort(Obstacle):
         if self.refused:
             return f"not allowing a request of {self.needed} {self.capacity}"
         left = f"{self.left} of {self.total} {self.capacity} left"
-        return f"with {left} ({self.needed} needed){_rest(self.claims)}"
+        return f"with {left} ({self.needed} needed){_rest_in_use_suffix(self.claims)}"
 
     def holders(self) -> tuple[str, ...]:
         return _claims(self.claims)
@@ -179,7 +179,7 @@ class CounterShort(Obstacle):
     def text(self) -> str:
         return (
             f"needing {self.needed} {self.counter} of {self.counter_set}, which has {self.left} of "
-            f"{self.total} left{_rest(self.claims)}"
+            f"{self.total} left{_rest_in_use_suffix(self.claims)}"
         )
 
     def holders(self) -> tuple[str, ...]:
@@ -250,7 +250,7 @@ class DeviceGroup(Record):
         return isinstance(self.obstacle, NotSelected) and bool(self.obstacle.device_class)
 
 
-class DeviceRequest(Record):
+class RequestFindings(Record):
     """One device request and the node's devices for it, ignoring the pod's other requests."""
 
     claim: str
@@ -275,7 +275,7 @@ class DeviceRequest(Record):
         return sum(len(group.devices) for group in self.groups if group.obstacle is None)
 
     @property
-    def existing(self) -> int:
+    def matching_count(self) -> int:
         """The number of devices on the node that match the request, whether free or in use."""
         held = (CapacityShort, CounterShort)
         return self.free + sum(
@@ -294,24 +294,24 @@ class DeviceRequest(Record):
         blocked = sum(len(group.devices) for group in matching if group.obstacle is not None)
         return blocked if matching else 1
 
-    def wanted(self) -> str:
+    def describe_request(self) -> str:
         """Describe the requested devices, such as "2 devices of class gpu.nvidia.com"."""
         if self.resource:
             return f"{self.count} {self.resource}"
-        many = "all devices" if self.count is None else counted(self.count, "device")
+        many = "all devices" if self.count is None else format_count(self.count, "device")
         return f"{many} of class {self.device_class}"
 
-    def found(self) -> str:
+    def describe_devices(self) -> str:
         """Describe the node's devices, such as "8 devices: 7 in use by a/b; 1 free; 2 needed"."""
         groups = [group for group in self.groups if not group.other_class]
         if not groups:
             causes = [group.obstacle for group in self.groups]
-            found = {cause.found() for cause in causes if isinstance(cause, NotSelected)}
+            values = {cause.describe_values() for cause in causes if isinstance(cause, NotSelected)}
             others = sum(len(group.devices) for group in self.groups)
-            why = f", whose {found.pop()}" if len(found) == 1 and any(found) else ""
-            return f"no devices of class {self.device_class} ({counted(others, 'other')}{why})"
+            why = f", whose {values.pop()}" if len(values) == 1 and any(values) else ""
+            return f"no devices of class {self.device_class} ({format_count(others, 'other')}{why})"
         number = sum(len(group.devices) for group in groups)
-        devices = counted(number, "device")
+        devices = format_count(number, "device")
         parts = list(_obstacles(groups))
         if len(parts) == 1 and not self.free:
             _, one, every = parts[0]
@@ -326,17 +326,21 @@ class DeviceRequest(Record):
 
 def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
     """Yield for each distinct obstacle its device count, its text, and its "all ..." text."""
-    together: dict[tuple[str, str], list[DeviceGroup]] = {}
+    groups_by_text: dict[tuple[str, str], list[DeviceGroup]] = {}
     for group in groups:
         if group.obstacle is not None:
             key = group.obstacle.text(), group.obstacle.text_of_all()
-            together.setdefault(key, []).append(group)
-    for (text, every), members in together.items():
+            groups_by_text.setdefault(key, []).append(group)
+    for (text, every), members in groups_by_text.items():
         obstacles = [group.obstacle for group in members if group.obstacle is not None]
-        found = [each for each in dict.fromkeys(one.found() for one in obstacles) if each]
-        held = list(dict.fromkeys(name for one in obstacles for name in one.holders()))
-        more = f" ({listed(found)})" if found else ""
-        more += f" by {listed(held)}" if held else ""
+        values = [
+            value
+            for value in dict.fromkeys(obstacle.describe_values() for obstacle in obstacles)
+            if value
+        ]
+        holders = list(dict.fromkeys(name for obstacle in obstacles for name in obstacle.holders()))
+        more = f" ({join_names(values)})" if values else ""
+        more += f" by {join_names(holders)}" if holders else ""
         yield sum(len(group.devices) for group in members), f"{text}{more}", f"{every}{more}"
 
 
@@ -372,14 +376,16 @@ class UnusablePool(Record):
             return f"no devices: driver {self.driver} has found none"
         return (
             f"an incomplete pool {self.pool} of driver {self.driver}: {self.slices} of "
-            f"{counted(self.expected, 'ResourceSlice')} exist"
+            f"{format_count(self.expected, 'ResourceSlice')} exist"
         )
 
 
-def best_alternatives(requests: Sequence[DeviceRequest]) -> list[DeviceRequest]:
+def best_alternatives(requests: Sequence[RequestFindings]) -> list[RequestFindings]:
     """Return for each request the alternative that lacks the fewest devices."""
-    best: dict[tuple[str, str], DeviceRequest] = {}
-    for each in requests:
-        key = each.claim, each.request.partition("/")[0]
-        best[key] = min(best.get(key, each), each, key=lambda request: request.missing)
+    best: dict[tuple[str, str], RequestFindings] = {}
+    for alternative in requests:
+        key = alternative.claim, alternative.request.partition("/")[0]
+        best[key] = min(
+            best.get(key, alternative), alternative, key=lambda request: request.missing
+        )
     return list(best.values())

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.device_findings import (
-    DeviceRequest,
+    RequestFindings,
     UnusablePool,
     best_alternatives,
 )
@@ -31,14 +31,14 @@ class TooFewDevices(Cause):
 
     Texts show these instead of claim names, which differ between replicas.
     """
-    requests: tuple[DeviceRequest, ...] = ()
+    requests: tuple[RequestFindings, ...] = ()
     """Each device request with the node's devices for it, in request order."""
-    stopped_at: DeviceRequest | None = None
+    stopped_at: RequestFindings | None = None
     """The request at which the most complete partial allocation failed, if any."""
     pools: tuple[UnusablePool, ...] = ()
 
     @property
-    def lacking(self) -> list[DeviceRequest]:
+    def lacking(self) -> list[RequestFindings]:
         """The requests that lack devices even on their own, each with its best alternative."""
         return [request for request in best_alternatives(self.requests) if request.missing]
 
@@ -53,49 +53,55 @@ class TooFewDevices(Cause):
         Nodes with matching devices come first, then nodes with any devices.
         """
         short = self.lacking or self.requests
-        matching = any(request.existing for request in short)
+        matching = any(request.matching_count for request in short)
         return not matching, not any(request.groups for request in short), self.missing or 1
 
-    def _wanted(self) -> str:
+    def _describe_kinds(self) -> str:
         """Describe the kinds of devices requested, such as "devices of class gpu.example.com"."""
-        of_class = [f"devices of class {listed(self.classes)}"] if self.classes else []
-        return listed([*of_class, *self.resources])
+        of_class = [f"devices of class {join_names(self.classes)}"] if self.classes else []
+        return join_names([*of_class, *self.resources])
 
-    def needed(self) -> str:
+    def describe_requests(self) -> str:
         """Describe the requested devices with counts, such as "2 devices of class gpu.io"."""
-        return listed([request.wanted() for request in best_alternatives(self.requests)])
+        return join_names(
+            [request.describe_request() for request in best_alternatives(self.requests)]
+        )
 
     @property
-    def _several(self) -> bool:
+    def _has_several_requests(self) -> bool:
         return len(best_alternatives(self.requests)) > 1
 
-    def on(self, nodes: str, has: str = "has") -> str:
+    def describe_on(self, nodes: str, has: str = "has") -> str:
         """Describe the devices of `nodes`, such as "n1 has 2 devices, all in use by prod/a".
 
         The text is empty if the details were not computed.
         """
-        found = self.detail()
-        if not found:
+        detail = self.detail()
+        if not detail:
             return ""
-        return f"on {nodes} {found}" if self._several else f"{nodes} {has} {found}"
+        return f"on {nodes} {detail}" if self._has_several_requests else f"{nodes} {has} {detail}"
 
     def detail(self) -> str:
-        found = [
-            f"{request.name} finds {request.found()}" if self._several else request.found()
+        parts = [
+            f"{request.name} finds {request.describe_devices()}"
+            if self._has_several_requests
+            else request.describe_devices()
             for request in self.lacking
             if request.groups
         ]
         # A pool without devices says nothing if there are others.
-        pools = [pool for pool in self.pools if not (found and pool.empty)]
-        if self.stopped_at is not None and self._several:
+        pools = [pool for pool in self.pools if not (parts and pool.empty)]
+        if self.stopped_at is not None and self._has_several_requests:
             request = self.stopped_at
-            found.append(f"{request.name} finds none that go with the others: {request.found()}")
+            parts.append(
+                f"{request.name} finds none that go with the others: {request.describe_devices()}"
+            )
         elif self.stopped_at is not None:
-            found.append(f"none that go together: {self.stopped_at.found()}")
-        found += [pool.text() for pool in pools]
-        if not found and self.requests:
-            found.append("no devices: no driver has published any")
-        return "; ".join(found)
+            parts.append(f"none that go together: {self.stopped_at.describe_devices()}")
+        parts += [pool.text() for pool in pools]
+        if not parts and self.requests:
+            parts.append("no devices: no driver has published any")
+        return "; ".join(parts)
 
 
 class NoDevices(TooFewDevices):
@@ -106,13 +112,13 @@ class NoDevices(TooFewDevices):
     """Whether the scheduler reports an invalid device pool of the node as the reason."""
 
     def sentence(self) -> str:
-        found = self.on("the node")
-        if not found:
-            return f"the node has too few {self._wanted()}"
-        return f"needs {self.needed()}, but {found}"
+        on_node = self.describe_on("the node")
+        if not on_node:
+            return f"the node has too few {self._describe_kinds()}"
+        return f"needs {self.describe_requests()}, but {on_node}"
 
     def subject(self) -> str:
-        return f"too few {self._wanted()}"
+        return f"too few {self._describe_kinds()}"
 
 
 class SearchTooLong(TooFewDevices):
@@ -123,15 +129,15 @@ class SearchTooLong(TooFewDevices):
     limit_seconds: int = 0
 
     def sentence(self) -> str:
-        found = self.on(self.node)
-        has = f"; {found}" if found else ""
+        on_node = self.describe_on(self.node)
+        has = f"; {on_node}" if on_node else ""
         return (
-            f"the scheduler gives up its search for {self._wanted()} "
-            f"after {counted(self.limit_seconds, 'second')}{has}"
+            f"the scheduler gives up its search for {self._describe_kinds()} "
+            f"after {format_count(self.limit_seconds, 'second')}{has}"
         )
 
     def subject(self) -> str:
-        return f"search for {self._wanted()} takes too long"
+        return f"search for {self._describe_kinds()} takes too long"
 
 
 class DeviceClaimCause(Cause):
@@ -158,13 +164,13 @@ class DevicesElsewhere(DeviceClaimCause):
     """Names of the pods for which the claim is reserved, in the claim's namespace."""
 
     def sentence(self) -> str:
-        where = f"{self._claim} has its devices on {listed(self.where, 'or')}"
+        where = f"{self._claim} has its devices on {join_names(self.where, 'or')}"
         namespace = self.claim.partition("/")[0]
-        users = listed([f"{namespace}/{pod}" for pod in self.pods])
+        users = join_names([f"{namespace}/{pod}" for pod in self.pods])
         return f"{where}, where {users} uses them" if len(self.pods) == 1 else where
 
     def subject(self) -> str:
-        return f"claim {self.claim} has its devices on {listed(self.where, 'or')}"
+        return f"claim {self.claim} has its devices on {join_names(self.where, 'or')}"
 
     def detail(self) -> str:
         return ""
@@ -319,11 +325,11 @@ class DeviceClassNotFound(DeviceClaimCause):
             "which does not exist"
         )
 
-    def shared(self) -> str:
+    def shared_sentence(self) -> str:
         return f"DeviceClass {self.device_class} does not exist"
 
     def subject(self) -> str:
-        return self.shared()
+        return self.shared_sentence()
 
 
 class RequestNotSupported(DeviceClaimCause):
@@ -420,7 +426,7 @@ class TooManyDevices(DeviceClaimCause):
     limit: int
 
     def sentence(self) -> str:
-        needs = counted(self.before + self.adding, "device")
+        needs = format_count(self.before + self.adding, "device")
         return f"{self._claim} needs {needs}, the maximum is {self.limit}"
 
     def short_by(self) -> int:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.engine.causes.cause import Cause
 
 
@@ -78,9 +78,9 @@ class GroupAtMinimum(Cause):
     min_member: int
 
     def sentence(self) -> str:
-        return f"PodGroup {self.group} needs {counted(self.min_member, 'pod')} and has no more"
+        return f"PodGroup {self.group} needs {format_count(self.min_member, 'pod')} and has no more"
 
-    def shared(self) -> str:
+    def shared_sentence(self) -> str:
         return "their PodGroups have no more pods than they need"
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.engine.causes.cause import Cause, Outcome
 
 
@@ -174,7 +174,7 @@ class SkewTooLarge(Cause):
             minimum = f"{self.minimum_domain or 'the domain without a name'} has {self.minimum}"
         return (
             f"{self.topology_key} {self.domain} would have "
-            f"{counted(self.count + self.itself, 'pod')} matching {self.selector}, {minimum}: "
+            f"{format_count(self.count + self.itself, 'pod')} matching {self.selector}, {minimum}: "
             f"skew {self.skew}, maxSkew {self.max_skew}"
         )
 

@@ -29,7 +29,7 @@ class UntoleratedTaint(Cause):
     def subject(self) -> str:
         return f"untolerated taint {Taint(self.key, self.value, self.effect)}"
 
-    def alike(self) -> str:
+    def generic_subject(self) -> str:
         return f"untolerated taint {Taint(self.key, '...', self.effect)}"
 
     def detail(self) -> str:
@@ -91,7 +91,7 @@ class FailedRequirement(NamedTuple):
     def wanted(self) -> str:
         return show_requirement(NodeSelectorRequirement(self.key, self.operator, self.values))
 
-    def had(self) -> str:
+    def actual_label(self) -> str:
         return f"no {self.key}" if self.found is None else f"{self.key}={self.found}"
 
 
@@ -102,7 +102,7 @@ def _requires(failed: Sequence[FailedRequirement]) -> str:
 
 
 def _node_has(failed: Sequence[FailedRequirement]) -> str:
-    labels = ", ".join(dict.fromkeys(requirement.had() for requirement in failed))
+    labels = ", ".join(dict.fromkeys(requirement.actual_label() for requirement in failed))
     return f"node has {labels}" if labels else ""
 
 

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from kschedx.api.quantity import show_each
 from kschedx.api.record import Record
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.engine.causes.cause import Cause, Outcome
 
 
@@ -20,19 +20,19 @@ class Shortage(Record):
     """The amount used by running pods and by admitted PodGroups that have not started yet."""
     limit: int
 
-    def shown(self) -> tuple[str, str, str]:
+    def format_amounts(self) -> tuple[str, str, str]:
         """Format the requested amount, the used amount and the limit for display."""
         asked, taken, limit = show_each(self.resource, self.asked, self.taken, self.limit)
         return asked, taken, limit
 
 
-def _sentences(shortages: tuple[Shortage, ...], verb: str, who: str) -> str:
+def _describe_shortages(shortages: tuple[Shortage, ...], verb: str, who: str) -> str:
     """Describe the shortages, such as "may use 40 cpu and 38 are taken; the gang asks 8"."""
     limits, asks = [], []
-    for each in shortages:
-        asked, taken, limit = each.shown()
-        limits.append(f"{limit} {each.resource} and {taken} {_are(taken)} taken")
-        asks.append(asked if len(shortages) == 1 else f"{asked} {each.resource}")
+    for shortage in shortages:
+        asked, taken, limit = shortage.format_amounts()
+        limits.append(f"{limit} {shortage.resource} and {taken} {_are(taken)} taken")
+        asks.append(asked if len(shortages) == 1 else f"{asked} {shortage.resource}")
     return f"{verb} {', '.join(limits)}; {who} asks {' and '.join(asks)}"
 
 
@@ -83,7 +83,7 @@ class QueueFull(Cause):
     shortages: tuple[Shortage, ...]
 
     def sentence(self) -> str:
-        return f"queue {self.queue} {_sentences(self.shortages, 'may use', 'the gang')}"
+        return f"queue {self.queue} {_describe_shortages(self.shortages, 'may use', 'the gang')}"
 
 
 class ClusterOvercommitted(Cause):
@@ -98,7 +98,7 @@ class ClusterOvercommitted(Cause):
 
     def sentence(self) -> str:
         first = self.shortages[0]
-        asked, taken, limit = first.shown()
+        asked, taken, limit = first.format_amounts()
         return (
             f"admitted groups ask for {taken} of the {limit} {first.resource} that the cluster can "
             f"promise; the gang asks {asked}"
@@ -117,7 +117,7 @@ class BeyondDeserved(Cause):
 
     def sentence(self) -> str:
         verb = "may use" if self.at_most else "deserves"
-        return f"queue {self.queue} {_sentences(self.shortages, verb, 'the pod')}"
+        return f"queue {self.queue} {_describe_shortages(self.shortages, verb, 'the pod')}"
 
 
 class ClusterFull(Cause):
@@ -129,7 +129,7 @@ class ClusterFull(Cause):
     """The resources that are short; each limit is the total of all nodes."""
 
     def sentence(self) -> str:
-        return f"the cluster {_sentences(self.shortages, 'has', 'the pod')}"
+        return f"the cluster {_describe_shortages(self.shortages, 'has', 'the pod')}"
 
 
 class QueueOverused(Cause):
@@ -155,8 +155,8 @@ class TooFewPods(Cause):
     def sentence(self) -> str:
         exist = "exists" if self.pods == 1 else "exist"
         if self.role:
-            return f"task {self.role} needs {counted(self.needed, 'pod')}, but {self.pods} {exist}"
-        return f"{counted(self.needed, 'pod')} must start together, but {self.pods} {exist}"
+            return f"task {self.role} needs {format_count(self.needed, 'pod')}, but {self.pods} {exist}"
+        return f"{format_count(self.needed, 'pod')} must start together, but {self.pods} {exist}"
 
 
 class GroupNotAdmitted(Cause):
@@ -193,7 +193,7 @@ class OtherMemberFailed(Cause):
     """The group's pods ("namespace/name") that fit no node."""
 
     def sentence(self) -> str:
-        return f"not tried, because {listed(self.members)} fits nowhere"
+        return f"not tried, because {join_names(self.members)} fits nowhere"
 
 
 class RoomNotFreeYet(Cause):

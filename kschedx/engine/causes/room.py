@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from kschedx.api.quantity import show_each
 from kschedx.api.storage import READ_WRITE_ONCE_POD
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.cluster.views import EVERY_ADDRESS
 from kschedx.engine.causes.cause import UNRESOLVABLE, UNSCHEDULABLE, Cause, Outcome
 
@@ -55,7 +55,7 @@ class TooManyPods(Cause):
     allocatable: int
 
     def sentence(self) -> str:
-        return f"the node runs {counted(self.pods, 'pod')}, its maximum is {self.allocatable}"
+        return f"the node runs {format_count(self.pods, 'pod')}, its maximum is {self.allocatable}"
 
     def short_by(self) -> int:
         return self.pods + 1 - self.allocatable
@@ -161,7 +161,7 @@ class VolumeLimitReached(Cause):
             f", {self.lingering} of them unused by pods on the node" if self.lingering else ""
         )
         return (
-            f"needs {counted(self.adding, 'more volume')} of {self.driver}, "
+            f"needs {format_count(self.adding, 'more volume')} of {self.driver}, "
             f"{self.attached} of {self.limit} attached{lingering}"
         )
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final
 
-from kschedx.api.change import replaced
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
-from kschedx.api.words import listed
+from kschedx.api.record import replace
+from kschedx.api.words import join_names
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import compact, kubectl
+from kschedx.fixes.commands import compact_json, kubectl
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, Step
 from kschedx.fixes.edits.queues import merge_patch
 
@@ -62,11 +62,11 @@ class RaiseNodePoolLimit(NodePoolEdit):
 
     @property
     def change(self) -> str:
-        return f"raise {listed([f'limits.{name} to {value}' for name, value in self.limits])}"
+        return f"raise {join_names([f'limits.{name} to {value}' for name, value in self.limits])}"
 
     def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
         limits = {**node_pool.spec.limits, **dict(self.limits)}
-        return replaced(node_pool, spec=replaced(node_pool.spec, limits=limits))
+        return replace(node_pool, spec=replace(node_pool.spec, limits=limits))
 
     def command(self, node_pool: NodePool) -> str:
         return merge_patch(_NODE_POOL, self.node_pool, "", {"limits": dict(self.limits)})
@@ -88,10 +88,10 @@ class AllowCapacityType(NodePoolEdit):
         template = node_pool.spec.template
         requirements = list(template.spec.requirements)
         before = requirements[self.place]
-        requirements[self.place] = replaced(before, values=(*before.values, self.capacity_type))
-        spec = replaced(template.spec, requirements=tuple(requirements))
-        changed = replaced(node_pool.spec, template=replaced(template, spec=spec))
-        return replaced(node_pool, spec=changed)
+        requirements[self.place] = replace(before, values=(*before.values, self.capacity_type))
+        spec = replace(template.spec, requirements=tuple(requirements))
+        changed = replace(node_pool.spec, template=replace(template, spec=spec))
+        return replace(node_pool, spec=changed)
 
     def command(self, node_pool: NodePool) -> str:
         requirement = node_pool.spec.template.spec.requirements[self.place]
@@ -100,7 +100,9 @@ class AllowCapacityType(NodePoolEdit):
             {"op": "test", "path": f"{path}/key", "value": requirement.key},
             {"op": "add", "path": f"{path}/values/-", "value": self.capacity_type},
         ]
-        return kubectl("patch", _NODE_POOL, self.node_pool, "--type=json", "-p", compact(patch))
+        return kubectl(
+            "patch", _NODE_POOL, self.node_pool, "--type=json", "-p", compact_json(patch)
+        )
 
 
 class RaiseGroupMaximum(Edit):

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import ClassVar, Final
 
-from kschedx.api.change import replaced
 from kschedx.api.json_patch import Operation
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import Quantity
+from kschedx.api.record import replace
 from kschedx.api.storage import (
     BETA_CLASS,
     NO_PROVISIONER,
@@ -26,7 +26,7 @@ from kschedx.cluster.claims import class_of, volume_of
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import compact, kubectl
+from kschedx.fixes.commands import compact_json, kubectl
 from kschedx.fixes.edits.deletions import MovePods
 from kschedx.fixes.edits.edit import CLAIM_TEMPLATES, Cost, Edit, Step
 
@@ -70,10 +70,10 @@ def _recreate_unbound(
         for key, value in claim.metadata.annotations.items()
         if not key.startswith(_DROPPED_ANNOTATIONS)
     }
-    return replaced(
+    return replace(
         claim,
-        metadata=replaced(claim.metadata, uid="", annotations=kept, deletion_timestamp=None),
-        spec=replaced(claim.spec, volume_name="", storage_class_name=storage_class),
+        metadata=replace(claim.metadata, uid="", annotations=kept, deletion_timestamp=None),
+        spec=replace(claim.spec, volume_name="", storage_class_name=storage_class),
         status=PersistentVolumeClaimStatus("Pending"),
     )
 
@@ -161,7 +161,7 @@ class RecreateClaim(Edit):
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         snapshot = cluster.snapshot
-        late = replaced(
+        late = replace(
             snapshot.all(StorageClass)[self.storage_class],
             volume_binding_mode=WAIT_FOR_FIRST_CONSUMER,
         )
@@ -188,8 +188,8 @@ class ForgetNode(Edit):
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
         annotations = {k: v for k, v in claim.metadata.annotations.items() if k != SELECTED_NODE}
-        metadata = replaced(claim.metadata, annotations=annotations)
-        return cluster.with_objects([replaced(claim, metadata=metadata)])
+        metadata = replace(claim.metadata, annotations=annotations)
+        return cluster.with_objects([replace(claim, metadata=metadata)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.claim.partition("/")
@@ -221,8 +221,8 @@ class ProvideClaim(Edit):
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.get(PersistentVolumeClaim, self.claim) or self._new()
-        spec = replaced(claim.spec, storage_class_name=self.storage_class)
-        return cluster.with_objects([replaced(claim, spec=spec)])
+        spec = replace(claim.spec, storage_class_name=self.storage_class)
+        return cluster.with_objects([replace(claim, spec=spec)])
 
     def _new(self) -> PersistentVolumeClaim:
         namespace, _, name = self.claim.partition("/")
@@ -256,6 +256,6 @@ class ProvideClaim(Edit):
         written = self._template_patch(pod, cluster)
         if written is not None:
             return Step(self.code, self.message, *written)
-        body = compact({"spec": {"storageClassName": self.storage_class}})
+        body = compact_json({"spec": {"storageClassName": self.storage_class}})
         command = "" if self.former else kubectl("patch", "pvc", name, "-n", namespace, "-p", body)
         return Step(self.code, self.message, target, patch, command)

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from kschedx.api.pod import Pod
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import compact, delete_command, in_order, kubectl
+from kschedx.fixes.commands import compact_json, delete_command, join_commands, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, Step
 
 
@@ -62,11 +62,11 @@ class EndDeletion(DeletePods):
             namespace, _, name = key.partition("/")
             pod = ("pod", "-n", namespace, name)
             if kept_by:
-                body = compact({"metadata": {"finalizers": None}})
+                body = compact_json({"metadata": {"finalizers": None}})
                 commands.append(kubectl("patch", *pod, "--type=merge", "-p", body))
             else:
                 commands.append(kubectl("delete", *pod, "--grace-period=0", "--force"))
-        return in_order(commands)
+        return join_commands(commands)
 
 
 class MovePods(DeletePods):
@@ -89,7 +89,7 @@ class MovePods(DeletePods):
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         moved = [view.pod for key in self.pods if (view := cluster.find(key)) is not None]
         return cluster.without_pods(self.pods).with_objects(
-            old.recreated().with_spec(node_name=place)
+            old.as_replacement().with_spec(node_name=place)
             for old, place in zip(moved, self.places, strict=True)
         )
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar, TypeVar
 
-from kschedx.api.change import replaced
 from kschedx.api.devices import (
     CELDeviceSelector,
     DeviceClass,
@@ -25,10 +24,17 @@ from kschedx.api.devices import (
 from kschedx.api.json_patch import json_patch
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
+from kschedx.api.record import replace
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import compact, delete_command, in_order, kubectl, replace_command
+from kschedx.fixes.commands import (
+    compact_json,
+    delete_command,
+    join_commands,
+    kubectl,
+    replace_command,
+)
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, Step
 
 R = TypeVar("R", ExactDeviceRequest, DeviceSubRequest)
@@ -53,22 +59,22 @@ class DeviceEdit(Edit):
             self._request(request, alternative) if request.name == name else request
             for request in spec.devices.requests
         )
-        return replaced(spec, devices=replaced(spec.devices, requests=requests))
+        return replace(spec, devices=replace(spec.devices, requests=requests))
 
     def _request(self, request: DeviceRequest, alternative: str) -> DeviceRequest:
         if request.exactly is not None:
-            return replaced(request, exactly=self.apply_to_request(request.exactly))
+            return replace(request, exactly=self.apply_to_request(request.exactly))
         choices = tuple(
             self.apply_to_request(each) if each.name == alternative else each
             for each in request.first_available
         )
-        return replaced(request, first_available=choices)
+        return replace(request, first_available=choices)
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         template = _template(self.claim, pod, cluster)
         keys = [self.claim] if template is None else _unallocated_claims(template, cluster)
         claims = [cluster.snapshot.all(ResourceClaim)[key] for key in keys]
-        changed = [replaced(claim, spec=self._spec(claim.spec)) for claim in claims]
+        changed = [replace(claim, spec=self._spec(claim.spec)) for claim in claims]
         return pod, cluster.with_snapshot(cluster.snapshot.with_objects(changed))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -81,7 +87,7 @@ class DeviceEdit(Edit):
         spec = template.spec.spec
         patch = json_patch(spec, self._spec(spec), "/spec/spec")
         # The pod's claim was made from the old template.
-        command = in_order(
+        command = join_commands(
             [
                 replace_command(_arguments("resourceclaimtemplate", template), patch),
                 delete_command([pod.key]) if pod.metadata.controller is not None else "",
@@ -131,7 +137,7 @@ class UseDeviceClass(DeviceEdit):
         return f"use DeviceClass {self.device_class} instead of {self.former}"
 
     def apply_to_request(self, request: R) -> R:
-        return replaced(request, device_class_name=self.device_class)
+        return replace(request, device_class_name=self.device_class)
 
 
 class RequestFewerDevices(DeviceEdit):
@@ -146,7 +152,7 @@ class RequestFewerDevices(DeviceEdit):
         return f"request {self.after} instead of {self.before} devices in request {self.request}"
 
     def apply_to_request(self, request: R) -> R:
-        return replaced(request, count=self.after)
+        return replace(request, count=self.after)
 
 
 class TolerateDeviceTaint(DeviceEdit):
@@ -169,7 +175,7 @@ class TolerateDeviceTaint(DeviceEdit):
         toleration = DeviceToleration(
             self.key, "Equal" if self.value else "Exists", self.value, self.effect
         )
-        return replaced(request, tolerations=(*request.tolerations, toleration))
+        return replace(request, tolerations=(*request.tolerations, toleration))
 
 
 class DeleteDeviceClaim(Edit):
@@ -214,7 +220,7 @@ class CheckAttribute(DeviceEdit):
     def apply_to_request(self, request: R) -> R:
         selectors = list(request.selectors)
         selectors[self.selector] = _guard_selector(self.path, selectors[self.selector])
-        return replaced(request, selectors=tuple(selectors))
+        return replace(request, selectors=tuple(selectors))
 
 
 def _guard_selector(path: str, selector: DeviceSelector) -> DeviceSelector:
@@ -238,13 +244,20 @@ class DeviceClassEdit(Edit):
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         item = cluster.snapshot.all(DeviceClass)[self.device_class]
-        item = replaced(item, spec=self.apply_to_class(item.spec))
+        item = replace(item, spec=self.apply_to_class(item.spec))
         return cluster.with_snapshot(cluster.snapshot.with_objects([item]))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         item = cluster.snapshot.all(DeviceClass)[self.device_class]
         patch = json_patch(item.spec, self.apply_to_class(item.spec), "/spec")
-        arguments = ("patch", "deviceclass", self.device_class, "--type=json", "-p", compact(patch))
+        arguments = (
+            "patch",
+            "deviceclass",
+            self.device_class,
+            "--type=json",
+            "-p",
+            compact_json(patch),
+        )
         return Step(self.code, self.message, ObjectIdentity.of(item), patch, kubectl(*arguments))
 
 
@@ -262,7 +275,7 @@ class CheckAttributeInClass(DeviceClassEdit):
     def apply_to_class(self, spec: DeviceClassSpec) -> DeviceClassSpec:
         selectors = list(spec.selectors)
         selectors[self.selector] = _guard_selector(self.path, selectors[self.selector])
-        return replaced(spec, selectors=tuple(selectors))
+        return replace(spec, selectors=tuple(selectors))
 
 
 class ServeResource(DeviceClassEdit):
@@ -276,4 +289,4 @@ class ServeResource(DeviceClassEdit):
         return f"set extendedResourceName {self.resource} in DeviceClass {self.device_class}"
 
     def apply_to_class(self, spec: DeviceClassSpec) -> DeviceClassSpec:
-        return replaced(spec, extended_resource_name=self.resource)
+        return replace(spec, extended_resource_name=self.resource)

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from kschedx.api.change import replaced
 from kschedx.api.json_patch import json_patch
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.words import listed
+from kschedx.api.record import replace
+from kschedx.api.words import join_names
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import in_order, kubectl, patch_command
+from kschedx.fixes.commands import join_commands, kubectl, patch_command
 from kschedx.fixes.edits.edit import Cost, Edit, Step
 
 
@@ -31,11 +31,11 @@ class AddDrainOptions(Edit):
     def ask(self) -> str:
         if not self.with_data:
             return ""
-        return f"the owner of {listed(self.with_data)} whether the data in emptyDir may be lost"
+        return f"the owner of {join_names(self.with_data)} whether the data in emptyDir may be lost"
 
     @property
     def message(self) -> str:
-        return f"add {listed(self.added)}"
+        return f"add {join_names(self.added)}"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return Step(
@@ -61,12 +61,12 @@ class RestartElsewhere(Edit):
     @property
     def message(self) -> str:
         are = "is" if len(self.nodes) == 1 else "are"
-        return f"restart Deployment {self.deployment} while {listed(self.nodes)} {are} cordoned"
+        return f"restart Deployment {self.deployment} while {join_names(self.nodes)} {are} cordoned"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.deployment.partition("/")
         item = f"deployment/{name}"
-        command = in_order(
+        command = join_commands(
             (
                 kubectl("cordon", *self.nodes),
                 kubectl("rollout", "restart", item, "-n", namespace),
@@ -76,7 +76,7 @@ class RestartElsewhere(Edit):
         return Step(self.code, self.message, command=command)
 
 
-class ScaleUp(Edit):
+class AddReplicaForDrain(Edit):
     """An edit that adds one replica during a drain, so that the budget allows an eviction."""
 
     code: ClassVar[str] = "scale-up"
@@ -103,7 +103,7 @@ class ScaleUp(Edit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.workload.partition("/")
         item = f"{self.kind.lower()}/{name}"
-        command = in_order(
+        command = join_commands(
             (
                 *([kubectl("cordon", *self.nodes)] if self.nodes else []),
                 kubectl("scale", item, "-n", namespace, f"--replicas={self.replicas}"),
@@ -154,8 +154,8 @@ class EvictUnhealthyPods(BudgetEdit):
         )
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
-        spec = replaced(budget.spec, unhealthy_pod_eviction_policy="AlwaysAllow")
-        return replaced(budget, spec=spec)
+        spec = replace(budget.spec, unhealthy_pod_eviction_policy="AlwaysAllow")
+        return replace(budget, spec=spec)
 
 
 class AllowOneEviction(BudgetEdit):
@@ -168,7 +168,7 @@ class AllowOneEviction(BudgetEdit):
         return f"set maxUnavailable: 1 in PodDisruptionBudget {self.budget}"
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
-        return replaced(budget, spec=replaced(budget.spec, min_available=None, max_unavailable=1))
+        return replace(budget, spec=replace(budget.spec, min_available=None, max_unavailable=1))
 
 
 class DeleteBudget(BudgetEdit):
@@ -180,7 +180,7 @@ class DeleteBudget(BudgetEdit):
 
     @property
     def message(self) -> str:
-        return f"delete PodDisruptionBudget {self.budget} and keep {listed(self.beside)}"
+        return f"delete PodDisruptionBudget {self.budget} and keep {join_names(self.beside)}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(PodDisruptionBudget, [self.budget])

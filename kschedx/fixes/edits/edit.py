@@ -7,14 +7,13 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import ClassVar, Final, TypeVar
 
-from kschedx.api.change import replaced
 from kschedx.api.json_patch import Operation, json_patch
 from kschedx.api.meta import OwnerReference
 from kschedx.api.pod import Pod
 from kschedx.api.published import published
 from kschedx.api.record import Record, replace
 from kschedx.api.workloads.workload import Templated
-from kschedx.cluster.ownership import source_of, template_owner
+from kschedx.cluster.ownership import template_owner, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import patch_command
@@ -144,7 +143,7 @@ class Edit(Record):
         """
         return cluster
 
-    def in_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: W) -> W:
         """Return the pod's own workload after the edit."""
         return workload
 
@@ -155,7 +154,7 @@ class Edit(Record):
     def workload_step(self, workload: Templated) -> Step:
         """Return the instructions for making the edit in the pod's own workload."""
         target = ObjectIdentity.of(workload)
-        patch = _guard_containers(json_patch(workload, self.in_workload(workload)), workload)
+        patch = _guard_containers(json_patch(workload, self.apply_to_workload(workload)), workload)
         # Without a patch something else, such as an admission webhook, changes the pods.
         place = target.kind, target.namespace, target.name
         command = patch_command(*place, patch) if patch else ""
@@ -196,7 +195,7 @@ class PodEdit(Edit):
 
     cost: ClassVar[Cost] = Cost.POD_CHANGED
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         """Return the pod with its new spec."""
         raise NotImplementedError
 
@@ -208,17 +207,17 @@ class PodEdit(Edit):
         return ""
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
-        return self.changed(pod), cluster
+        return self.apply_to_pod(pod), cluster
 
-    def in_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: W) -> W:
         template = workload.template
-        spec = self.changed(Pod(metadata=template.metadata, spec=template.spec)).spec
-        return workload.with_template(replaced(template, spec=spec))
+        spec = self.apply_to_pod(Pod(metadata=template.metadata, spec=template.spec)).spec
+        return workload.with_template(replace(template, spec=spec))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         workload = template_owner(pod, cluster.snapshot)
         if workload is None or workload.metadata.controller is not None:
-            return self._manifest_step(pod, source_of(pod, cluster.snapshot))
+            return self._manifest_step(pod, top_controller_of(pod, cluster.snapshot))
         step = self.workload_step(workload)
         if BY_TYPE[type(workload)].custom:
             return step  # kubectl set knows only the built-in kinds
@@ -235,5 +234,5 @@ class PodEdit(Edit):
         if path is None:
             return Step(self.code, self.message, target)
         written = pod.with_spec(priority=None)  # computed from the class, in no manifest
-        patch = json_patch(written.spec, self.changed(written).spec, path)
+        patch = json_patch(written.spec, self.apply_to_pod(written).spec, path)
         return Step(self.code, self.message, target, patch)

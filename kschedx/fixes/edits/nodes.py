@@ -10,11 +10,11 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY, PODS, exact, show
 from kschedx.api.record import replace
 from kschedx.cluster.daemon_pods import first_pods
-from kschedx.cluster.new_nodes import twin
+from kschedx.cluster.new_nodes import clone_node
 from kschedx.cluster.node_drivers import drivers_objects
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView, NodeView
-from kschedx.fixes.commands import in_order, kubectl
+from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.edit import KUBELET, NODE_OWNER, Cost, Edit, Step
 
 _MAX_NAMED_NODES: Final = 3
@@ -58,7 +58,7 @@ class Uncordon(NodeEdit):
         return f"uncordon {self.node}"
 
     def apply_to_node(self, node: Node) -> Node:
-        return node.cordoned(unschedulable=False)
+        return node.with_cordon(unschedulable=False)
 
     def command(self) -> str:
         return kubectl("uncordon", self.node)
@@ -121,7 +121,7 @@ class RaiseMaxPods(NodeEdit):
         return f"raise the kubelet's maxPods on {self.node} from {self.before} to {self.after}"
 
     def apply_to_node(self, node: Node) -> Node:
-        return node.with_room(PODS, exact(PODS, self.after))
+        return node.with_capacity(PODS, exact(PODS, self.after))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         patch = ({"op": "add", "path": "/maxPods", "value": self.after},)
@@ -169,7 +169,7 @@ class LabelNodes(Edit):
             of = f"{self.source}={value},"
             which = nodes if len(nodes) <= _MAX_NAMED_NODES else ("-l", f"{of}!{self.key}")
             commands.append(kubectl("label", "nodes", *which, f"{self.key}={value}"))
-        return Step(self.code, self.message, command=in_order(commands))
+        return Step(self.code, self.message, command=join_commands(commands))
 
 
 class AddNode(Edit):
@@ -199,7 +199,7 @@ class AddNode(Edit):
         size = like.allocatable.get(CPU, 0), like.allocatable.get(MEMORY, 0)
         return cls(like.name, *size, labels, untainted)
 
-    def with_room_for(self, asked: Mapping[str, int], cluster: ClusterView) -> AddNode:
+    def with_capacity_for(self, asked: Mapping[str, int], cluster: ClusterView) -> AddNode:
         """Return the edit with a node large enough for these requests and its DaemonSet pods."""
         bare = self.apply_to_cluster(cluster)
         taken, size = bare.nodes[self.name].requested, cluster.nodes[self.like].allocatable
@@ -228,11 +228,11 @@ class AddNode(Edit):
         return f"add one node like {self.like}{size}{different}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        node = twin(cluster.nodes[self.like].node, self.name)
+        node = clone_node(cluster.nodes[self.like].node, self.name)
         for key, value in self.labels:
             node = node.with_label(key, value)
         for resource, amount in self.room:
-            node = node.with_room(resource, exact(resource, amount))
+            node = node.with_capacity(resource, exact(resource, amount))
         for taint in node.spec.taints if self.untainted else ():
             node = node.without_taint(taint)
         like = cluster.nodes[self.like]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import ClassVar, Final
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import LabelSelector
 from kschedx.api.node import Taint
 from kschedx.api.pod import (
@@ -15,6 +14,7 @@ from kschedx.api.pod import (
     Toleration,
     TopologySpreadConstraint,
 )
+from kschedx.api.record import replace
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, PodEdit
@@ -45,7 +45,7 @@ class AddToleration(PodEdit):
     def message(self) -> str:
         return f"tolerate {Taint(self.key, self.value, self.effect)}"
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         operator = "Equal" if self.value else "Exists"
         toleration = Toleration(self.key, operator, self.value, self.effect)
         return pod.with_spec(tolerations=(*pod.spec.tolerations, toleration))
@@ -63,7 +63,7 @@ class DropNodeSelector(PodEdit):
     def message(self) -> str:
         return f"remove {self.key}={self.value} from the nodeSelector"
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         left = {key: value for key, value in pod.spec.node_selector.items() if key != self.key}
         return pod.with_spec(node_selector=left)
 
@@ -87,7 +87,7 @@ class DropNodeAffinity(PodEdit):
     def message(self) -> str:
         return f"remove the required node affinity {self.required}".rstrip()
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         affinity = pod.spec.affinity
         return (
             pod if affinity is None else pod.with_spec(affinity=affinity.without_required_nodes())
@@ -110,12 +110,12 @@ class WidenNodeAffinity(PodEdit):
     def message(self) -> str:
         return f"also accept {self.key}={self.value} in the required node affinity"
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         affinity = pod.spec.affinity
         return (
             pod
             if affinity is None
-            else pod.with_spec(affinity=affinity.accepting(self.key, self.value))
+            else pod.with_spec(affinity=affinity.with_accepted_value(self.key, self.value))
         )
 
 
@@ -144,7 +144,7 @@ class DropPodAffinity(PodEdit):
         rule = f"the required {side} to pods matching {self.selector} by {self.topology_key}"
         return f"remove {rule}, so that it may run {then}"
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         affinity = pod.spec.affinity
         if affinity is None:
             return pod
@@ -174,11 +174,11 @@ class WidenPodAffinity(PodEdit):
             f"{self.topology_key} to {self.wider}"
         )
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         affinity = pod.spec.affinity
         if affinity is None:
             return pod
-        return pod.with_spec(affinity=affinity.near_within(self.topology_key, self.wider))
+        return pod.with_spec(affinity=affinity.with_wider_topology(self.topology_key, self.wider))
 
 
 class KeepOnOneNode(PodEdit):
@@ -193,12 +193,12 @@ class KeepOnOneNode(PodEdit):
         labels = ",".join(f"{key}={value}" for key, value in self.labels)
         return f"keep all its pods on one node (required pod affinity to {labels})"
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         term = PodAffinityTerm(HOSTNAME, LabelSelector(dict(self.labels)))
         affinity = pod.spec.affinity or Affinity()
         near = affinity.pod_affinity or PodAffinity()
-        near = replaced(near, required=(*near.required, term))
-        return pod.with_spec(affinity=replaced(affinity, pod_affinity=near))
+        near = replace(near, required=(*near.required, term))
+        return pod.with_spec(affinity=replace(affinity, pod_affinity=near))
 
 
 # Topology spread
@@ -221,7 +221,7 @@ class SpreadEdit(PodEdit):
     def _concerns(self, constraint: TopologySpreadConstraint) -> bool:
         return constraint.topology_key == self.topology_key and is_hard(constraint)
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         constraints = tuple(
             self.apply_to_constraint(constraint) if self._concerns(constraint) else constraint
             for constraint in pod.spec.topology_spread_constraints
@@ -242,7 +242,7 @@ class RaiseMaxSkew(SpreadEdit):
         return f"raise maxSkew over {self.topology_key} from {self.before} to {self.after}"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replaced(constraint, max_skew=max(constraint.max_skew, self.after))
+        return replace(constraint, max_skew=max(constraint.max_skew, self.after))
 
 
 class HonorTaints(SpreadEdit):
@@ -256,7 +256,7 @@ class HonorTaints(SpreadEdit):
         return f"set nodeTaintsPolicy: Honor in the spread over {self.topology_key}"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replaced(constraint, node_taints_policy="Honor")
+        return replace(constraint, node_taints_policy="Honor")
 
 
 class SpreadIfPossible(SpreadEdit):
@@ -271,15 +271,15 @@ class SpreadIfPossible(SpreadEdit):
         return f"set whenUnsatisfiable: {_ANYWAY} in the spread over {self.topology_key}"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replaced(constraint, when_unsatisfiable=_ANYWAY, min_domains=None)
+        return replace(constraint, when_unsatisfiable=_ANYWAY, min_domains=None)
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         constraints = pod.spec.topology_spread_constraints
         # The API server rejects two constraints with the same key and action.
         if any((c.topology_key, is_hard(c)) == (self.topology_key, False) for c in constraints):
             kept = tuple(constraint for constraint in constraints if not self._concerns(constraint))
             return pod.with_spec(topology_spread_constraints=kept)
-        return SpreadEdit.changed(self, pod)
+        return SpreadEdit.apply_to_pod(self, pod)
 
 
 class CountOwnRevision(SpreadEdit):
@@ -298,26 +298,26 @@ class CountOwnRevision(SpreadEdit):
         return f"set matchLabelKeys: [{self.label}] in the {where} {self.topology_key}"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return replaced(constraint, match_label_keys=self._keys(constraint))
+        return replace(constraint, match_label_keys=self._keys(constraint))
 
     def _keys(self, constraint: TopologySpreadConstraint | PodAffinityTerm) -> tuple[str, ...]:
         return tuple(dict.fromkeys([*constraint.match_label_keys, self.label]))
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         if not self.apart:
-            return SpreadEdit.changed(self, pod)
+            return SpreadEdit.apply_to_pod(self, pod)
         affinity = pod.spec.affinity
         anti = affinity.pod_anti_affinity if affinity is not None else None
         if affinity is None or anti is None:
             return pod
         terms = tuple(
-            replaced(term, match_label_keys=self._keys(term))
+            replace(term, match_label_keys=self._keys(term))
             if term.topology_key == self.topology_key
             else term
             for term in anti.required
         )
-        anti = replaced(anti, required=terms)
-        return pod.with_spec(affinity=replaced(affinity, pod_anti_affinity=anti))
+        anti = replace(anti, required=terms)
+        return pod.with_spec(affinity=replace(affinity, pod_anti_affinity=anti))
 
 
 # The host's network
@@ -335,7 +335,7 @@ class DropHostPort(PodEdit):
     def message(self) -> str:
         return f"remove host port {self.port}/{self.protocol}"
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(
             lambda container: container.without_host_port(self.port, self.protocol)
         )
@@ -352,9 +352,9 @@ class LeaveHostNetwork(PodEdit):
     def message(self) -> str:
         return "set hostNetwork: false and remove every host port"
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         without = pod.with_spec(host_network=False)
         for container in (*pod.spec.containers, *pod.spec.init_containers):
             for port in container.ports:
-                without = DropHostPort(port.host_port, port.protocol or "TCP").changed(without)
+                without = DropHostPort(port.host_port, port.protocol or "TCP").apply_to_pod(without)
         return without

@@ -43,12 +43,12 @@ class RaisePriority(PodEdit):
     def message(self) -> str:
         return f"use {self.class_words}"
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(priority=None, priority_class_name=self.class_name)
 
     def _admit(self, pod: Pod) -> Pod:
         """Return the edited pod with the priority that admission sets from its class."""
-        return self.changed(pod).with_spec(priority=self.priority)
+        return self.apply_to_pod(pod).with_spec(priority=self.priority)
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         if not self.priority_class:
@@ -64,7 +64,7 @@ class RaisePriority(PodEdit):
             step = replace(step, prerequisite=create)
         if pod.metadata.controller is None and pod.metadata.uid:
             # The API server computes these from the class, and rejects other values.
-            bare = self.changed(pod).with_spec(preemption_policy=None, node_name="")
+            bare = self.apply_to_pod(pod).with_spec(preemption_policy=None, node_name="")
             patch = json_patch(pod.spec, bare.spec, "/spec")
             command = replace_command(("pod", pod.name, "-n", pod.namespace), patch)
             step = replace(step, command=command)
@@ -80,5 +80,5 @@ class AllowPreemption(RaisePriority):
     def message(self) -> str:
         return f"use {self.class_words} with preemptionPolicy PreemptLowerPriority"
 
-    def changed(self, pod: Pod) -> Pod:
-        return RaisePriority.changed(self, pod).with_spec(preemption_policy=None)
+    def apply_to_pod(self, pod: Pod) -> Pod:
+        return RaisePriority.apply_to_pod(self, pod).with_spec(preemption_policy=None)

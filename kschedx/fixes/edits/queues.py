@@ -6,15 +6,15 @@ import shlex
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final
 
-from kschedx.api.change import replaced
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import amount, exact
+from kschedx.api.record import replace
 from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup, Queue
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.volcano_jobs import JOB
-from kschedx.fixes.commands import compact, kubectl
+from kschedx.fixes.commands import compact_json, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, Step
 
 QUEUE_OWNER: Final = "whoever runs the queues"
@@ -27,7 +27,7 @@ def merge_patch(item: str, name: str, namespace: str, spec: Mapping[str, Any]) -
     `item` is its kind and API group.
     """
     place = ("-n", namespace) if namespace else ()
-    return kubectl("patch", item, name, *place, "--type=merge", "-p", compact({"spec": spec}))
+    return kubectl("patch", item, name, *place, "--type=merge", "-p", compact_json({"spec": spec}))
 
 
 class QueueEdit(Edit):
@@ -76,7 +76,7 @@ class RaiseCapability(QueueEdit):
 
     def apply_to_queue(self, queue: Queue) -> Queue:
         capability = {**queue.spec.capability, **self.spec()["capability"]}
-        return replaced(queue, spec=replaced(queue.spec, capability=capability))
+        return replace(queue, spec=replace(queue.spec, capability=capability))
 
 
 class RaiseDeserved(QueueEdit):
@@ -99,7 +99,7 @@ class RaiseDeserved(QueueEdit):
 
     def apply_to_queue(self, queue: Queue) -> Queue:
         deserved = {**queue.spec.deserved, **self.spec()["deserved"]}
-        return replaced(queue, spec=replaced(queue.spec, deserved=deserved))
+        return replace(queue, spec=replace(queue.spec, deserved=deserved))
 
 
 class RaiseWeight(QueueEdit):
@@ -117,7 +117,7 @@ class RaiseWeight(QueueEdit):
         return {"weight": self.after}
 
     def apply_to_queue(self, queue: Queue) -> Queue:
-        return replaced(queue, spec=replaced(queue.spec, weight=self.after))
+        return replace(queue, spec=replace(queue.spec, weight=self.after))
 
 
 class OpenQueue(QueueEdit):
@@ -131,7 +131,7 @@ class OpenQueue(QueueEdit):
         return f"open queue {self.queue}"
 
     def apply_to_queue(self, queue: Queue) -> Queue:
-        return replaced(queue, status=replaced(queue.status, state="Open"))
+        return replace(queue, status=replace(queue.status, state="Open"))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = _vcctl("queue", "operate", "-a", "open", "-n", self.queue)
@@ -175,7 +175,7 @@ class LowerMinMember(GroupEdit):
 
     @property
     def message(self) -> str:
-        pods = counted(self.after, "pod")
+        pods = format_count(self.after, "pod")
         return f"let PodGroup {self.group} start with {pods} instead of {self.before}"
 
     def _resources(self, group: PodGroup) -> dict[str, str] | None:
@@ -190,8 +190,8 @@ class LowerMinMember(GroupEdit):
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
         resources = self._resources(group)
-        spec = replaced(group.spec, min_member=self.after, min_resources=resources)
-        return cluster.with_objects([replaced(group, spec=spec)])
+        spec = replace(group.spec, min_member=self.after, min_resources=resources)
+        return cluster.with_objects([replace(group, spec=spec)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         spec: dict[str, Any] = {"minMember": self.after}
@@ -213,7 +213,7 @@ class ChangeQueue(GroupEdit):
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
-        return cluster.with_objects([replaced(group, spec=replaced(group.spec, queue=self.queue))])
+        return cluster.with_objects([replace(group, spec=replace(group.spec, queue=self.queue))])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return self._patch(cluster, {"queue": self.queue}, None)
@@ -232,8 +232,8 @@ class RaiseGroupPriority(GroupEdit):
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
-        spec = replaced(group.spec, priority_class_name=self.priority_class)
-        return cluster.with_objects([replaced(group, spec=spec)])
+        spec = replace(group.spec, priority_class_name=self.priority_class)
+        return cluster.with_objects([replace(group, spec=spec)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         spec = {"priorityClassName": self.priority_class}

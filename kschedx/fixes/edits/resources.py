@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.change import replaced
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, amount, exact, round_down
+from kschedx.api.record import replace
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import compact, kubectl
+from kschedx.fixes.commands import compact_json, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step
 
 _OVERCOMMITTED: Final = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
@@ -34,7 +34,7 @@ class LowerRequest(PodEdit):
             f"lower container {self.container}'s {self.resource} request from {before} to {after}"
         )
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(self._lower_request)
 
     def _lower_request(self, container: Container) -> Container:
@@ -46,8 +46,8 @@ class LowerRequest(PodEdit):
         limits = (
             {**current.limits, **lowered} if self._limit_must_match(container) else current.limits
         )
-        resources = replaced(current, requests={**current.requests, **lowered}, limits=limits)
-        return replaced(container, resources=resources)
+        resources = replace(current, requests={**current.requests, **lowered}, limits=limits)
+        return replace(container, resources=resources)
 
     def _limit_must_match(self, container: Container) -> bool:
         """Return whether the container has a limit that must equal its request."""
@@ -85,12 +85,12 @@ def largest_request(
     def lowered(after: int) -> LowerRequest:
         return LowerRequest(container.name, resource, before, after)
 
-    if before <= 0 or not fits(lowered(0).changed(pod)):
+    if before <= 0 or not fits(lowered(0).apply_to_pod(pod)):
         return None
     low, high = 0, before
     while high - low > 1:
         middle = (low + high) // 2
-        if fits(lowered(middle).changed(pod)):
+        if fits(lowered(middle).apply_to_pod(pod)):
             low = middle
         else:
             high = middle
@@ -117,11 +117,13 @@ class LowerPodRequest(PodEdit):
             return None
         before = amount(resource, requests[resource])
         overhead = amount(resource, pod.spec.overhead.get(resource, 0))
-        summed = cluster.view(pod.with_spec(resources=None)).asked.get(resource, 0) - overhead
+        summed = (
+            cluster.view(pod.with_spec(resources=None)).spec_requests.get(resource, 0) - overhead
+        )
         edit = cls(resource, before, free - overhead)
         if not max(summed, 1) <= edit.after < before:
             return None
-        fits = cluster.view(edit.changed(pod)).asked.get(resource, 0) <= free
+        fits = cluster.view(edit.apply_to_pod(pod)).spec_requests.get(resource, 0) <= free
         return edit if fits else None
 
     @property
@@ -129,12 +131,12 @@ class LowerPodRequest(PodEdit):
         before, after = exact(self.resource, self.before), exact(self.resource, self.after)
         return f"lower the {self.resource} request in spec.resources from {before} to {after}"
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         current = pod.spec.resources
         if current is None or self.resource not in current.requests:
             return pod
         requests = {**current.requests, self.resource: exact(self.resource, self.after)}
-        return pod.with_spec(resources=replaced(current, requests=requests))
+        return pod.with_spec(resources=replace(current, requests=requests))
 
 
 class LowerOverhead(Edit):
@@ -172,7 +174,7 @@ class LowerOverhead(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         overhead = {self.resource: exact(self.resource, self.after)}
-        body = compact({"overhead": {"podFixed": overhead}})
+        body = compact_json({"overhead": {"podFixed": overhead}})
         command = kubectl("patch", "runtimeclass", self.runtime_class, "--type=merge", "-p", body)
         target = ObjectIdentity("RuntimeClass", "", self.runtime_class)
         return Step(self.code, self.message, target, command=command)
@@ -202,6 +204,6 @@ class InitStepsFirst(PodEdit):
             f"run {' and '.join(self.steps)} before sidecar{plural} {' and '.join(self.sidecars)}"
         )
 
-    def changed(self, pod: Pod) -> Pod:
+    def apply_to_pod(self, pod: Pod) -> Pod:
         containers = sorted(pod.spec.init_containers, key=lambda container: container.restartable)
         return pod.with_spec(init_containers=tuple(containers))

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from kschedx.api.change import replaced
 from kschedx.api.json_patch import json_patch
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
-from kschedx.api.words import listed
+from kschedx.api.record import replace
+from kschedx.api.words import join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.statefulset import (
     StatefulSet,
@@ -36,7 +36,7 @@ class SetStrategy(Edit):
         numbers = f"maxSurge {self.max_surge} and maxUnavailable {self.max_unavailable}"
         return f"set {numbers} in Deployment {self.deployment}"
 
-    def in_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: W) -> W:
         assert isinstance(workload, Deployment)
         return workload.with_limits(self.max_surge, self.max_unavailable)
 
@@ -59,7 +59,7 @@ class SetPartition(Edit):
             f"update one pod first (partition {self.partition} in StatefulSet {self.stateful_set})"
         )
 
-    def in_workload(self, workload: W) -> W:
+    def apply_to_workload(self, workload: W) -> W:
         assert isinstance(workload, StatefulSet)
         return workload.with_partition(self.partition)
 
@@ -98,7 +98,7 @@ class ScaleDown(Edit):
         which = "" if self.replicas else "all its pods: "
         return (
             f"scale {self.kind} {self.workload} down to {self.replicas}, which deletes {which}"
-            f"{listed(self.pods)}"
+            f"{join_names(self.pods)}"
         )
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
@@ -129,14 +129,14 @@ class HoldPods(Edit):
 
     @property
     def ask(self) -> str:
-        return f"the owner of {listed(self.pods)}"
+        return f"the owner of {join_names(self.pods)}"
 
     @property
     def message(self) -> str:
         """The instruction to suspend the pods. A scheduling gate can only be set on a new pod."""
         them = "it" if len(self.pods) == 1 else "them"
         gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
-        return f"suspend {listed(self.pods)} until the rollout is done{gate}"
+        return f"suspend {join_names(self.pods)} until the rollout is done{gate}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         """Return the cluster with the pods' schedulerName cleared, so that they stay pending."""
@@ -177,7 +177,7 @@ class RaiseQuota(Edit):
         """Return the quota before and after the edit."""
         quota = cluster.snapshot.all(ResourceQuota)[self.quota]
         hard = {**quota.spec.hard, self.resource: self.hard}
-        return quota, replaced(quota, spec=replaced(quota.spec, hard=hard))
+        return quota, replace(quota, spec=replace(quota.spec, hard=hard))
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.with_objects([self._before_and_after(cluster)[1]])

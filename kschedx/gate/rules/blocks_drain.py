@@ -10,16 +10,16 @@ from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Scalable
-from kschedx.cluster.budgets import BudgetIndex, health, never_allows, rule
+from kschedx.cluster.budgets import BudgetIndex, format_budget_limit, health, never_allows
 from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, replicas_of, template_of
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity, part_of
 from kschedx.gate.rules.rule import CheckContext, CheckRule
-from kschedx.gate.targets import CHANGED, SAME, Target
+from kschedx.gate.targets import CHANGED, SAME, CheckTarget
 from kschedx.simulate.scenarios.drain.description import describe
 from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
 from kschedx.simulate.scenarios.drain.maintenance import Maintenance
@@ -37,7 +37,7 @@ class _Budget(Record):
     item: PodDisruptionBudget
     subject: ObjectName
     """The object to report. This is the budget if it is in the manifests, else a workload."""
-    targets: tuple[Target, ...]
+    targets: tuple[CheckTarget, ...]
     """The workloads in the manifests that the budget covers."""
     workloads: tuple[Object, ...]
     """All workloads that the budget covers, in the cluster or in the manifests."""
@@ -68,11 +68,9 @@ class BlocksDrain(CheckRule):
                 continue
             name = ObjectName.of(budget.item)
             named = "" if budget.subject == name else f"{name} "
-            workloads = listed([str(ObjectName.of(item)) for item in budget.workloads])
-            pods = counted(budget.pods, "pod")
-            sentence = (
-                f"{named}never allows an eviction: {rule(budget.item.spec)}, {pods} in {workloads}"
-            )
+            workloads = join_names([str(ObjectName.of(item)) for item in budget.workloads])
+            pods = format_count(budget.pods, "pod")
+            sentence = f"{named}never allows an eviction: {format_budget_limit(budget.item.spec)}, {pods} in {workloads}"
             yield Finding(self.code, budget.subject, sentence, about=budget.item.name)
 
     def _budgets_over_jobs(self, applied: Applied) -> Iterator[Finding]:
@@ -101,7 +99,7 @@ class BlocksDrain(CheckRule):
             if spec.max_unavailable is not None or isinstance(spec.min_available, str):
                 sentence = (
                     f"{'it' if budget in in_manifests else budget} also selects the pods of "
-                    f"{listed(sorted(map(str, names)))}: with {rule(spec)} it allows no eviction while "
+                    f"{join_names(sorted(map(str, names)))}: with {format_budget_limit(spec)} it allows no eviction while "
                     f"one of them exists, finished or not"
                 )
                 subject = budget if budget in in_manifests else names[0]
@@ -169,7 +167,7 @@ def _budgets(applied: Applied) -> dict[str, _Budget]:
     return budgets
 
 
-def _is_smaller(target: Target) -> bool:
+def _is_smaller(target: CheckTarget) -> bool:
     return target.before is not None and replicas_of(target.item) < replicas_of(target.before)
 
 

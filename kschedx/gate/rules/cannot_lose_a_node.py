@@ -9,8 +9,8 @@ from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity, part_of
 from kschedx.gate.rules.rule import CheckContext, CheckRule
-from kschedx.gate.targets import Target
-from kschedx.simulate.scenarios.drain.node_loss import lose
+from kschedx.gate.targets import CheckTarget
+from kschedx.simulate.scenarios.drain.node_loss import simulate_node_loss
 
 
 class _Loss(Record):
@@ -55,7 +55,7 @@ def _losses(applied: Applied, node: str) -> Iterator[tuple[ObjectName, _Loss]]:
 
     Bare pods and DaemonSets are left out, because their pods do not move to another node.
     """
-    on_node: dict[ObjectName, Target] = {}
+    on_node: dict[ObjectName, CheckTarget] = {}
     for pod in applied.world.cluster.nodes[node].pods:
         target = applied.by_pod.get(pod.key)
         if target is None or target.workload is None or target.why_not_simulated:
@@ -64,7 +64,7 @@ def _losses(applied: Applied, node: str) -> Iterator[tuple[ObjectName, _Loss]]:
             on_node[target.shown] = target
     if not on_node:
         return
-    after = lose(applied.control_plane, applied.after, node)
+    after = simulate_node_loss(applied.control_plane, applied.after, node)
     for subject, target in on_node.items():
         before = [live for live in applied.pods(target) if live.active]
         here = sum(live.node == node for live in before)

@@ -8,14 +8,14 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.commands import check_output_of
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.new_pods import NewPods
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
-from kschedx.gate.targets import Target
+from kschedx.gate.targets import CheckTarget
 from kschedx.gate.unchecked import MUST_BE_RENDERED, UncheckedInput
 from kschedx.gate.volcano_jobs import JobOutcome
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
@@ -66,7 +66,7 @@ class NotChecked(CheckRule):
             scheduler = applied.control_plane.scheduler_for(pod)
             if plugins := scheduler.not_modelled(applied.world.cluster.view(pod)):
                 verb = "affects" if len(plugins) == 1 else "affect"
-                message = f"{listed(plugins)} {verb} placement but cannot be replayed"
+                message = f"{join_names(plugins)} {verb} placement but cannot be replayed"
                 yield self._shared_finding(target.shown, message, "not-modelled")
             for kind, name in _unread_classes(applied, target):
                 message = f"the snapshot has no {kind} objects, so {name} is unknown"
@@ -90,7 +90,7 @@ class NotChecked(CheckRule):
             if job.group is None:
                 yield self._shared_finding(job.name, job.unknown_reason, "placing")
             elif job.group.may_refuse and not job.group.state.finding:
-                plugins = listed(job.group.may_refuse)
+                plugins = join_names(job.group.may_refuse)
                 message = f"{plugins} may keep it waiting and cannot be replayed"
                 yield self._shared_finding(job.name, message, "not-modelled")
 
@@ -112,7 +112,7 @@ class NotChecked(CheckRule):
         return Finding(self.code, name, message, about=about, cause=(message,))
 
 
-def _unread_classes(applied: Applied, target: Target) -> Iterator[tuple[str, str]]:
+def _unread_classes(applied: Applied, target: CheckTarget) -> Iterator[tuple[str, str]]:
     snapshot, spec = applied.with_non_workloads, target.template.spec
     name = spec.priority_class_name
     unknown = name and name not in SYSTEM_PRIORITIES and not snapshot.get(PriorityClass, name)

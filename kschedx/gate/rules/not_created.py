@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kschedx.api.pod import Pod
 from kschedx.cluster.ownership import owner_of
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.deliverers import ARGO_CD
+from kschedx.ecosystem.deploy_tools import ARGO_CD
 from kschedx.gate.applied import Applied
 from kschedx.gate.delivery import Delivery
 from kschedx.gate.findings import Finding, Severity, part_of
@@ -72,7 +72,9 @@ class PodsNotCreated(CheckRule):
 
         Helm 3 creates a hook. Other tools apply it, which does nothing if the Job is unchanged.
         """
-        applies = delivery.release.server_side or delivery.manifests.hook_rules.deliverer is ARGO_CD
+        applies = (
+            delivery.release.server_side or delivery.manifests.hook_rules.deploy_tool is ARGO_CD
+        )
         for hook in delivery.manifests.hooks:
             earlier = delivery.earlier_run(hook)
             if earlier is None:

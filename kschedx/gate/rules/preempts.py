@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
-from kschedx.simulate.events import Event
+from kschedx.simulate.events import SimulationEvent
 
 
 class Preempts(CheckRule):
@@ -26,12 +26,12 @@ class Preempts(CheckRule):
         yield from self._preempting_pods(context.new_pods.applied)
         for job in context.volcano_jobs:
             if job.group is not None and not job.group.state.finding and job.group.evicted:
-                message = f"would evict {listed(job.group.evicted)}"
+                message = f"would evict {join_names(job.group.evicted)}"
                 yield Finding(self.code, job.name, message, amount=len(job.group.evicted))
 
     def _preempting_pods(self, applied: Applied) -> Iterator[Finding]:
         new = {target.shown for target in applied.new_or_scaled}
-        preemptions: dict[ObjectName, list[Event]] = {}
+        preemptions: dict[ObjectName, list[SimulationEvent]] = {}
         for event in applied.world.events:
             target = applied.by_pod.get(event.pod.key) if event.code == "preempts" else None
             if target is not None and target.shown in new:
@@ -41,12 +41,12 @@ class Preempts(CheckRule):
             budgets = sorted({budget for e in events for budget in e.facts["budgets"]})
             lines = [f"{victim} on {node}" for victim, node in sorted(nodes.items())]
             if budgets:
-                violated = counted(len(budgets), "disruption budget")
-                lines.append(f"violates {violated}: {listed(budgets)}")
+                violated = format_count(len(budgets), "disruption budget")
+                lines.append(f"violates {violated}: {join_names(budgets)}")
             if not applied.with_non_workloads.read(PodDisruptionBudget):
                 lines.append("disruption budgets are missing in the snapshot and were not checked")
             lines += _left_pending(applied, nodes.keys())
-            message = f"would evict {listed(sorted(nodes))}"
+            message = f"would evict {join_names(sorted(nodes))}"
             yield Finding(self.code, name, message, tuple(lines), amount=len(nodes))
 
 
@@ -64,4 +64,4 @@ def _left_pending(applied: Applied, victims: Collection[str]) -> Iterator[str]:
         if not live.node and not live.terminal and live.owner in owners and live.created > 0
     ]
     if pending:
-        yield f"{listed(sorted(pending))} then {'stays' if len(pending) == 1 else 'stay'} Pending"
+        yield f"{join_names(sorted(pending))} then {'stays' if len(pending) == 1 else 'stay'} Pending"

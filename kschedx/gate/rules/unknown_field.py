@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kschedx.api.pod import Pod
-from kschedx.explain.remark import ignores
+from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 
@@ -25,5 +25,5 @@ class UnknownField(CheckRule):
         for target in applied.targets:
             pod = Pod(metadata=target.item.metadata, spec=target.template.spec)
             if fields := scheduler.unknown_fields(applied.world.cluster.view(pod)):
-                message = ignores(scheduler.name, fields)
+                message = ignored_fields_sentence(scheduler.name, fields)
                 yield Finding(self.code, target.shown, message, cause=(message,))

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.gate.applied import Applied
-from kschedx.gate.explained import find_fix
+from kschedx.gate.diagnosis import find_fix
 from kschedx.gate.findings import Finding, Severity, part_of
 from kschedx.gate.new_pods import NewPods
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
@@ -65,7 +65,7 @@ class Unschedulable(CheckRule):
                 if live.node not in nodes:
                     yield Finding(self.code, target.shown, f"{message}which does not exist")
                     break
-                refusal = kubelet.refusal(live, nodes[live.node])
+                refusal = kubelet.admission_failure(live, nodes[live.node])
                 if refusal is not None:
                     message += f"whose kubelet refuses it: {refusal[1]}"
                     yield Finding(self.code, target.shown, message)

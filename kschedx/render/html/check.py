@@ -10,16 +10,16 @@ from kschedx.render.html.markup import Markup, tag
 from kschedx.render.html.page import page, paragraphs, section, table
 from kschedx.reports.check import CheckReport, Problem
 
-_MOST: Final = 500
+_MAX_ROWS: Final = 500
 
 
 def render_check(report: CheckReport) -> str:
     """Render the findings, the most severe first, with their fixes."""
-    left = len(report.problems) - _MOST
+    left = len(report.problems) - _MAX_ROWS
     notes = [("Note", note) for note in report.notes]
     return page(
         report,
-        *map(_problem, report.problems[:_MOST]),
+        *map(_problem, report.problems[:_MAX_ROWS]),
         tag("p", f"and {left} more, all in -o json", class_="quiet") if left > 0 else "",
         section("Notes", paragraphs([*(("Left out", line) for line in report.left_out), *notes])),
     )
@@ -27,7 +27,7 @@ def render_check(report: CheckReport) -> str:
 
 def _problem(problem: Problem) -> Markup:
     several = len(problem.objects) > 1
-    rows = [(str(each.object), each.position, each.effect) for each in problem.objects[:_MOST]]
+    rows = [(str(each.object), each.position, each.effect) for each in problem.objects[:_MAX_ROWS]]
     own = dict.fromkeys(each.command for each in problem.objects if each.command)
     where = (tag("code", problem.rule), f" {problem.position}")
     return section(

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.api.words import counted
-from kschedx.cluster.clock import duration
+from kschedx.api.words import format_count
+from kschedx.cluster.clock import format_duration
 from kschedx.render.html.fixes import simulated_section
-from kschedx.render.html.lanes import Pods, Spell, lanes
+from kschedx.render.html.lanes import Period, PeriodCollector, lanes
 from kschedx.render.html.markup import Markup, tag
 from kschedx.render.html.page import page, paragraphs, section, table
 from kschedx.reports.drain import DrainReport
 from kschedx.simulate.scenarios.drain.report import DrainEvent, DrainRun
 
-_MOST_ROWS: Final = 400
+_MAX_ROWS: Final = 400
 _STATES: Final = {
     "evicted": "stopping",
     "refused": "stopping",
@@ -30,7 +30,7 @@ def render_drain(report: DrainReport) -> str:
     """Render a drain's timeline, the pods that block it, and its effect on workloads."""
     run = report.worst
     assumed = [("Assumed", text) for text in report.assumptions]
-    held = [tag("li", line) for line in run.held_by[:_MOST_ROWS]]
+    held = [tag("li", line) for line in run.held_by[:_MAX_ROWS]]
     return page(
         report,
         section(
@@ -48,26 +48,26 @@ def render_drain(report: DrainReport) -> str:
 
 
 def _lanes(run: DrainRun) -> Markup:
-    pods = Pods(run.timeline[0].at_seconds if run.timeline else 0)
+    pods = PeriodCollector(run.timeline[0].at_seconds if run.timeline else 0)
     for event in run.timeline:
         state = _STATES.get(event.event)
         ends = event.until or (None,) * len(event.pods)
         for pod, node, until in zip(event.pods, event.places, ends, strict=False):
             if state is not None:
-                spell = Spell(node, (pod,), state, event.at_seconds, until, event.message)
+                spell = Period(node, (pod,), state, event.at_seconds, until, event.message)
                 pods.enter(pod, spell)
     stay = [each.pod for each in run.blocked]
-    return lanes(pods.spells(stay), duration)
+    return lanes(pods.periods(stay), format_duration)
 
 
 def _events(events: Sequence[DrainEvent]) -> Markup:
-    rows = [(f"t+{duration(e.at_seconds)}", e.message, e.detail) for e in events[:_MOST_ROWS]]
+    rows = [(f"t+{format_duration(e.at_seconds)}", e.message, e.detail) for e in events[:_MAX_ROWS]]
     if not rows:
         return Markup()
     left = len(events) - len(rows)
     more = tag("p", f"... {left} more events, all in -o json", class_="quiet") if left else ""
     shown = table("Events", ["time", "event", "detail"], rows)
-    return tag("details", tag("summary", counted(len(events), "event")), shown, more)
+    return tag("details", tag("summary", format_count(len(events), "event")), shown, more)
 
 
 def _workloads(run: DrainRun) -> Markup:
@@ -81,7 +81,7 @@ def _workloads(run: DrainRun) -> Markup:
             str(each.after) if each.recreated else "?",
             each.reason if each.after < each.before else "",
         )
-        for each in run.workloads[:_MOST_ROWS]
+        for each in run.workloads[:_MAX_ROWS]
     ]
     return table("Ready pods", columns, rows, numbers=columns[1:4])
 
@@ -94,6 +94,6 @@ def _budgets(run: DrainRun) -> Markup:
             each.rule,
             *map(str, (each.pods, each.healthy, each.needed, each.allowed, each.refused)),
         )
-        for each in run.budgets[:_MOST_ROWS]
+        for each in run.budgets[:_MAX_ROWS]
     ]
     return table("Disruption budgets", columns, rows, numbers=columns[2:])

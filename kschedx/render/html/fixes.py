@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from kschedx.fixes.fix import Fix, Fixes
-from kschedx.render.html.markup import Markup, joined, tag
+from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.page import section
 
 
@@ -18,7 +18,7 @@ def fixes_section(
         fixes.message,
         tag("p", waiting) if waiting else "",
         fix_list(fixes.items, numbers=numbers),
-        avoided(fixes.avoid),
+        harmful_fix_list(fixes.avoid),
         tag("p", stopped, class_="quiet") if fixes.limit_hit else "",
         level=level,
     )
@@ -47,7 +47,7 @@ def fix_list(fixes: Sequence[Fix], more: Sequence[str] = (), numbers: Sequence[i
 
 def _card(number: int, fix: Fix) -> Markup:
     by_hand = dict.fromkeys(step.by_hand for step in fix.steps if step.by_hand)
-    return joined(
+    return concatenate(
         (
             tag("p", fix.message, class_="do"),
             tag("p", tag("b", "Ask first "), fix.ask) if fix.ask else "",
@@ -75,10 +75,10 @@ def simulated_section(
         if fixes
         else "What would help: nothing that does no harm"
     )
-    return section(heading, fix_list(fixes, more), avoided(avoid))
+    return section(heading, fix_list(fixes, more), harmful_fix_list(avoid))
 
 
-def avoided(fixes: Iterable[Fix]) -> Markup:
+def harmful_fix_list(fixes: Iterable[Fix]) -> Markup:
     """Render a list of the fixes that would work but are harmful."""
     items = [tag("li", tag("b", "Don't "), f"{fix.message}: {fix.harm}") for fix in fixes]
     return tag("ul", *items, class_="avoid") if items else Markup()

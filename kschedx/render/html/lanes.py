@@ -7,12 +7,12 @@ from math import log2
 from typing import Final
 
 from kschedx.api.record import Record, replace
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.clock import Seconds
-from kschedx.render.html.markup import Markup, joined, tag
+from kschedx.render.html.markup import Markup, concatenate, tag
 
-_MOST_LANES: Final = 24
-_MOST_BARS: Final = 12
+_MAX_LANES: Final = 24
+_MAX_BARS: Final = 12
 """Maximum number of rows of bars in one lane."""
 _BAR: Final = 20
 _GAP: Final = 3
@@ -20,7 +20,7 @@ _LABEL: Final = 7.0
 """Width of an axis label, in percent of the timeline's width."""
 
 
-class Spell(Record):
+class Period(Record):
     """A period in which some pods are in one state on one node."""
 
     lane: str
@@ -35,15 +35,15 @@ class Spell(Record):
     """The report's description of what happened."""
 
 
-class Pods:
+class PeriodCollector:
     """A collector that turns a sequence of events into the periods of each pod's states."""
 
     def __init__(self, begin: Seconds) -> None:
         self.begin = begin
-        self._ended: list[Spell] = []
-        self._now: dict[str, Spell] = {}
+        self._ended: list[Period] = []
+        self._now: dict[str, Period] = {}
 
-    def enter(self, pod: str, spell: Spell) -> None:
+    def enter(self, pod: str, spell: Period) -> None:
         """Record that a pod enters a new state, which ends its previous one."""
         last = self._now.pop(pod, None)
         if last is not None and last.state == spell.state:
@@ -59,9 +59,9 @@ class Pods:
     def was_running(self, pod: str, node: str, until: Seconds) -> None:
         """Record that a pod without earlier events has been running since the start."""
         if pod not in self._now and until > self.begin:
-            self.enter(pod, Spell(node, (pod,), "running", self.begin))
+            self.enter(pod, Period(node, (pod,), "running", self.begin))
 
-    def spells(self, stuck: Collection[str]) -> list[Spell]:
+    def periods(self, stuck: Collection[str]) -> list[Period]:
         """Return all periods. The last period of each pod in `stuck` gets the state "stuck"."""
         last = (
             replace(spell, state="stuck") if pod in stuck else spell
@@ -71,25 +71,25 @@ class Pods:
 
 
 def lanes(
-    spells: Sequence[Spell], clock: Callable[[Seconds], str], *, legend: bool = True
+    spells: Sequence[Period], clock: Callable[[Seconds], str], *, legend: bool = True
 ) -> Markup:
     """Draw the timeline. The time axis is stretched where events are dense."""
     if not spells:
         return Markup()
     moments = sorted({m for spell in spells for m in (spell.start, spell.end) if m is not None})
     scale = _Scale(moments)
-    by_lane: dict[str, list[Spell]] = {}
-    for spell in _together(spells):
+    by_lane: dict[str, list[Period]] = {}
+    for spell in _merge_periods(spells):
         by_lane.setdefault(spell.lane, []).append(spell)
-    shown = sorted(by_lane, key=lambda lane: (not lane, _natural(lane)))
-    drawn = [_lane(lane, by_lane[lane], scale) for lane in shown[:_MOST_LANES]]
+    shown = sorted(by_lane, key=lambda lane: (not lane, _natural_sort_key(lane)))
+    drawn = [_lane(lane, by_lane[lane], scale) for lane in shown[:_MAX_LANES]]
     left = len(shown) - len(drawn)
     return tag(
         "figure",
         tag("figcaption", "Pods on their nodes over time", class_="unseen"),
         _legend() if legend else "",
         tag("div", _axis(moments, scale, clock), *drawn, class_="lanes"),
-        tag("p", f"and {counted(left, 'more node')}", class_="quiet") if left else "",
+        tag("p", f"and {format_count(left, 'more node')}", class_="quiet") if left else "",
     )
 
 
@@ -118,29 +118,29 @@ class _Scale:
         return 100.0 if moment is None else 100 * self._places[moment] / self._whole
 
 
-def _together(spells: Iterable[Spell]) -> list[Spell]:
+def _merge_periods(spells: Iterable[Period]) -> list[Period]:
     """Merge periods with the same node, state, start and end, so that their pods share a bar."""
-    alike: dict[tuple[object, ...], list[Spell]] = {}
+    alike: dict[tuple[object, ...], list[Period]] = {}
     for spell in spells:
         key = spell.lane, spell.state, spell.start, spell.end
         alike.setdefault(key, []).append(spell)
     return [
-        Spell(
+        Period(
             first.lane,
             tuple(dict.fromkeys(pod for spell in same for pod in spell.pods)),
             first.state,
             first.start,
             first.end,
-            "; ".join(dict.fromkeys(spell.text for spell in same[:_MOST_BARS] if spell.text)),
+            "; ".join(dict.fromkeys(spell.text for spell in same[:_MAX_BARS] if spell.text)),
         )
         for same in alike.values()
         for first in same[:1]
     ]
 
 
-def _lane(name: str, spells: Sequence[Spell], scale: _Scale) -> Markup:
+def _lane(name: str, spells: Sequence[Period], scale: _Scale) -> Markup:
     """Draw one node's lane. Overlapping bars get separate rows, and a pod stays in its row."""
-    rows: list[list[Spell]] = []
+    rows: list[list[Period]] = []
     for spell in sorted(spells, key=lambda spell: (spell.start, spell.pods)):
         row = next((row for row in rows if _follows(row[-1], spell)), None)
         if row is None:
@@ -150,11 +150,11 @@ def _lane(name: str, spells: Sequence[Spell], scale: _Scale) -> Markup:
         else:
             row.append(spell)
     bars = [
-        _bar(spell, number, scale) for number, row in enumerate(rows[:_MOST_BARS]) for spell in row
+        _bar(spell, number, scale) for number, row in enumerate(rows[:_MAX_BARS]) for spell in row
     ]
-    height = min(len(rows), _MOST_BARS) * (_BAR + _GAP)
-    more = sum(len(row) for row in rows[_MOST_BARS:])
-    return joined(
+    height = min(len(rows), _MAX_BARS) * (_BAR + _GAP)
+    more = sum(len(row) for row in rows[_MAX_BARS:])
+    return concatenate(
         (
             tag("p", name or "no node", tag("small", f" and {more} more") if more else ""),
             tag("svg", *bars, width="100%", height=height, aria_hidden="true"),
@@ -162,17 +162,17 @@ def _lane(name: str, spells: Sequence[Spell], scale: _Scale) -> Markup:
     )
 
 
-def _follows(last: Spell, spell: Spell) -> bool:
+def _follows(last: Period, spell: Period) -> bool:
     return last.pods == spell.pods and _is_free(last, spell)
 
 
-def _is_free(last: Spell, spell: Spell) -> bool:
+def _is_free(last: Period, spell: Period) -> bool:
     return last.end is not None and last.end <= spell.start
 
 
-def _bar(spell: Spell, row: int, scale: _Scale) -> Markup:
+def _bar(spell: Period, row: int, scale: _Scale) -> Markup:
     start, end = scale(spell.start), scale(spell.end)
-    names = listed([pod.rpartition("/")[2] for pod in spell.pods])
+    names = join_names([pod.rpartition("/")[2] for pod in spell.pods])
     label = f"{names}: {_STATES[spell.state]}" if spell.state == "stuck" else names
     return tag(
         "svg",
@@ -206,7 +206,7 @@ def _swatch(state: str) -> Markup:
     return tag("svg", box, width=14, height=14, aria_hidden="true")
 
 
-def _natural(name: str) -> tuple[str, int, str]:
+def _natural_sort_key(name: str) -> tuple[str, int, str]:
     """Return a sort key that puts worker-2 before worker-10."""
     digits = name[len(name.rstrip("0123456789")) :]
     return name.removesuffix(digits), int(digits or 0), name

@@ -29,12 +29,12 @@ def tag(name: str, /, *content: str, **attributes: _Value) -> Markup:
     )
     if name in _EMPTY:
         return Markup(f"<{name}{written}/>")
-    return Markup(f"<{name}{written}>{joined(content)}</{name}>")
+    return Markup(f"<{name}{written}>{concatenate(content)}</{name}>")
 
 
-def joined(content: Iterable[str]) -> Markup:
+def concatenate(content: Iterable[str]) -> Markup:
     """Concatenate pieces of content, escaping those that are plain text."""
-    return Markup("".join(map(_escaped, content)))
+    return Markup("".join(map(_escape, content)))
 
 
 def _attribute(name: str, value: _Value) -> str:
@@ -43,5 +43,5 @@ def _attribute(name: str, value: _Value) -> str:
     return f' {name}="{html.escape(value if isinstance(value, str) else f"{value:g}")}"'
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     return text if isinstance(text, Markup) else html.escape(text, quote=False)

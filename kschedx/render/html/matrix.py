@@ -6,20 +6,20 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.api.record import Record
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.explain.also_blocked import AlsoBlocked
 from kschedx.explain.blockers import Blocker, NodeResult
 from kschedx.explain.explanation import Explanation
-from kschedx.render.html.markup import Markup, joined, tag
+from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.page import names, scrollable
 
-_MOST_CAUSES: Final = 8
+_MAX_CAUSES: Final = 8
 """Maximum number of columns. The text and JSON output list more causes."""
-_MOST_GROUPS: Final = 40
+_MAX_GROUPS: Final = 40
 """Maximum number of distinct sets of causes. Sets with the most nodes come first."""
-_MOST_ROWS: Final = 200
+_MAX_ROWS: Final = 200
 """Number of rows above which nodes with the same causes share a row, even if details differ."""
-_MOST_ALONE: Final = 5
+_MAX_UNMERGED_ROWS: Final = 5
 """Number of rows in a merged group that stay separate, those closest to fitting first."""
 
 
@@ -34,13 +34,13 @@ def matrix(result: Explanation | AlsoBlocked, *, most_names: int) -> Markup:
 
     `most_names` limits the node names that one row can expand to.
     """
-    causes = result.blockers[:_MOST_CAUSES]
+    causes = result.blockers[:_MAX_CAUSES]
     if not causes:
         return Markup()
     rows = list(_rows(result, causes))
     groups = {row.cells for row in rows}
     left = len(result.blockers) - len(causes)
-    count = f"{counted(result.node_count, 'node')}, {len(result.feasible)} of them fit"
+    count = f"{format_count(result.node_count, 'node')}, {len(result.feasible)} of them fit"
     head = tag(
         "tr",
         tag("th", "node", scope="col"),
@@ -48,20 +48,20 @@ def matrix(result: Explanation | AlsoBlocked, *, most_names: int) -> Markup:
             tag(
                 "th",
                 blocker.subject,
-                tag("small", counted(len(blocker.nodes), "node")),
+                tag("small", format_count(len(blocker.nodes), "node")),
                 scope="col",
             )
             for blocker in causes
         ),
     )
-    body = tag("tbody", *(_line(row, result, causes, most_names) for row in rows[:_MOST_ROWS]))
-    more = sum(len(row.nodes) for row in rows[_MOST_ROWS:])
-    return joined(
+    body = tag("tbody", *(_line(row, result, causes, most_names) for row in rows[:_MAX_ROWS]))
+    more = sum(len(row.nodes) for row in rows[_MAX_ROWS:])
+    return concatenate(
         (
             _filter() if len(groups) > 1 and len(rows) > _FEW else "",
             scrollable(count, tag("table", tag("thead", head), body, class_="matrix sorts")),
-            tag("p", f"and {counted(more, 'more node')}", class_="quiet") if more else "",
-            tag("p", f"and {counted(left, 'more cause')}", class_="quiet") if left else "",
+            tag("p", f"and {format_count(more, 'more node')}", class_="quiet") if more else "",
+            tag("p", f"and {format_count(left, 'more cause')}", class_="quiet") if left else "",
         )
     )
 
@@ -105,7 +105,7 @@ def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Itera
     ]
     blocked = [frozenset(blocker.nodes) for blocker in causes]
     each = {node.node: node for node in result.nodes}
-    all_names = list(each) or [*result.feasible, *_unfitting(result)]
+    all_names = list(each) or [*result.feasible, *_blocked_nodes(result)]
 
     def cells(name: str) -> tuple[str | None, ...]:
         return tuple(
@@ -119,17 +119,17 @@ def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Itera
     if not each:
         yield from (_with_closest(_Row(tuple(n), key), causes) for key, n in rows.items())
         return
-    if len(rows) <= _MOST_ROWS:
+    if len(rows) <= _MAX_ROWS:
         yield from (_Row(tuple(nodes), key) for key, nodes in rows.items())
         return
     groups: dict[tuple[bool, ...], list[_Row]] = {}
     for key, nodes in rows.items():
         kind = tuple(cell is not None for cell in key)
         groups.setdefault(kind, []).append(_Row(tuple(nodes), key))
-    for kind, alike in list(groups.items())[:_MOST_GROUPS]:
+    for kind, alike in list(groups.items())[:_MAX_GROUPS]:
         alike.sort(key=lambda row: _distance(each.get(row.nodes[0])))
-        yield from alike[:_MOST_ALONE]
-        rest = tuple(node for row in alike[_MOST_ALONE:] for node in row.nodes)
+        yield from alike[:_MAX_UNMERGED_ROWS]
+        rest = tuple(node for row in alike[_MAX_UNMERGED_ROWS:] for node in row.nodes)
         if rest:
             yield _Row(rest, tuple("" if is_blocked else None for is_blocked in kind))
 
@@ -145,7 +145,7 @@ def _with_closest(row: _Row, causes: Sequence[Blocker]) -> _Row:
     return _Row(row.nodes, tuple(cells))
 
 
-def _unfitting(result: Explanation | AlsoBlocked) -> dict[str, None]:
+def _blocked_nodes(result: Explanation | AlsoBlocked) -> dict[str, None]:
     return dict.fromkeys(node for blocker in result.blockers for node in blocker.nodes)
 
 

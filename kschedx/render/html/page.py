@@ -10,7 +10,7 @@ from importlib.resources import files
 
 from kschedx.api.words import Paragraph
 from kschedx.render import tones
-from kschedx.render.html.markup import Markup, joined, tag
+from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.reports.report import PodReport, Report
 
 
@@ -49,7 +49,7 @@ def page(report: Report, *content: str, title: str = "", summary: str = "", more
 
 def section(heading: str, *content: str, level: int = 2) -> Markup:
     """Render a section with a heading, or nothing if the content is empty."""
-    inside = joined(content)
+    inside = concatenate(content)
     return tag("section", tag(f"h{level}", heading), inside) if inside else Markup()
 
 

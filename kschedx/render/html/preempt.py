@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import Final
 
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.render.html.markup import Markup, tag
 from kschedx.render.html.page import page, paragraphs, section, table
 from kschedx.reports.preempt import COMPARISON, PreemptReport, RankedCandidate
 
-_MOST: Final = 200
-_MOST_VICTIMS: Final = 50
+_MAX_CANDIDATES: Final = 200
+_MAX_VICTIMS: Final = 50
 
 
 def render_preempt(report: PreemptReport) -> str:
     """Render the candidate nodes, the values that rank them, and the consequences."""
-    shown = report.candidates[:_MOST]
+    shown = report.candidates[:_MAX_CANDIDATES]
     left = len(report.candidates) - len(shown)
     evicts = [
-        (_node(candidate), _victims(candidate), listed([pod.key for pod in candidate.spared]))
+        (_node(candidate), _victims(candidate), join_names([pod.key for pod in candidate.spared]))
         for candidate in shown
     ]
     criteria = ["PDB violations", "top priority", "sum, each + 2^31", "pods", "latest start"]
@@ -38,7 +38,7 @@ def render_preempt(report: PreemptReport) -> str:
         section(
             "Candidates",
             table("Candidates", ["node", "evicts", "spared"], evicts),
-            tag("p", f"and {counted(left, 'more candidate')}", class_="quiet") if left else "",
+            tag("p", f"and {format_count(left, 'more candidate')}", class_="quiet") if left else "",
         ),
         section("What follows", paragraphs(report.consequences())),
         section(COMPARISON, table(COMPARISON, ["node", *criteria], figures, numbers=criteria))
@@ -53,8 +53,8 @@ def _node(candidate: RankedCandidate) -> str:
 
 
 def _victims(candidate: RankedCandidate) -> Markup:
-    items = [tag("li", victim.text) for victim in candidate.victims[:_MOST_VICTIMS]]
+    items = [tag("li", victim.text) for victim in candidate.victims[:_MAX_VICTIMS]]
     left = len(candidate.victims) - len(items)
     if left:
-        items.append(tag("li", f"and {counted(left, 'more pod')}"))
+        items.append(tag("li", f"and {format_count(left, 'more pod')}"))
     return tag("ul", *items, class_="plain")

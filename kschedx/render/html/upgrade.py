@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.api.words import counted
-from kschedx.cluster.clock import clock
+from kschedx.api.words import format_count
+from kschedx.cluster.clock import format_time
 from kschedx.render import tones
 from kschedx.render.html.fixes import simulated_section
-from kschedx.render.html.lanes import Pods, Spell, lanes
-from kschedx.render.html.markup import Markup, joined, tag
+from kschedx.render.html.lanes import Period, PeriodCollector, lanes
+from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.page import page, paragraphs, section, table
 from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutRun, TimelineEntry
 
-_MOST_EVENTS: Final = 400
+_MAX_EVENTS: Final = 400
 
 
 def render_rollout(report: RolloutReport) -> str:
@@ -23,7 +23,8 @@ def render_rollout(report: RolloutReport) -> str:
     run = report.worst
     failed = [tag("li", f"{each.message}: {each.reason}") for each in report.failed_edits]
     drawn = [
-        joined((_lanes(each, legend=False), _events(each.timeline))) for each in report.with_fixes
+        concatenate((_lanes(each, legend=False), _events(each.timeline)))
+        for each in report.with_fixes
     ]
     assumed = [("Assumed", text) for text in report.assumptions]
     return page(
@@ -42,7 +43,7 @@ def render_rollout(report: RolloutReport) -> str:
         simulated_section(report.fixes, report.avoid, drawn),
         section("What would not help (each simulated)", tag("ul", *failed)) if failed else "",
         _policies(report.policies),
-        section("How this was found", paragraphs([*assumed, ("Simulated", report.simulated)])),
+        section("How this was found", paragraphs([*assumed, ("Simulated", report.search_summary)])),
         title=report.title,
     )
 
@@ -52,10 +53,10 @@ def _lanes(run: RolloutRun, *, legend: bool = True) -> Markup:
     events = [entry for entry in run.timeline if entry.event in _STATES]
     if not events:
         return Markup()
-    pods = Pods(run.timeline[0].at_seconds)
+    pods = PeriodCollector(run.timeline[0].at_seconds)
     for pod, node in run.remaining.items():
         if not any(entry.pod == pod for entry in events):
-            pods.enter(pod, Spell(node, (pod,), "running", pods.begin))
+            pods.enter(pod, Period(node, (pod,), "running", pods.begin))
     # Of other workloads' pods the timeline does not say when they are Ready.
     own = {entry.pod for entry in events if entry.event in _STARTED}.union(run.stuck)
     for entry in events:
@@ -64,10 +65,12 @@ def _lanes(run: RolloutRun, *, legend: bool = True) -> Markup:
         state = _STATES[entry.event]
         if entry.event == "bound" and entry.pod not in own:
             state = "other"
-        spell = Spell(entry.node, (entry.pod,), state, entry.at_seconds, entry.until, entry.message)
+        spell = Period(
+            entry.node, (entry.pod,), state, entry.at_seconds, entry.until, entry.message
+        )
         pods.enter(entry.pod, spell)
     stuck = run.stuck if run.outcome.stops else ()
-    return lanes(pods.spells(stuck), clock, legend=legend)
+    return lanes(pods.periods(stuck), format_time, legend=legend)
 
 
 _STATES: Final = {
@@ -86,13 +89,13 @@ _STARTED: Final = ("ready", "not-ready", "volume-in-use")
 
 def _events(events: Sequence[TimelineEntry]) -> Markup:
     """Render the events as a collapsed table."""
-    rows = [(f"t+{clock(e.at_seconds)}", e.message, e.detail) for e in events[:_MOST_EVENTS]]
+    rows = [(f"t+{format_time(e.at_seconds)}", e.message, e.detail) for e in events[:_MAX_EVENTS]]
     if not rows:
         return Markup()
     left = len(events) - len(rows)
     more = tag("p", f"... {left} more events, all in -o json", class_="quiet") if left else ""
     shown = table("Events", ["time", "event", "detail"], rows)
-    return tag("details", tag("summary", counted(len(events), "event")), shown, more)
+    return tag("details", tag("summary", format_count(len(events), "event")), shown, more)
 
 
 def _policies(policies: Sequence[PolicyOutcome]) -> Markup:
@@ -122,7 +125,7 @@ def render_rollouts(report: RolloutList) -> str:
         for rollout in report.rollouts
     ]
     room = [
-        (node, counted(count, "rollout") if count else "none")
+        (node, format_count(count, "rollout") if count else "none")
         for node, count in report.room.items()
     ]
     return page(

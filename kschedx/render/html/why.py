@@ -6,26 +6,26 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.quantity import show
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.node_report import PodOnNode
 from kschedx.explain.recorded import RecordedMessage
 from kschedx.explain.scale_up import ScaleUp
 from kschedx.render import tones
 from kschedx.render.html.fixes import fixes_section
-from kschedx.render.html.markup import Markup, joined, tag
+from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.matrix import matrix
 from kschedx.render.html.page import page, paragraphs, section, table
-from kschedx.render.html.room import room_section
+from kschedx.render.html.usage import usage_section
 from kschedx.reports.why import WhyReport
 
-_MOST_NAMES: Final = 6_000
+_MAX_NAMES: Final = 6_000
 """Maximum number of node names on a page, divided among the groups of pods."""
 _ROWS: Final = 8
 """Typical number of table rows for one group of pods, used to divide the node names."""
-_MOST_GROUPS: Final = 60
+_MAX_GROUPS: Final = 60
 """Maximum number of pod groups that are shown in full. Further groups get one line each."""
-_FEW: Final = 4
+_MAX_EXPANDED_GROUPS: Final = 4
 """Number of pod groups above which each group's nodes are collapsed."""
 
 
@@ -41,12 +41,14 @@ def render_why(report: WhyReport) -> str:
             summary=explanation.summary,
             more=report.recorded,
         )
-    shown = report.explanations[:_MOST_GROUPS]
-    most = _MOST_NAMES if len(shown) == 1 else _MOST_NAMES // (_ROWS * max(1, len(shown)))
-    groups = [_group(report, each, most, folded=len(shown) > _FEW) for each in shown]
+    shown = report.explanations[:_MAX_GROUPS]
+    most = _MAX_NAMES if len(shown) == 1 else _MAX_NAMES // (_ROWS * max(1, len(shown)))
+    groups = [
+        _group(report, each, most, folded=len(shown) > _MAX_EXPANDED_GROUPS) for each in shown
+    ]
     rest = [
-        (listed([pod.key for pod in each.pods]), each.predicate_for_all)
-        for each in report.explanations[_MOST_GROUPS:]
+        (join_names([pod.key for pod in each.pods]), each.predicate_for_all)
+        for each in report.explanations[_MAX_GROUPS:]
     ]
     return page(
         report,
@@ -69,22 +71,22 @@ def _one(report: WhyReport, explanation: Explanation) -> Iterator[str]:
         yield fixes_section(explanation.fixes, explanation.waiting)
     if explanation.recorded is not None:
         yield _recorded(explanation.recorded)
-    yield from _causes(explanation, _MOST_NAMES, level=2)
+    yield from _causes(explanation, _MAX_NAMES, level=2)
     otherwise = explanation.otherwise
     if otherwise is not None:
-        inside = joined(_causes(otherwise, _MOST_NAMES, level=3))
+        inside = concatenate(_causes(otherwise, _MAX_NAMES, level=3))
         yield section(f"If it were tried: {otherwise.predicate}", inside)
 
 
 def _causes(explanation: Explanation, most_names: int, *, level: int) -> Iterator[str]:
     """Yield the sections on blocked nodes, resource usage, the autoscaler and details."""
     yield section("Node by node", matrix(explanation, most_names=most_names), level=level)
-    yield room_section(explanation, level=level)
+    yield usage_section(explanation, level=level)
     next_up = explanation.also_blocked
     if next_up is not None and next_up.blockers:
         heading = f"Node by node, {next_up.condition}"
         yield section(heading, matrix(next_up, most_names=most_names), level=level)
-        yield room_section(next_up, level=level)
+        yield usage_section(next_up, level=level)
     if explanation.scale_up is not None:
         yield _scale_up(explanation.scale_up, level)
     yield section("Explanation", paragraphs(explanation.details()), level=level)
@@ -93,11 +95,11 @@ def _causes(explanation: Explanation, most_names: int, *, level: int) -> Iterato
 def _group(report: WhyReport, explanation: Explanation, most_names: int, *, folded: bool) -> Markup:
     """Render the section for a group of pods with the same causes."""
     owners = sorted({pod.owner for pod in explanation.pods if pod.owner})
-    names = listed([pod.key for pod in explanation.pods])
+    names = join_names([pod.key for pod in explanation.pods])
     tone = tones.of_situation(explanation.situation)
-    causes = joined(_causes(explanation, most_names, level=3))
+    causes = concatenate(_causes(explanation, most_names, level=3))
     return section(
-        f"{names} ({listed(owners)})" if owners else names,
+        f"{names} ({join_names(owners)})" if owners else names,
         tag("p", explanation.predicate_for_all, class_=f"verdict {tone}"),
         paragraphs(explanation.place()),
         _recorded(explanation.recorded) if explanation.recorded is not None else "",
@@ -106,14 +108,14 @@ def _group(report: WhyReport, explanation: Explanation, most_names: int, *, fold
         )
         if explanation.fixes is not None
         else "",
-        *(_folded(explanation, causes) if folded and causes else [causes]),
+        *(_collapsed_causes(explanation, causes) if folded and causes else [causes]),
     )
 
 
-def _folded(explanation: Explanation, causes: str) -> Iterator[str]:
+def _collapsed_causes(explanation: Explanation, causes: str) -> Iterator[str]:
     """Yield a list of the causes, followed by the collapsed details."""
     if not explanation.feasible and explanation.blockers:
-        yield tag("p", listed([blocker.subject for blocker in explanation.blockers]))
+        yield tag("p", join_names([blocker.subject for blocker in explanation.blockers]))
     yield tag("details", tag("summary", "Node by node"), causes)
 
 

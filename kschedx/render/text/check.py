@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from rich.text import Text
 
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.render import tones
 from kschedx.render.text.page import Page, Style
 from kschedx.reports.check import CheckReport, Problem
@@ -17,11 +17,11 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     """
     page = Page(style)
     if not report.findings and not verbose:
-        names = listed(list(map(str, report.seem_unchanged)))
+        names = join_names(list(map(str, report.seem_unchanged)))
         unseen = [f"a change of only arguments or environment is not seen: no --base has {names}"]
         parts = (report.message, *report.deletions, *report.left_out)
         line = "; ".join((*parts, *(unseen if report.seem_unchanged else ())))
-        page.write_whole(Text(line, style=tones.of_report(report)), indent=0)
+        page.write_unwrapped(Text(line, style=tones.of_report(report)), indent=0)
         return page.text()
     page.head(report, style=tones.of_report(report))
     for problem in report.problems:
@@ -48,8 +48,8 @@ def _write(page: Page, problem: Problem) -> None:
             named.append(f"  {item.position}", style="quiet")
             page.write(named.append(f"  {item.effect}"), indent=4)
         if item.command:
-            page.write_whole(Text(item.command), indent=4 if len(problem.objects) == 1 else 6)
+            page.write_unwrapped(Text(item.command), indent=4 if len(problem.objects) == 1 else 6)
     if problem.fix is not None:
         page.paragraphs([("Fix", problem.fix.summary)], indent=2)
         for command in problem.fix.commands:
-            page.write_whole(Text(command), indent=7)
+            page.write_unwrapped(Text(command), indent=7)

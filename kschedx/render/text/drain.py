@@ -7,7 +7,7 @@ from typing import Final
 
 from rich.text import Text
 
-from kschedx.cluster.clock import duration
+from kschedx.cluster.clock import format_duration
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.render import tones
 from kschedx.render.text.fixes import write_simulated
@@ -15,8 +15,8 @@ from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.drain import DrainReport
 from kschedx.simulate.scenarios.drain.report import BudgetUse
 
-_MOST_EVENTS: Final = 30
-_MOST_ROWS: Final = 20
+_MAX_EVENTS: Final = 30
+_MAX_ROWS: Final = 20
 
 
 def render_drain(report: DrainReport, style: Style) -> str:
@@ -27,14 +27,14 @@ def render_drain(report: DrainReport, style: Style) -> str:
     page.head(report, style=tones.of_report(report))
     if run.held_by:
         page.gap()
-        for line in run.held_by[:_MOST_ROWS]:
+        for line in run.held_by[:_MAX_ROWS]:
             page.write(Text(line), indent=2)
     _write_workloads(page, run.workloads)
     write_simulated(page, report.fixes, report.avoid)
-    events = [(duration(e.at_seconds), e.message, e.detail) for e in run.timeline]
+    events = [(format_duration(e.at_seconds), e.message, e.detail) for e in run.timeline]
     if events:
         page.gap()
-    page.timeline(events, most=_MOST_EVENTS)
+    page.timeline(events, most=_MAX_EVENTS)
     _write_budgets(page, run.budgets)
     assumed = [("Assumed", text) for text in report.assumptions]
     page.block([*assumed, ("Simulated", report.search.message)])
@@ -50,13 +50,13 @@ def _write_workloads(page: Page, workloads: Sequence[WorkloadReadiness]) -> None
     rows = table(
         ["Ready pods of", "before", "lowest", "end", ""], right=["before", "lowest", "end"]
     )
-    for each in shown[:_MOST_ROWS]:
+    for each in shown[:_MAX_ROWS]:
         why = each.reason if each.after < each.before else ""
         end = str(each.after) if each.recreated else "?"
         rows.add_row(each.workload, str(each.before), str(each.lowest), end, why)
     page.write(rows, indent=2)
-    if len(shown) > _MOST_ROWS:
-        page.write(Text(f"... {len(shown) - _MOST_ROWS} more, all in -o json"), indent=2)
+    if len(shown) > _MAX_ROWS:
+        page.write(Text(f"... {len(shown) - _MAX_ROWS} more, all in -o json"), indent=2)
 
 
 def _write_budgets(page: Page, budgets: Sequence[BudgetUse]) -> None:
@@ -65,9 +65,9 @@ def _write_budgets(page: Page, budgets: Sequence[BudgetUse]) -> None:
     page.gap()
     numbers = ["pods", "Ready", "needs", "allowed", "refused"]
     rows = table(["PodDisruptionBudget", "rule", *numbers], right=numbers)
-    for each in budgets[:_MOST_ROWS]:
+    for each in budgets[:_MAX_ROWS]:
         counts = (each.pods, each.healthy, each.needed, each.allowed, each.refused)
         rows.add_row(each.budget, each.rule, *map(str, counts))
     page.write(rows, indent=2)
-    if len(budgets) > _MOST_ROWS:
-        page.write(Text(f"... {len(budgets) - _MOST_ROWS} more, all in -o json"), indent=2)
+    if len(budgets) > _MAX_ROWS:
+        page.write(Text(f"... {len(budgets) - _MAX_ROWS} more, all in -o json"), indent=2)

@@ -81,7 +81,7 @@ def write_numbered(
             by_hand.append(f"add --fix {number} to see the commands")
         else:
             for command in fix.commands:
-                page.write_whole(Text(command, style="quiet"), indent=below)
+                page.write_unwrapped(Text(command, style="quiet"), indent=below)
         for line in dict.fromkeys(by_hand):
             page.write(Text(line, style="quiet"), indent=below)
 

@@ -39,7 +39,7 @@ PIPE_WIDTH: Final = 100
 MIN_WIDTH: Final = 60
 NARROW: Final = 80
 """The width below which the rows of wide tables are written as blocks of lines."""
-_UNBROKEN: Final = 10_000
+_UNLIMITED_WIDTH: Final = 10_000
 """A page width at which no line is wrapped."""
 _CONTROL: Final = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
 """Control characters, which names and messages may contain."""
@@ -94,13 +94,13 @@ class Page:
         return self._measure(rows).minimum + indent <= self.width
 
     def _measure(self, rows: Table) -> Measurement:
-        options = self._console.options.update(max_width=_UNBROKEN)
+        options = self._console.options.update(max_width=_UNLIMITED_WIDTH)
         return rows.__rich_measure__(self._console, options)
 
     def write(self, content: RenderableType, *, indent: int = 0) -> None:
         self._console.print(Padding(content, (0, 0, 0, indent)) if indent else content)
 
-    def write_whole(self, line: Text, *, indent: int) -> None:
+    def write_unwrapped(self, line: Text, *, indent: int) -> None:
         """Write a line without wrapping it, so that a command can be copied."""
         self._console.print(Text(" " * indent).append_text(line), soft_wrap=True)
 

@@ -6,7 +6,7 @@ from typing import Final
 
 from rich.text import Text
 
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.explain.pod_group import GroupExplanation
 from kschedx.render import tones
 from kschedx.render.text.fixes import write_fixes
@@ -15,7 +15,7 @@ from kschedx.render.text.queues import write_queue
 from kschedx.reports.pod_groups import PodGroupReport, QueueReport
 from kschedx.reports.queues import QueueRow
 
-_MOST_ROWS: Final = 8
+_MAX_ROWS: Final = 8
 
 
 def render_group(report: PodGroupReport, style: Style) -> str:
@@ -40,7 +40,7 @@ def render_queue(report: QueueReport, style: Style) -> str:
     if report.groups:
         page.gap()
         rows = table(["waits", "priority", "why"], right=["priority"])
-        for group in report.groups[:_MOST_ROWS]:
+        for group in report.groups[:_MAX_ROWS]:
             rows.add_row(group.name, str(group.priority), group.reason)
         page.write(rows, indent=2)
         _write_rest(page, len(report.groups), "PodGroup")
@@ -70,17 +70,17 @@ def _write_members(page: Page, group: GroupExplanation) -> None:
     line = Text("Members", style="heading")
     verb = "has" if group.placed_count == 1 else "have"
     least = f", {group.min_member} must start together" if group.min_member > 1 else ""
-    count = f"{group.placed_count} of {counted(group.pod_count, 'pod')}"
+    count = f"{group.placed_count} of {format_count(group.pod_count, 'pod')}"
     page.write(line.append(f"  {count} {verb} a place{least}", "quiet"))
     rows = table(["pod", "why"])
     rows.show_header = False
-    for names, message in members[:_MOST_ROWS]:
+    for names, message in members[:_MAX_ROWS]:
         rows.add_row(names, message)
     page.write(rows, indent=2)
     _write_rest(page, len(members), "cause")
 
 
 def _write_rest(page: Page, count: int, noun: str) -> None:
-    if count > _MOST_ROWS:
-        more = counted(count - _MOST_ROWS, f"more {noun}")
+    if count > _MAX_ROWS:
+        more = format_count(count - _MAX_ROWS, f"more {noun}")
         page.write(Text(f"and {more}", style="quiet"), indent=2)

@@ -6,14 +6,14 @@ from typing import Final
 
 from rich.text import Text
 
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.explain.preemption_summary import Victim
 from kschedx.render import tones
 from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.preempt import COMPARISON, PreemptReport
 
-_MOST_CANDIDATES: Final = 8
-_MOST_VICTIMS: Final = 12
+_MAX_CANDIDATES: Final = 8
+_MAX_VICTIMS: Final = 12
 _CRITERIA: Final = ("PDB violations", "top priority", "sum, each + 2^31", "pods", "latest start")
 
 
@@ -33,24 +33,24 @@ def render_preempt(report: PreemptReport, style: Style) -> str:
 def _write_candidates(page: Page, report: PreemptReport) -> None:
     page.gap()
     candidates = table(["", "node", "evicts", "PDB violations", "spared"], right=["PDB violations"])
-    for place, candidate in enumerate(report.candidates[:_MOST_CANDIDATES], start=1):
+    for place, candidate in enumerate(report.candidates[:_MAX_CANDIDATES], start=1):
         candidates.add_row(
             str(place),
             candidate.node,
             _victims(candidate.victims),
             str(candidate.violations) if report.budgets_read else "not known",
-            listed([pod.key for pod in candidate.spared]),
+            join_names([pod.key for pod in candidate.spared]),
         )
     page.write(candidates, indent=2)
-    left = len(report.candidates) - _MOST_CANDIDATES
+    left = len(report.candidates) - _MAX_CANDIDATES
     if left > 0:
-        page.write(Text(f"and {counted(left, 'more candidate')}", style="quiet"), indent=2)
+        page.write(Text(f"and {format_count(left, 'more candidate')}", style="quiet"), indent=2)
 
 
 def _victims(victims: tuple[Victim, ...]) -> str:
-    lines = [victim.text for victim in victims[:_MOST_VICTIMS]]
+    lines = [victim.text for victim in victims[:_MAX_VICTIMS]]
     left = len(victims) - len(lines)
-    return "\n".join([*lines, f"and {counted(left, 'more pod')}"] if left else lines)
+    return "\n".join([*lines, f"and {format_count(left, 'more pod')}"] if left else lines)
 
 
 def _write_comparison(page: Page, report: PreemptReport) -> None:
@@ -58,7 +58,7 @@ def _write_comparison(page: Page, report: PreemptReport) -> None:
     page.gap()
     page.write(Text(COMPARISON, style="heading"))
     figures = table(["node", *_CRITERIA], right=_CRITERIA)
-    for candidate in report.candidates[:_MOST_CANDIDATES]:
+    for candidate in report.candidates[:_MAX_CANDIDATES]:
         figures.add_row(
             candidate.node,
             str(candidate.violations) if report.budgets_read else "not known",

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from rich.text import Text
 
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.engine.attempt import NodeScore
 from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.score import ScoreReport
@@ -32,7 +32,9 @@ def _write_nodes(page: Page, report: ScoreReport) -> None:
     page.write(nodes, indent=2)
     left = len(report.feasible) - len(report.nodes)
     if left > 0:
-        page.write(Text(f"and {counted(left, 'more node')}, see --top", style="quiet"), indent=2)
+        page.write(
+            Text(f"and {format_count(left, 'more node')}, see --top", style="quiet"), indent=2
+        )
 
 
 def _parts(score: NodeScore, plugins: Iterable[str], report: ScoreReport) -> str:

@@ -7,15 +7,15 @@ from typing import Final
 
 from rich.text import Text
 
-from kschedx.api.words import counted
-from kschedx.cluster.clock import clock
+from kschedx.api.words import format_count
+from kschedx.cluster.clock import format_time
 from kschedx.render import tones
 from kschedx.render.text.fixes import write_simulated
 from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, TimelineEntry
 
-_MOST_EVENTS: Final = 40
+_MAX_EVENTS: Final = 40
 
 
 def render_upgrade(report: RolloutReport | RolloutList, style: Style) -> str:
@@ -49,12 +49,12 @@ def _write_rollout(page: Page, report: RolloutReport) -> None:
         for failed in report.failed_edits:
             page.write(Text(f"{failed.message}: {failed.reason}"), indent=2)
     assumed = [("Assumed", text) for text in report.assumptions]
-    page.block([*assumed, ("Simulated", report.simulated)])
+    page.block([*assumed, ("Simulated", report.search_summary)])
 
 
 def _write_timeline(page: Page, events: Sequence[TimelineEntry]) -> None:
-    rows = [(clock(event.at_seconds), event.message, event.detail) for event in events]
-    page.timeline(rows, most=_MOST_EVENTS)
+    rows = [(format_time(event.at_seconds), event.message, event.detail) for event in events]
+    page.timeline(rows, most=_MAX_EVENTS)
 
 
 def _write_policies(page: Page, policies: Sequence[PolicyOutcome]) -> None:
@@ -93,6 +93,6 @@ def _write_list(page: Page, report: RolloutList) -> None:
         page.gap()
         page.write(Text("Rollouts that complete with one more node", style="heading"))
         for node, count in report.room.items():
-            rollouts = counted(count, "rollout") if count else "none"
+            rollouts = format_count(count, "rollout") if count else "none"
             page.write(Text(f"{node}: {rollouts}"), indent=2)
     page.block(("Assumed", text) for text in report.assumptions)

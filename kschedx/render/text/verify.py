@@ -10,7 +10,7 @@ from rich.text import Text
 from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.verify import VerifyReport
 
-_MOST_ROWS: Final = 20
+_MAX_ROWS: Final = 20
 
 
 def render_verify(report: VerifyReport, style: Style) -> str:
@@ -33,11 +33,11 @@ def _write_table(page: Page, columns: Sequence[str], rows: Sequence[Sequence[str
         return
     page.gap()
     shown = table(columns)
-    names = [max(map(len, cells)) for cells in zip(*rows[:_MOST_ROWS], strict=True)][:-1]
+    names = [max(map(len, cells)) for cells in zip(*rows[:_MAX_ROWS], strict=True)][:-1]
     for column in shown.columns[:-1]:  # names stay whole, to be copied, if they leave enough room
         column.no_wrap = sum(names) * 3 <= page.style.width * 2
-    for row in rows[:_MOST_ROWS]:
+    for row in rows[:_MAX_ROWS]:
         shown.add_row(*(Text(cell) for cell in row))
     page.write(shown, indent=2)
-    if len(rows) > _MOST_ROWS:
-        page.write(Text(f"and {len(rows) - _MOST_ROWS:,} more; -o json lists all"), indent=2)
+    if len(rows) > _MAX_ROWS:
+        page.write(Text(f"and {len(rows) - _MAX_ROWS:,} more; -o json lists all"), indent=2)

@@ -9,7 +9,7 @@ from rich.table import Table
 from rich.text import Text
 
 from kschedx.api.quantity import show
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.explain.also_blocked import AlsoBlocked
 from kschedx.explain.blockers import Blocker, Combination
 from kschedx.explain.explanation import Explanation
@@ -21,15 +21,15 @@ from kschedx.render.text.fixes import write_fixes
 from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.why import WhyReport
 
-_MOST_COMBINATIONS: Final = 5
-_MOST_CAUSES: Final = 50
+_MAX_COMBINATIONS: Final = 5
+_MAX_CAUSES: Final = 50
 """Maximum number of causes shown.
 
 A pod can have thousands, one per host port. JSON has them all.
 """
-_MOST_SCALE_UP_LINES: Final = 12
+_MAX_SCALE_UP_LINES: Final = 12
 """Maximum length of the autoscaler section in lines. JSON lists all NodePools and node groups."""
-_MOST_IN_SHORT: Final = 3
+_MAX_CAUSES_IN_SUMMARY: Final = 3
 """Maximum number of causes shown for one group of pods."""
 
 
@@ -78,7 +78,7 @@ def _write_causes(page: Page, explanation: Explanation) -> None:
         if explanation.feasible:
             others = explanation.node_count - len(explanation.feasible)
             rest = "the other node" if others == 1 else f"the {others} other nodes"
-            page.write(Text(f"It fits {listed(explanation.feasible)}, but not {rest}:"))
+            page.write(Text(f"It fits {join_names(explanation.feasible)}, but not {rest}:"))
         _write_blockers(page, explanation)
     page.block(explanation.details())
     next_up = explanation.also_blocked
@@ -98,11 +98,11 @@ def _write_causes(page: Page, explanation: Explanation) -> None:
 
 def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
     """Write the autoscaler section, with as many NodePools or node groups as fit its line limit."""
-    count = min(len(scale_up.answers), _MOST_SCALE_UP_LINES)
+    count = min(len(scale_up.answers), _MAX_SCALE_UP_LINES)
     while count > 1:
         trial = Page(page.style)
         _write_groups(trial, scale_up, count)
-        if trial.text().strip().count("\n") < _MOST_SCALE_UP_LINES:
+        if trial.text().strip().count("\n") < _MAX_SCALE_UP_LINES:
             break
         count -= 1
     _write_groups(page, scale_up, count)
@@ -145,8 +145,8 @@ def _write_many(page: Page, report: WhyReport) -> None:
 def _write_group(page: Page, explanation: Explanation) -> None:
     """Write a short section for a group of pods with the same causes."""
     owners = sorted({pod.owner for pod in explanation.pods if pod.owner})
-    names = listed([pod.key for pod in explanation.pods])
-    page.write(Text(f"{names} ({listed(owners)})" if owners else names, style="heading"))
+    names = join_names([pod.key for pod in explanation.pods])
+    page.write(Text(f"{names} ({join_names(owners)})" if owners else names, style="heading"))
     style = tones.of_situation(explanation.situation)
     page.write(Text(explanation.predicate_for_all, style=style), indent=2)
     more = [own.message for own in explanation.remarks if own.code == "unknown-fields"]
@@ -160,7 +160,7 @@ def _write_group(page: Page, explanation: Explanation) -> None:
         page.gap()
         _write_nodes(page, explanation)
     elif explanation.blockers and not explanation.feasible:
-        _write_in_short(page, explanation.blockers)
+        _write_main_causes(page, explanation.blockers)
     if explanation.recorded is not None:
         _write_recorded(page, explanation.recorded, indent=2)
     if explanation.preemption is not None and explanation.preemption.nodes:
@@ -169,20 +169,20 @@ def _write_group(page: Page, explanation: Explanation) -> None:
         page.paragraphs(explanation.nomination.paragraphs(), indent=2)
 
 
-def _write_in_short(page: Page, blockers: Sequence[Blocker]) -> None:
+def _write_main_causes(page: Page, blockers: Sequence[Blocker]) -> None:
     """Write the most important causes, with one line of detail each."""
     wide = table(["nodes", "blocked by", "detail"], right=["nodes"])
     narrow = table(["nodes", "blocked by"], right=["nodes"])
-    for blocker in blockers[:_MOST_IN_SHORT]:
+    for blocker in blockers[:_MAX_CAUSES_IN_SUMMARY]:
         count, line = str(len(blocker.nodes)), blocker.lines(1)[0]
         wide.add_row(count, blocker.subject, line)
         narrow.add_row(count, f"{blocker.subject}\n{line}")
     chosen = wide if page.fits(wide, indent=4) else narrow
     chosen.show_header = False
     page.write(chosen, indent=4)
-    more = len(blockers) - _MOST_IN_SHORT
+    more = len(blockers) - _MAX_CAUSES_IN_SUMMARY
     if more > 0:
-        page.write(Text(f"and {counted(more, 'more cause')}", style="quiet"), indent=4)
+        page.write(Text(f"and {format_count(more, 'more cause')}", style="quiet"), indent=4)
 
 
 def _write_recorded(page: Page, recorded: RecordedMessage, *, indent: int = 0) -> None:
@@ -205,7 +205,7 @@ def _write_recorded(page: Page, recorded: RecordedMessage, *, indent: int = 0) -
 def _write_blockers(page: Page, result: Explanation | AlsoBlocked) -> None:
     """Write the table of causes, then the nodes that are blocked by several causes."""
     several = bool(result.combinations)
-    blockers = result.blockers[:_MOST_CAUSES]
+    blockers = result.blockers[:_MAX_CAUSES]
     numbers = ["nodes", "only this"] if several else ["nodes"]
     wide = table([*numbers, "blocked by", "detail"], right=numbers)
     for blocker in blockers:
@@ -221,7 +221,7 @@ def _write_blockers(page: Page, result: Explanation | AlsoBlocked) -> None:
             _write_narrow(page, blocker, several=several)
     more = len(result.blockers) - len(blockers)
     if more:
-        page.write(Text(f"and {counted(more, 'more cause')}", style="quiet"), indent=2)
+        page.write(Text(f"and {format_count(more, 'more cause')}", style="quiet"), indent=2)
     if several:
         _write_combinations(page, result.combinations)
 
@@ -245,7 +245,7 @@ def _details_below(blockers: Sequence[Blocker], numbers: Sequence[str], *, sever
 
 def _write_narrow(page: Page, blocker: Blocker, *, several: bool) -> None:
     alone = f", {len(blocker.alone) or 'none'} by this alone" if several else ""
-    nodes = counted(len(blocker.nodes), "node")
+    nodes = format_count(len(blocker.nodes), "node")
     page.write(Text(f"{blocker.subject} ({nodes}{alone})", style="heading"), indent=2)
     for line in blocker.lines():
         page.write(Text(line), indent=4)
@@ -254,13 +254,13 @@ def _write_narrow(page: Page, blocker: Blocker, *, several: bool) -> None:
 def _write_combinations(page: Page, combinations: Sequence[Combination]) -> None:
     page.gap()
     shown = table(["nodes", "blocked by several causes at once", "which"], right=["nodes"])
-    for item in combinations[:_MOST_COMBINATIONS]:
-        shown.add_row(str(len(item.nodes)), " + ".join(item.subjects), listed(item.nodes))
+    for item in combinations[:_MAX_COMBINATIONS]:
+        shown.add_row(str(len(item.nodes)), " + ".join(item.subjects), join_names(item.nodes))
     page.write(shown, indent=2)
-    more = combinations[_MOST_COMBINATIONS:]
+    more = combinations[_MAX_COMBINATIONS:]
     if more:
-        nodes = counted(sum(len(item.nodes) for item in more), "node")
-        rest = f"and {counted(len(more), 'other combination')} on {nodes}"
+        nodes = format_count(sum(len(item.nodes) for item in more), "node")
+        rest = f"and {format_count(len(more), 'other combination')} on {nodes}"
         page.write(Text(rest, style="quiet"), indent=2)
 
 

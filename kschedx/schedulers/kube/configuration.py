@@ -43,7 +43,7 @@ class ProfileSpec(Record):
         return self.points.get(name, PluginSet())
 
 
-class OtherName(Record):
+class KubeBasedName(Record):
     """A schedulerName that is served by a kube-scheduler whose configuration is not known."""
 
     name: str
@@ -52,7 +52,7 @@ class OtherName(Record):
     """Whether the snapshot shows that this scheduler really runs in the cluster."""
 
 
-class Configuration(Record):
+class KubeConfiguration(Record):
     """The profiles and extenders of one scheduler."""
 
     profiles: tuple[ProfileSpec, ...] = (ProfileSpec(),)
@@ -76,7 +76,7 @@ def _texts(value: Any) -> Iterator[str]:
             yield from _texts(part)
 
 
-Shape: TypeAlias = "Mapping[str, Shape] | tuple[Shape] | None"
+FieldSchema: TypeAlias = "Mapping[str, FieldSchema] | tuple[FieldSchema] | None"
 """The schema of a configuration value.
 
 A mapping lists the allowed fields, a tuple stands for a list and holds the schema of its items, and
@@ -84,12 +84,12 @@ None allows any value.
 """
 
 
-def _values(names: str) -> dict[str, Shape]:
+def _values(names: str) -> dict[str, FieldSchema]:
     return dict.fromkeys(names.split())
 
 
 _PLUGIN: Final = (_values("name weight"),)
-_PLUGIN_SET: Final[Shape] = {"enabled": _PLUGIN, "disabled": _PLUGIN}
+_PLUGIN_SET: Final[FieldSchema] = {"enabled": _PLUGIN, "disabled": _PLUGIN}
 _POINTS: Final = (
     "preEnqueue queueSort preFilter filter postFilter preScore score reserve permit preBind bind "
     "postBind multiPoint placementGenerate placementScore podGroupPostFilter"
@@ -125,8 +125,8 @@ _CONFIGURATION: Final = _values(
 }
 
 _EXPRESSIONS: Final = (_values("key operator values"),)
-_TERM: Final[Shape] = {"matchExpressions": _EXPRESSIONS, "matchFields": _EXPRESSIONS}
-_NODE_AFFINITY: Final[Shape] = {
+_TERM: Final[FieldSchema] = {"matchExpressions": _EXPRESSIONS, "matchFields": _EXPRESSIONS}
+_NODE_AFFINITY: Final[FieldSchema] = {
     "requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": (_TERM,)},
     "preferredDuringSchedulingIgnoredDuringExecution": ({"weight": None, "preference": _TERM},),
 }
@@ -137,7 +137,7 @@ _SPREAD_CONSTRAINT: Final = _values(
 _RESOURCES: Final = (_values("name weight"),)
 _UTILIZATION: Final = (_values("utilization score"),)
 _OBJECT: Final = _values("apiVersion kind")
-_ARGS: Final[Mapping[str, Shape]] = {
+_ARGS: Final[Mapping[str, FieldSchema]] = {
     "DefaultPreemption": _OBJECT | _values("minCandidateNodesPercentage minCandidateNodesAbsolute"),
     "DynamicResources": _OBJECT | _values("filterTimeout bindingTimeout"),
     "InterPodAffinity": _OBJECT
@@ -173,7 +173,7 @@ def unknown_fields(configuration: Mapping[str, Any]) -> Iterator[UnknownField]:
     return _unknown(configuration, _CONFIGURATION, "")
 
 
-def _unknown(value: object, shape: Shape, place: str) -> Iterator[UnknownField]:
+def _unknown(value: object, shape: FieldSchema, place: str) -> Iterator[UnknownField]:
     if isinstance(shape, tuple) and isinstance(value, list):
         for index, entry in enumerate(value):
             yield from _unknown(entry, shape[0], f"{place}[{index}]")
@@ -259,12 +259,16 @@ def _profile(value: object, place: str, percentage: int | None) -> ProfileSpec:
         if name in args:
             raise _UnreadableError(where, f"plugin {name} is configured twice")
         args[name] = _mapping(plugin.get("args"), f"{where}.args")
-    own = _integer(item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore")
+    profile_percentage = _integer(
+        item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore"
+    )
     return ProfileSpec(
         scheduler_name=item.get("schedulerName") or DEFAULT_SCHEDULER,
         points=points,
         args=args,
-        percentage_of_nodes_to_score=percentage if own is None else own,
+        percentage_of_nodes_to_score=percentage
+        if profile_percentage is None
+        else profile_percentage,
     )
 
 
@@ -284,7 +288,9 @@ def _extender(value: object, place: str) -> Extender:
     )
 
 
-def parse_configuration(value: object, source: str = "scheduler configuration") -> Configuration:
+def parse_configuration(
+    value: object, source: str = "scheduler configuration"
+) -> KubeConfiguration:
     """Build a Configuration from parsed YAML or JSON. `source` names the file in errors.
 
     Raises KschedxError, with the place, for invalid values and unknown fields.
@@ -297,7 +303,7 @@ def parse_configuration(value: object, source: str = "scheduler configuration") 
         ) from error
 
 
-def _configuration(value: object) -> Configuration:
+def _configuration(value: object) -> KubeConfiguration:
     item = _mapping(value, "top level")
     if item.get("kind") == "Policy":
         raise _UnreadableError(
@@ -309,7 +315,7 @@ def _configuration(value: object) -> Configuration:
         raise _UnreadableError(
             "top level", f"found {item.get('kind')!r} of {item.get('apiVersion')!r}"
         )
-    _refuse_unknown(item)
+    _reject_unknown_fields(item)
     percentage = _integer(item.get("percentageOfNodesToScore"), "percentageOfNodesToScore")
     profiles = tuple(
         _profile(entry, f"profiles[{index}]", percentage)
@@ -324,10 +330,10 @@ def _configuration(value: object) -> Configuration:
         for index, entry in enumerate(_list(item.get("extenders"), "extenders"))
     )
     default = (ProfileSpec(percentage_of_nodes_to_score=percentage),)
-    return Configuration(profiles or default, extenders)
+    return KubeConfiguration(profiles or default, extenders)
 
 
-def _refuse_unknown(item: Mapping[str, Any]) -> None:
+def _reject_unknown_fields(item: Mapping[str, Any]) -> None:
     """Raise an error for unknown fields, so that a misspelled field is not silently ignored."""
     unknown = list(unknown_fields(item))
     if unknown:

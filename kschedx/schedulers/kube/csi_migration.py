@@ -16,7 +16,7 @@ from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.selectors import IN, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeSpec
-from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, REGION, SEVERAL, ZONE
+from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE, ZONE_SEPARATOR
 
 MIGRATED_PLUGINS: Final = "storage.alpha.kubernetes.io/migrated-plugins"
 """The CSINode annotation that lists the in-tree plugins migrated on the node."""
@@ -128,7 +128,7 @@ def _gce_region(zones: list[str]) -> str:
 
 
 def _gce_handle(disk: str, zone_label: str) -> str:
-    zones = zone_label.split(SEVERAL)
+    zones = zone_label.split(ZONE_SEPARATOR)
     if len(zones) > 1:
         return f"projects/{_UNSPECIFIED}/regions/{_gce_region(zones)}/disks/{disk}"
     return f"projects/{_UNSPECIFIED}/zones/{zones[0] or _UNSPECIFIED}/disks/{disk}"
@@ -156,7 +156,7 @@ def handle_of(source: PersistentVolumeSpec | Volume, labels: Mapping[str, str]) 
     return other.volume_id if other is not None else ""
 
 
-def _renamed(
+def _rename_key(
     terms: tuple[NodeSelectorTerm, ...], old: str, new: str
 ) -> tuple[NodeSelectorTerm, ...]:
     return tuple(
@@ -202,10 +202,10 @@ def driver_affinity(
         return terms if required is not None else None
     zone_key = _zone_key(volume, terms)
     if _has_values(terms, zone_key):
-        terms = _renamed(terms, zone_key, plugin.topology_key)
+        terms = _rename_key(terms, zone_key, plugin.topology_key)
     else:
         label = volume.labels.get(zone_key, "")
-        zones = sorted({zone.strip() for zone in label.split(SEVERAL)} - {""})
+        zones = sorted({zone.strip() for zone in label.split(ZONE_SEPARATOR)} - {""})
         if zones:
             extra = NodeSelectorRequirement(plugin.topology_key, IN, tuple(zones))
             terms = tuple(
@@ -213,5 +213,5 @@ def driver_affinity(
                 for term in terms or (NodeSelectorTerm(),)
             )
     if zone_key == BETA_ZONE and _has_values(terms, BETA_REGION):
-        terms = _renamed(terms, BETA_REGION, REGION)
+        terms = _rename_key(terms, BETA_REGION, REGION)
     return terms if terms or required is not None else None

@@ -21,21 +21,25 @@ from kschedx.engine.causes.never_tried import SchedulerNotServed
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError, Reads
 from kschedx.engine.queue import Rank
-from kschedx.engine.rules import Supposition
+from kschedx.engine.rules import HypotheticalRules
 from kschedx.engine.scheduler import Ability, PodByPodScheduler
 from kschedx.engine.verdict import NodeTrace, Verdict
-from kschedx.schedulers.kube.configuration import DEFAULT_SCHEDULER, Configuration, OtherName
+from kschedx.schedulers.kube.configuration import (
+    DEFAULT_SCHEDULER,
+    KubeBasedName,
+    KubeConfiguration,
+)
+from kschedx.schedulers.kube.decision_cache import DecisionCache
 from kschedx.schedulers.kube.devices.binding import claims_once_bound
 from kschedx.schedulers.kube.filtering import Filters
-from kschedx.schedulers.kube.memory import Memory
-from kschedx.schedulers.kube.preemption import preempt, tail
+from kschedx.schedulers.kube.preemption import post_filter_message, preempt
 from kschedx.schedulers.kube.profile import Profile, assumed_profile, build_profile
 from kschedx.schedulers.kube.queue import SchedulingQueue
 from kschedx.schedulers.kube.scoring import nodes_sought, score_nodes, top_scorers
 from kschedx.schedulers.kube.supposition import suppose_resolved
 from kschedx.schedulers.kube.wording import NO_NODES, fit_error, text_of, texts_of
 
-COMPARED: Final = range(34, 39)
+TESTED_MINORS: Final = range(34, 39)
 """Minor versions whose verdicts are tested against the real scheduler."""
 
 
@@ -48,8 +52,8 @@ class KubeScheduler(PodByPodScheduler):
     def __init__(
         self,
         release: Release,
-        configuration: Configuration | None = None,
-        other_names: Iterable[OtherName] = (),
+        configuration: KubeConfiguration | None = None,
+        other_names: Iterable[KubeBasedName] = (),
     ) -> None:
         """Build the profiles.
 
@@ -57,12 +61,12 @@ class KubeScheduler(PodByPodScheduler):
 
         Raises KschedxError for invalid plugin arguments.
         """
-        configuration = configuration or Configuration()
+        configuration = configuration or KubeConfiguration()
         self.release = release
         self.name = f"kube-scheduler {release.version}"
         if release.instead_of:
             self.name += f" in place of {release.instead_of}"
-        if release.instead_of or release.minor not in COMPARED:
+        if release.instead_of or release.minor not in TESTED_MINORS:
             self.name += " (replay not tested)"
         self.accounting = Accounting.of(release)
         profiles = {
@@ -79,7 +83,7 @@ class KubeScheduler(PodByPodScheduler):
         """Return the profile for the pod's schedulerName, or None if there is none."""
         return self.profiles.get(pod.pod.spec.scheduler_name)
 
-    def held(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
+    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
         """Return why the pod is kept out of the queue, or None. Upstream: PreEnqueue."""
         profile = self.profile_for(pod)
         if profile is None:
@@ -93,9 +97,9 @@ class KubeScheduler(PodByPodScheduler):
 
     def not_modelled(self, pod: PodView) -> tuple[str, ...]:
         profile = self.profile_for(pod)
-        return () if profile is None else profile.not_modelled_in_play
+        return () if profile is None else profile.not_modelled_in_simulation
 
-    def shape(self, pod: PodView) -> str:
+    def equivalence_key(self, pod: PodView) -> str:
         profile, metadata = self.profile_for(pod), pod.pod.metadata
         labels, annotations = sorted(pod.labels.items()), sorted(metadata.annotations.items())
         common = pod.namespace, labels, annotations, metadata.controller, pod.pod.spec
@@ -104,8 +108,8 @@ class KubeScheduler(PodByPodScheduler):
             return repr((pod.name, metadata.uid, nominated, pod.terminating, *common))
         return repr(common)
 
-    def decisions(self) -> Memory:
-        return Memory(self, self.rules)
+    def decisions(self) -> DecisionCache:
+        return DecisionCache(self, self.rules)
 
     def queue(self, rank: Rank) -> SchedulingQueue:
         return SchedulingQueue(self.release, rank)
@@ -114,7 +118,7 @@ class KubeScheduler(PodByPodScheduler):
         profile = self.profiles[pod.pod.spec.scheduler_name]
         return Filters(profile, pod, cluster, self.profiles)
 
-    def suppose_resolved(self, pod: PodView, cluster: ClusterView) -> Supposition:
+    def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
         """Return the filters that would apply once the pod's PreFilter rejections were fixed.
 
         Raises KeyError if no profile serves the pod.
@@ -123,9 +127,9 @@ class KubeScheduler(PodByPodScheduler):
             self.profiles[pod.pod.spec.scheduler_name], pod, cluster, self.profiles
         )
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         profile = self.profile_for(pod)
-        return profile is None or any(p.looks_elsewhere(pod, cluster) for p in profile.filter)
+        return profile is None or any(p.reads_beyond_node(pod, cluster) for p in profile.filter)
 
     def device_claims(
         self, pod: PodView, cluster: ClusterView, node: str
@@ -146,14 +150,14 @@ class KubeScheduler(PodByPodScheduler):
         self, pod: PodView, cluster: ClusterView, *, every_rule: bool, dry_runs: bool
     ) -> Attempt:
         attempt = Attempt(pod, self.name, self.retry, node_count=len(cluster.nodes))
-        held = self.held(pod, cluster)
+        held = self.hold_verdict(pod, cluster)
         if held is not None:
             text = ", ".join(texts_of(held, self.release))
             return replace(attempt, held=held, message=text)
         profile = self.profiles[pod.pod.spec.scheduler_name]
         if profile.unknown:
             attempt = replace(
-                attempt, not_modelled=profile.not_modelled, may_refuse=profile.may_refuse
+                attempt, not_modelled=profile.not_modelled, may_reject=profile.may_refuse
             )
         if not cluster.nodes:
             return replace(attempt, message=NO_NODES)
@@ -181,34 +185,34 @@ class KubeScheduler(PodByPodScheduler):
             narrowed_by=filters.narrowed_by,
         )
         if attempt.prefilter is not None:
-            return self._refused(attempt, filters, preempt(filters, cluster, {}))
+            return self._finish_unschedulable(attempt, filters, preempt(filters, cluster, {}))
         # The nominated node is tried first, even if PreFilters exclude it.
-        own = cluster.nodes.get(pod.pod.status.nominated_node_name)
-        if own is not None and filters.outcome(filters.states, own) is Outcome.FITS:
-            attempt = replace(attempt, winners=(own.name,), by_nomination=True)
+        nominated = cluster.nodes.get(pod.pod.status.nominated_node_name)
+        if nominated is not None and filters.outcome(filters.states, nominated) is Outcome.FITS:
+            attempt = replace(attempt, winners=(nominated.name,), by_nomination=True)
             return self._with_other_nodes(attempt, filters, cluster, every_rule=every_rule)
         traces = filters.traces(cluster, every=every_rule)
         attempt = replace(attempt, traces=traces)
-        own_trace = filters.trace(own, every=False) if own is not None else None
+        nominated_trace = filters.trace(nominated, every=False) if nominated is not None else None
         if attempt.feasible:
-            return self._scored(attempt, profile, cluster)
+            return self._score(attempt, profile, cluster)
         if attempt.outcome is Outcome.NOT_CHECKED:
             return attempt
         narrowed_by, outcomes = attempt.narrowed_by, attempt.outcomes
-        if own_trace is not None:
-            traces = {own_trace.node: own_trace, **traces}
-            outcomes = {own_trace.node: own_trace.outcome, **outcomes}
+        if nominated_trace is not None:
+            traces = {nominated_trace.node: nominated_trace, **traces}
+            outcomes = {nominated_trace.node: nominated_trace.outcome, **outcomes}
             # The message lists its first rejection among the plugins that narrow the nodes down.
-            if own_trace.first is not None:
-                narrowed_by = tuple(sorted({*narrowed_by, own_trace.first.plugin}))
+            if nominated_trace.first is not None:
+                narrowed_by = tuple(sorted({*narrowed_by, nominated_trace.first.plugin}))
         result: Preemption | None = None
         if dry_runs:
             result = preempt(filters, cluster, outcomes)
             if filters.devices is not None:
-                given_back = filters.devices.given_back(pod, traces.values())
-                result = replace(result, given_back=given_back)
+                given_back = filters.devices.claims_to_free(pod, traces.values())
+                result = replace(result, claims_to_deallocate=given_back)
         per_node = _texts(traces, self.release)
-        return self._refused(attempt, filters, result, per_node, narrowed_by)
+        return self._finish_unschedulable(attempt, filters, result, per_node, narrowed_by)
 
     def _with_other_nodes(
         self, attempt: Attempt, filters: Filters, cluster: ClusterView, *, every_rule: bool
@@ -220,19 +224,21 @@ class KubeScheduler(PodByPodScheduler):
         traces = {
             name: filters.trace_or_failure(filters.states, node, every=every_rule)
             for name, node in cluster.nodes.items()
-            if filters.looks_at(name)
+            if filters.evaluates(name)
         }
         attempt = replace(attempt, traces=traces)
         with suppress(CycleError):
-            return self._scored(attempt, filters.profile, cluster)
+            return self._score(attempt, filters.profile, cluster)
         return attempt
 
-    def _scored(self, attempt: Attempt, profile: Profile, cluster: ClusterView) -> Attempt:
+    def _score(self, attempt: Attempt, profile: Profile, cluster: ClusterView) -> Attempt:
         """Score the feasible nodes. A nominated node that fits wins regardless of the scores."""
         feasible = attempt.feasible
         sought = nodes_sought(len(attempt.traces), profile.percentage_of_nodes_to_score)
         if sought < len(feasible):
-            attempt = replace(attempt, sought=sought, sought_by="percentageOfNodesToScore")
+            attempt = replace(
+                attempt, nodes_to_find=sought, nodes_to_find_setting="percentageOfNodesToScore"
+            )
         weights = tuple((plugin.name, weight) for plugin, weight in profile.score)
         attempt = replace(attempt, weights=weights)
         nodes = [cluster.nodes[name] for name in feasible]
@@ -242,7 +248,7 @@ class KubeScheduler(PodByPodScheduler):
         top = top_scorers(scores) if profile.scores_known else tuple(sorted(scores))
         return replace(attempt, scores=scores, winners=attempt.winners or top)
 
-    def _refused(
+    def _finish_unschedulable(
         self,
         attempt: Attempt,
         filters: Filters,
@@ -252,7 +258,9 @@ class KubeScheduler(PodByPodScheduler):
     ) -> Attempt:
         """Add the scheduler's message and the preemption result for a pod that fits no node."""
         if result is not None:
-            result = replace(result, message=tail(filters, result, attempt.node_count))
+            result = replace(
+                result, message=post_filter_message(filters, result, attempt.node_count)
+            )
             if result.failures:
                 attempt = replace(attempt, error=result.error, error_cause=result.failures[0].cause)
         rejection = attempt.prefilter

@@ -40,7 +40,7 @@ def prepare(profile: Profile, pod: PodView, cluster: ClusterView) -> Preparation
     narrowed: frozenset[str] | None = None
     narrowed_by: list[str] = []
     rejection: Verdict | None = None
-    not_checked = [Verdict(name, (NotModelled(name),)) for name in profile.undecided]
+    not_checked = [Verdict(name, (NotModelled(name),)) for name in profile.unmodelled_filters]
 
     def outcome(verdict: Verdict | None) -> Preparation:
         return Preparation(
@@ -108,22 +108,22 @@ class Filters(PluginRules):
         rules: list[tuple[FilterPlugin, Any]] = []
         # Where PreFilter has ruled out every node, no filter runs.
         for plugin in profile.filter if preparation.rejection is None else ():
-            known = preparation.prepared.get(plugin.name)
-            if known is None and plugin.needs_prefilter:
+            prepared = preparation.prepared.get(plugin.name)
+            if prepared is None and plugin.needs_prefilter:
                 rules.append((_Unprepared(plugin.name), None))
                 continue
-            if known is None:
-                known = plugin.prepare(pod, cluster)
-            if not known.skip:
-                rules.append((plugin, known.state))
+            if prepared is None:
+                prepared = plugin.prepare(pod, cluster)
+            if not prepared.skip:
+                rules.append((plugin, prepared.state))
         self.configured = tuple(plugin.name for plugin in profile.filter)
         self._use(rules, adjusting=[plugin.name for plugin in profile.pre_filter])
         self.devices = next((s for s in self.states if isinstance(s, PodDevices)), None)
         """The pod's DRA claims and the available devices; None if it needs no devices."""
         self._served = served
-        self.nominated = self._held_places(cluster)
+        self.nominated = self._nominated_pods(cluster)
 
-    def _held_places(self, cluster: ClusterView) -> dict[str, list[PodView]]:
+    def _nominated_pods(self, cluster: ClusterView) -> dict[str, list[PodView]]:
         pod = self.pod
         # Until 1.36 a gated pod is not nominated; from 1.37 on it is.
         gated_too = self.profile.release.minor >= 37
@@ -141,9 +141,9 @@ class Filters(PluginRules):
                 found[node] = counted
         return found
 
-    def again(self, pod: PodView, cluster: ClusterView) -> Filters:
+    def reuse_for(self, pod: PodView, cluster: ClusterView) -> Filters:
         """Copy the filters for an identical pod, in a cluster where only nominations changed."""
         equal = copy.copy(self)
         equal.pod = pod
-        equal.nominated = equal._held_places(cluster)
+        equal.nominated = equal._nominated_pods(cluster)
         return equal

@@ -41,7 +41,7 @@ def wakes_after_node_change(
     if not release.enabled("SchedulerQueueingHints"):
         # Every plugin has registered for nodes. The node itself is checked first.
         may_fit = event.new is None or (
-            _tolerates(waiting, event.new) and _required(waiting, event.new)
+            _tolerates(waiting, event.new) and _matches_node_affinity(waiting, event.new)
         )
         return min(rejected_by, default=None) if may_fit else None
     return next((plugin for plugin in sorted(rejected_by) if _hint(plugin, event, waiting)), None)
@@ -50,7 +50,7 @@ def wakes_after_node_change(
 def _hint(plugin: str, event: NodeEvent, waiting: PodView) -> bool:
     old, new = event.old, event.new
     if plugin == "PodTopologySpread":
-        return _spread_concerned(event, waiting)
+        return _affects_spread(event, waiting)
     if new is None:
         return False
     match plugin:
@@ -59,9 +59,11 @@ def _hint(plugin: str, event: NodeEvent, waiting: PodView) -> bool:
         case "TaintToleration":
             return _tolerates(waiting, new) and (old is None or not _tolerates(waiting, old))
         case "NodeAffinity":
-            return _required(waiting, new) and (old is None or not _required(waiting, old))
+            return _matches_node_affinity(waiting, new) and (
+                old is None or not _matches_node_affinity(waiting, old)
+            )
         case "NodeResourcesFit":
-            return _has_room(waiting, new) and (old is None or _has_grown(waiting, old, new))
+            return _fits_empty_node(waiting, new) and (old is None or _has_grown(waiting, old, new))
         case "InterPodAffinity":
             terms = waiting.affinity
             near = any(term.topology_key in new.labels for term in terms.required)
@@ -74,11 +76,11 @@ def _tolerates(pod: PodView, node: Node) -> bool:
     return not untolerated(node.spec.taints, pod.pod.spec.tolerations)
 
 
-def _required(pod: PodView, node: Node) -> bool:
+def _matches_node_affinity(pod: PodView, node: Node) -> bool:
     return RequiredNodeAffinity.of(pod.pod).matches(NodeView(node))
 
 
-def _has_room(pod: PodView, node: Node) -> bool:
+def _fits_empty_node(pod: PodView, node: Node) -> bool:
     """Return whether the pod would fit if the node were empty."""
     room = NodeView(node).allocatable
     return all(room.get(name, 0) >= amount for name, amount in pod.requests.items() if amount)
@@ -91,7 +93,7 @@ def _has_grown(pod: PodView, old: Node, new: Node) -> bool:
     )
 
 
-def _spread_concerned(event: NodeEvent, waiting: PodView) -> bool:
+def _affects_spread(event: NodeEvent, waiting: PodView) -> bool:
     """Return whether a node event affects the pod's topology spread constraints.
 
     It does if a node with all their topology keys appears, disappears or changes its taints.

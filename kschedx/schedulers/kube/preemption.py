@@ -20,10 +20,10 @@ from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.cluster.budgets import by_namespace
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Candidate, Preemption
-from kschedx.engine.candidates import COMMON_CRITERIA, best, ranked, unchecked
+from kschedx.engine.candidates import COMMON_CRITERIA, best_candidates, unchecked_rules, with_rank
 from kschedx.engine.causes.cause import FilterFailed, Outcome
 from kschedx.engine.verdict import NodeTrace
-from kschedx.schedulers.kube.devices.pod_devices import after_failure
+from kschedx.schedulers.kube.devices.pod_devices import post_filter_text
 from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION, Profile
 from kschedx.schedulers.kube.wording import fit_error, texts_of
@@ -61,13 +61,15 @@ def by_importance(pods: Iterable[PodView], release: Release) -> list[PodView]:
     )
 
 
-def _equals(victims: Iterable[PodView], spared: Iterable[PodView]) -> tuple[PodView, ...]:
+def _equally_important(
+    victims: Iterable[PodView], spared: Iterable[PodView]
+) -> tuple[PodView, ...]:
     """Return the spared pods that have the same priority and start time as a victim."""
     evicted = set(map(_importance, victims))
     return tuple(pod for pod in spared if _importance(pod) in evicted)
 
 
-class Budgets:
+class DryRunBudgets:
     """PodDisruptionBudgets, counted the way a preemption dry run counts them."""
 
     def __init__(self, budgets: Iterable[PodDisruptionBudget], release: Release) -> None:
@@ -77,7 +79,7 @@ class Budgets:
         """Whether empty selectors and pods without labels match nothing (until 1.37)."""
         self._by_namespace = by_namespace(budgets)
 
-    def violated(self, pods: Sequence[PodView]) -> dict[str, tuple[str, ...]]:
+    def violations(self, pods: Sequence[PodView]) -> dict[str, tuple[str, ...]]:
         """Return, by pod key, the budgets violated when the pods are evicted in this order.
 
         Upstream: filterPodsWithPDBViolation.
@@ -89,7 +91,7 @@ class Budgets:
             if budgets is None or (self.labels_needed and not pod.labels):
                 continue
             broken: list[str] = []
-            for key, budget, selector in budgets.near(pod.labels):
+            for key, budget, selector in budgets.candidates(pod.labels):
                 if selector.empty and self.labels_needed:
                     continue
                 if not selector.matches(pod.labels) or pod.name in budget.status.disrupted_pods:
@@ -114,7 +116,7 @@ def _terminating_by_preemption(pod: PodView) -> bool:
     )
 
 
-def ineligible(pod: PodView, cluster: ClusterView, nominated_outcome: Outcome) -> str:
+def ineligible_reason(pod: PodView, cluster: ClusterView, nominated_outcome: Outcome) -> str:
     """Return upstream's reason why the pod may not preempt others, or "" if it may.
 
     `nominated_outcome` is the filter outcome for the node in status.nominatedNodeName. Upstream:
@@ -132,7 +134,9 @@ def ineligible(pod: PodView, cluster: ClusterView, nominated_outcome: Outcome) -
     return ""
 
 
-def dry_run(filters: Filters, node: NodeView, budgets: Budgets) -> Candidate | NodeTrace | None:
+def dry_run(
+    filters: Filters, node: NodeView, budgets: DryRunBudgets
+) -> Candidate | NodeTrace | None:
     """Find the pods to evict from one node so that the pod fits there.
 
     Returns a Candidate if eviction helps, the node's filter results if it does not, and None if the
@@ -149,7 +153,7 @@ def dry_run(filters: Filters, node: NodeView, budgets: Budgets) -> Candidate | N
     if outcome > Outcome.NOT_CHECKED:
         return filters.trace_or_failure(states, view, every=True)
     ordered = by_importance(lower, filters.profile.release)
-    violated = budgets.violated(ordered)
+    violated = budgets.violations(ordered)
     victims: list[PodView] = []
     spared: list[PodView] = []
     # Those whose eviction breaks a budget are put back first.
@@ -168,13 +172,15 @@ def dry_run(filters: Filters, node: NodeView, budgets: Budgets) -> Candidate | N
     broken = {v.key: violated[v.key] for v in victims if v.key in violated}
     found = Candidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
     if not filters.profile.release.since(38):
-        found = replace(found, equals=_equals(victims, spared))
+        found = replace(found, equivalent_pods=_equally_important(victims, spared))
     if outcome is Outcome.NOT_CHECKED:
-        found = replace(found, not_checked=unchecked(filters.trace_with(states, view, every=True)))
-    return ranked(found, CRITERIA)
+        found = replace(
+            found, not_checked=unchecked_rules(filters.trace_with(states, view, every=True))
+        )
+    return with_rank(found, CRITERIA)
 
 
-DryRun = Callable[[Filters, NodeView, Budgets], Candidate | NodeTrace | None]
+DryRun = Callable[[Filters, NodeView, DryRunBudgets], Candidate | NodeTrace | None]
 
 
 def _latest_start(candidate: Candidate) -> float:
@@ -202,15 +208,15 @@ def preempt(
     pod = filters.pod
     profile = filters.profile
     nominated = outcomes.get(pod.pod.status.nominated_node_name, Outcome.UNRESOLVABLE)
-    reason = ineligible(pod, cluster, nominated)
+    reason = ineligible_reason(pod, cluster, nominated)
     if reason:
         return Preemption(
             eligible=False,
             ineligible_reason=reason,
             enabled=PREEMPTION in profile.post_filter,
-            undecided_by=profile.may_evict_at_all,
+            undecided_by=profile.unmodelled_post_filters,
         )
-    budgets = Budgets(cluster.snapshot.all(PodDisruptionBudget).values(), profile.release)
+    budgets = DryRunBudgets(cluster.snapshot.all(PodDisruptionBudget).values(), profile.release)
     potential = [name for name in cluster.nodes if outcomes.get(name) is Outcome.UNSCHEDULABLE]
     candidates: dict[str, Candidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
@@ -223,17 +229,19 @@ def preempt(
             candidates[name] = result
         else:
             still_rejected[name] = result
-    best_nodes, decided_by = best(candidates, CRITERIA)
+    best_nodes, decided_by = best_candidates(candidates, CRITERIA)
     tried = set(potential)
     unchecked = {rule for candidate in candidates.values() for rule in candidate.not_checked}
-    plugins = profile.may_evict_otherwise if candidates else profile.may_evict_at_all
+    plugins = (
+        profile.unmodelled_preemption_plugins if candidates else profile.unmodelled_post_filters
+    )
     sample = candidates_sought(profile, len(potential))
     enabled = PREEMPTION in profile.post_filter
     rejected = still_rejected.values() if enabled and not candidates else ()
     failures = tuple(c for trace in rejected for c in trace.causes if isinstance(c, FilterFailed))
     return Preemption(
         eligible=True,
-        potential=tuple(potential),
+        tried_nodes=tuple(potential),
         candidates=candidates,
         still_rejected=still_rejected,
         no_victims=tuple(no_victims),
@@ -241,7 +249,7 @@ def preempt(
         best=best_nodes,
         decided_by=decided_by,
         enabled=enabled,
-        sample=sample if sample < len(candidates) else None,
+        max_candidates=sample if sample < len(candidates) else None,
         undecided_by=(*plugins, *sorted(unchecked.difference(plugins))),
         stays_nominated=bool(failures),
         failures=failures,
@@ -276,7 +284,7 @@ def _preemption_text(preemption: Preemption, node_count: int, release: Release) 
     return f"preemption: {fit_error(node_count, per_node=per_node, absent=[NOT_HELPFUL])}"
 
 
-def tail(filters: Filters, preemption: Preemption, node_count: int) -> str:
+def post_filter_message(filters: Filters, preemption: Preemption, node_count: int) -> str:
     """Return the text that PostFilter plugins append to the scheduler's message.
 
     Upstream: RunPostFilterPlugins.
@@ -288,7 +296,7 @@ def tail(filters: Filters, preemption: Preemption, node_count: int) -> str:
             # Without the state that its PreFilter leaves, its PostFilter fails with this text.
             if not filters.devices_prepared:
                 return "not found"
-            text = after_failure(filters.devices, preemption.given_back, release)
+            text = post_filter_text(filters.devices, preemption.claims_to_deallocate, release)
             reasons += [text] if text else []
         elif plugin == PREEMPTION:
             if preemption.error:

@@ -16,7 +16,7 @@ from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
 from kschedx.cluster.views import PodView
 from kschedx.engine.plugin import FilterPlugin, PreEnqueuePlugin, Reads, ScorePlugin
-from kschedx.schedulers.kube.configuration import OtherName, PluginSet, ProfileSpec
+from kschedx.schedulers.kube.configuration import KubeBasedName, PluginSet, ProfileSpec
 from kschedx.schedulers.kube.plugins.dynamic_resources import DynamicResources
 from kschedx.schedulers.kube.plugins.image_locality import ImageLocality
 from kschedx.schedulers.kube.plugins.inter_pod_affinity.plugin import InterPodAffinity
@@ -123,7 +123,7 @@ class Profile(Record):
     """The percentageOfNodesToScore setting; None for the adaptive default."""
     preemption_args: DefaultPreemptionArgs = field(default_factory=DefaultPreemptionArgs)
 
-    def unknown_at(self, *points: str) -> tuple[str, ...]:
+    def unmodelled_at(self, *points: str) -> tuple[str, ...]:
         """Return the unmodelled plugins and extenders at any of these extension points."""
         return tuple(name for name, at in self.unknown.items() if not at.isdisjoint(points))
 
@@ -135,40 +135,40 @@ class Profile(Record):
     @property
     def not_modelled(self) -> tuple[str, ...]:
         """Unmodelled plugins and extenders that affect the decision for a single pod."""
-        return self.unknown_at(*_REFUSING, *_EVICTING, *_SCORING)
+        return self.unmodelled_at(*_REFUSING, *_EVICTING, *_SCORING)
 
     @property
-    def not_modelled_in_play(self) -> tuple[str, ...]:
+    def not_modelled_in_simulation(self) -> tuple[str, ...]:
         """Unmodelled plugins and extenders that affect a simulation of several pods.
 
         These are the ones in `not_modelled` plus the queue sort plugins.
         """
-        return self.unknown_at(*_REFUSING, *_EVICTING, *_SCORING, _ORDERING)
+        return self.unmodelled_at(*_REFUSING, *_EVICTING, *_SCORING, _ORDERING)
 
     @property
-    def undecided(self) -> tuple[str, ...]:
+    def unmodelled_filters(self) -> tuple[str, ...]:
         """Unmodelled plugins and extenders that filter nodes, so no node is known to fit."""
-        return self.unknown_at(*_REJECTING)
+        return self.unmodelled_at(*_REJECTING)
 
     @property
     def may_refuse(self) -> tuple[str, ...]:
         """Unmodelled plugins and extenders that may reject a pod that otherwise fits a node."""
-        return self.unknown_at(*_REFUSING)
+        return self.unmodelled_at(*_REFUSING)
 
     @property
-    def may_evict_otherwise(self) -> tuple[str, ...]:
+    def unmodelled_preemption_plugins(self) -> tuple[str, ...]:
         """Unmodelled plugins and extenders that affect which pods preemption evicts."""
-        return self.unknown_at(*_EVICTING)
+        return self.unmodelled_at(*_EVICTING)
 
     @property
-    def may_evict_at_all(self) -> tuple[str, ...]:
+    def unmodelled_post_filters(self) -> tuple[str, ...]:
         """Unmodelled PostFilter plugins, which may evict pods if DefaultPreemption does not."""
-        return self.unknown_at("postFilter")
+        return self.unmodelled_at("postFilter")
 
     @property
     def scores_known(self) -> bool:
         """Whether all scoring is modelled. If it is not, any feasible node may win."""
-        return not self.unknown_at(*_SCORING)
+        return not self.unmodelled_at(*_SCORING)
 
 
 def _merge(default: PluginSet, custom: PluginSet) -> PluginSet:
@@ -194,18 +194,18 @@ def _expand(point: PluginSet, multi_point: PluginSet, serving: frozenset[str]) -
     Plugins that override a MultiPoint entry come first, then the other MultiPoint plugins, then the
     additional ones. `serving` names the plugins that implement the extension point.
     """
-    own = [name for name, _ in point.enabled]
+    enabled = [name for name, _ in point.enabled]
     if "*" in point.disabled:
-        return tuple(own)
+        return tuple(enabled)
     inherited = [
         name for name, _ in multi_point.enabled if name in serving and name not in point.disabled
     ]
-    overrides = [name for name in own if name in inherited]
-    additions = [name for name in own if name not in inherited]
-    return (*overrides, *(name for name in inherited if name not in own), *additions)
+    overrides = [name for name in enabled if name in inherited]
+    additions = [name for name in enabled if name not in inherited]
+    return (*overrides, *(name for name in inherited if name not in enabled), *additions)
 
 
-def _serving(plugins: Mapping[str, Any], release: Release) -> dict[str, frozenset[str]]:
+def _plugins_by_point(plugins: Mapping[str, Any], release: Release) -> dict[str, frozenset[str]]:
     """Return the plugins that implement each extension point in this release."""
     items = plugins.items()
     minor = release.minor
@@ -225,7 +225,9 @@ def _serving(plugins: Mapping[str, Any], release: Release) -> dict[str, frozense
     }
 
 
-def _unknown(points: Mapping[str, PluginSet], multi_point: PluginSet) -> dict[str, frozenset[str]]:
+def _unmodelled_plugins(
+    points: Mapping[str, PluginSet], multi_point: PluginSet
+) -> dict[str, frozenset[str]]:
     """Return the extension points at which each unmodelled plugin is enabled."""
     enabled = [name for part in (multi_point, *points.values()) for name, _ in part.enabled]
     names = [name for name in enabled if name not in _BY_NAME and name not in _WITHOUT_VERDICT]
@@ -247,7 +249,7 @@ def _with_ignored(spec: ProfileSpec, extenders: Sequence[Extender]) -> ProfileSp
     return replace(spec, args={**spec.args, FIT: args})
 
 
-def assumed_profile(other: OtherName, release: Release) -> Profile:
+def assumed_profile(other: KubeBasedName, release: Release) -> Profile:
     """Build a profile for a kube-scheduler whose configuration is not known.
 
     It is the default profile, with the parts that may differ marked as unmodelled.
@@ -273,7 +275,7 @@ def build_profile(
     multi_point = _merge(PluginSet(default_plugins(release)), spec.point("multiPoint"))
     points = {
         point: spec.point(point)
-        for point in (*_serving({}, release), "reserve", "permit", "preBind", _ORDERING)
+        for point in (*_plugins_by_point({}, release), "reserve", "permit", "preBind", _ORDERING)
     }
     wanted = dict.fromkeys(
         name for part in (multi_point, *points.values()) for name, _ in part.enabled
@@ -283,7 +285,7 @@ def build_profile(
         for name in wanted
         if name in _BY_NAME
     }
-    serving = _serving(plugins, release)
+    serving = _plugins_by_point(plugins, release)
     order = {point: _expand(points[point], multi_point, serving[point]) for point in serving}
     weights: dict[str, int] = {}
     for name, weight in (*points["score"].enabled, *multi_point.enabled):
@@ -309,7 +311,8 @@ def build_profile(
         post_filter=order["postFilter"],
         pre_score=chosen("preScore"),
         score=tuple((plugin, weights[plugin.name]) for plugin in chosen("score")),
-        unknown=_unknown(points, multi_point) | {hook.name: hook.points for hook in extenders},
+        unknown=_unmodelled_plugins(points, multi_point)
+        | {hook.name: hook.points for hook in extenders},
         percentage_of_nodes_to_score=spec.percentage_of_nodes_to_score,
         preemption_args=preemption_args,
     )

@@ -15,8 +15,8 @@ from kschedx.api.release import Release
 from kschedx.cluster.views import PodView
 from kschedx.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
 from kschedx.schedulers.kube.node_hints import wakes_after_node_change
-from kschedx.schedulers.kube.queueing_hints import REGISTERED, WITHOUT_CONDITION, wakes
-from kschedx.schedulers.shared.priority_queue import Line, Place, PriorityQueue
+from kschedx.schedulers.kube.queueing_hints import ALWAYS_REQUEUE, REGISTERED, wakes
+from kschedx.schedulers.shared.priority_queue import PriorityQueue, SortedPods, SortKey
 
 INITIAL_BACKOFF_SECONDS: Final = 1
 MAX_BACKOFF_SECONDS: Final = 10
@@ -31,15 +31,15 @@ class SchedulingQueue(PriorityQueue):
         super().__init__(rank)
         self.release = release
         self._pops_early = release.enabled("SchedulerPopFromBackoffQ")
-        self._backoff = Line()
+        self._backoff = SortedPods()
         self._flushed_at: Seconds | None = None
         """The time at which pods with an expired back-off were last made active."""
 
-    def _parts(self) -> tuple[dict[str, QueuedPod], ...]:
-        return *super()._parts(), self._backoff
+    def _sub_queues(self) -> tuple[dict[str, QueuedPod], ...]:
+        return *super()._sub_queues(), self._backoff
 
     def _back_off(self, entry: QueuedPod) -> None:
-        self._backoff.add(entry, (self.expiry(entry), *self._order(entry)))
+        self._backoff.add(entry, (self.expiry(entry), *self._sort_key(entry)))
 
     def update(self, pod: PodView) -> None:
         super().update(pod)
@@ -50,9 +50,9 @@ class SchedulingQueue(PriorityQueue):
         if self._backoff.pop(entry.pod.key, None) is None:
             super()._take(entry)
 
-    def age(self) -> None:
+    def expire_backoffs(self) -> None:
         """End every back-off by treating all failed attempts as if they happened long ago."""
-        super().age()
+        super().expire_backoffs()
         self._age(self._backoff)
         self._flushed_at = None
         for entry in list(self._backoff.values()):
@@ -105,10 +105,10 @@ class SchedulingQueue(PriorityQueue):
         if self.peek() is None:
             return
         for entry, plugins in (self._active or self._backoff).take_while(rejected_by):
-            failed = QueuedPod(entry.pod, now, self._next(), entry.attempts + 1, plugins)
+            failed = QueuedPod(entry.pod, now, self._next_sequence(), entry.attempts + 1, plugins)
             self._unschedulable[entry.pod.key] = failed
 
-    def _helped(
+    def _requeued_by(
         self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
     ) -> Iterable[QueuedPod]:
         """Return the pods that the event requeues, according to the plugins that rejected them.
@@ -123,7 +123,7 @@ class SchedulingQueue(PriorityQueue):
                 if wakes_after_node_change(entry.rejected_by, event, entry.pod, release) is not None
             )
         registered = REGISTERED[event.change]
-        always = registered & WITHOUT_CONDITION
+        always = registered & ALWAYS_REQUEUE
         return [
             entry
             for entry in entries
@@ -131,7 +131,7 @@ class SchedulingQueue(PriorityQueue):
             and (not always.isdisjoint(plugins) or wakes(plugins, event, entry.pod, release))
         ]
 
-    def _retry(self, woken: Iterable[tuple[Place, QueuedPod]], now: Seconds) -> None:
+    def _retry(self, woken: Iterable[tuple[SortKey, QueuedPod]], now: Seconds) -> None:
         timestamp = attempts = end = None
         for place, entry in woken:
             if entry.timestamp != timestamp or entry.attempts != attempts:  # most failed together
@@ -142,7 +142,7 @@ class SchedulingQueue(PriorityQueue):
             else:
                 self._backoff.add(entry, (end, *place))
 
-    def wake_one(self, key: str, now: Seconds) -> None:
+    def requeue(self, key: str, now: Seconds) -> None:
         """Requeue an unschedulable pod because the pod itself was updated. Upstream: Update."""
         entry = self._unschedulable.get(key)
         if entry is not None:

@@ -34,7 +34,7 @@ REGISTERED: Final = {
     Change.ADDED: frozenset({"PodTopologySpread", "InterPodAffinity"}),
 }
 """The plugins that react to each event."""
-WITHOUT_CONDITION: Final = frozenset({"NodeResourcesFit"})
+ALWAYS_REQUEUE: Final = frozenset({"NodeResourcesFit"})
 """Plugins whose queueing hint always requeues the pod, whichever node or resource changed."""
 
 
@@ -46,7 +46,7 @@ def wakes(
     for plugin in sorted(rejected_by):
         if plugin not in registered:
             continue
-        always = plugin in WITHOUT_CONDITION or not release.enabled("SchedulerQueueingHints")
+        always = plugin in ALWAYS_REQUEUE or not release.enabled("SchedulerQueueingHints")
         if always or _hint(plugin, event, waiting, release):
             return plugin
     return None
@@ -64,14 +64,16 @@ def _hint(plugin: str, event: PodEvent, waiting: PodView, release: Release) -> b
                 or _disks(waiting) & _disks(other)
             )
         case "NodeVolumeLimits":
-            return any(_counted(other))
+            return any(_attachable_volume_flags(other))
         case "DynamicResources":
             # The event is that of the claim, which is given back with its last pod.
-            return bool(other.pod.spec.resource_claims) or any(map(is_extended, other.asked))
+            return bool(other.pod.spec.resource_claims) or any(
+                map(is_extended, other.spec_requests)
+            )
         case "PodTopologySpread":
             return waiting.namespace == other.namespace and _spread_over(waiting, other)
         case _:
-            return _affinity_concerned(event, waiting, release)
+            return _affects_affinity(event, waiting, release)
 
 
 def _disks(pod: PodView) -> set[str]:
@@ -89,7 +91,7 @@ def _disks(pod: PodView) -> set[str]:
     return disks
 
 
-def _counted(pod: PodView) -> Iterable[bool]:
+def _attachable_volume_flags(pod: PodView) -> Iterable[bool]:
     for volume in pod.pod.spec.volumes:
         yield volume.persistent_volume_claim is not None or volume.ephemeral is not None
         yield volume.gce_persistent_disk is not None or volume.aws_elastic_block_store is not None
@@ -115,7 +117,7 @@ def _spread_over(waiting: PodView, other: PodView) -> bool:
     return False
 
 
-def _affinity_concerned(event: PodEvent, waiting: PodView, release: Release) -> bool:
+def _affects_affinity(event: PodEvent, waiting: PodView, release: Release) -> bool:
     def matches(term: AffinityTerm, pod: PodView) -> bool:
         chosen = term.namespace_selector
         # 1.38 looks up the namespace's labels. They are not known here, so any selector may match.

@@ -20,7 +20,7 @@ from kschedx.api.plugin_args import (
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record
 from kschedx.api.release import Release
-from kschedx.cluster.accounting import STAND_INS, counts, is_scalar, pod_requests
+from kschedx.cluster.accounting import SCORING_DEFAULTS, is_scalar, is_tracked, pod_requests
 from kschedx.cluster.views import NodeView, PodView
 from kschedx.engine.plugin import MAX_NODE_SCORE
 from kschedx.schedulers.shared.utilization import UtilizationShape
@@ -60,7 +60,7 @@ def scored_resources(
     return scored
 
 
-class Usage(NamedTuple):
+class ResourceUsage(NamedTuple):
     """The usage of one resource on one node."""
 
     weight: int
@@ -77,7 +77,7 @@ def usages(
     requests: Sequence[int],
     *,
     stand_ins: bool,
-) -> list[Usage]:
+) -> list[ResourceUsage]:
     """Return the node's usage of each resource that counts towards the pod's score, in order.
 
     `requests` holds the pod's request for each resource. With `stand_ins`, pods on the node that
@@ -88,13 +88,13 @@ def usages(
     for resource, request in zip(resources, requests, strict=True):
         name = resource.name
         total = allocatable.get(name, 0)
-        if not total or not counts(name) or (not request and is_scalar(name)):
+        if not total or not is_tracked(name) or (not request and is_scalar(name)):
             continue
         if stand_ins and name in (CPU, MEMORY):
             used = node.nonzero_requested[name == MEMORY]
         else:
             used = node.requested.get(name, 0)
-        counted.append(Usage(resource.weight, total, used, used + request))
+        counted.append(ResourceUsage(resource.weight, total, used, used + request))
     return counted
 
 
@@ -110,7 +110,7 @@ def requests_with_stand_ins(
         pod.pod,
         pod.accounting,
         use_status=whole_pod,
-        stand_ins=STAND_INS,
+        default_requests=SCORING_DEFAULTS,
         pod_level=whole_pod and release.enabled("PodLevelResources"),
     )
     amounts = [(r.name, thousandths.get(r.name, 0)) for r in resources]
@@ -135,7 +135,7 @@ class Strategy(Record):
 
     resources: tuple[ScoredResource, ...] = CPU_AND_MEMORY
 
-    def score(self, usages: Sequence[Usage]) -> int:
+    def score(self, usages: Sequence[ResourceUsage]) -> int:
         """Return the weighted mean of the resources' scores, rounded down."""
         total = weights = 0
         for usage in usages:
@@ -143,14 +143,14 @@ class Strategy(Record):
             total += self.resource_score(usage) * usage.weight
         return total // weights if weights else 0
 
-    def resource_score(self, usage: Usage) -> int:
+    def resource_score(self, usage: ResourceUsage) -> int:
         raise NotImplementedError
 
 
 class LeastAllocated(Strategy):
     """The scoring strategy that prefers empty nodes."""
 
-    def resource_score(self, usage: Usage) -> int:
+    def resource_score(self, usage: ResourceUsage) -> int:
         if usage.requested > usage.allocatable:
             return 0
         return (usage.allocatable - usage.requested) * MAX_NODE_SCORE // usage.allocatable
@@ -159,7 +159,7 @@ class LeastAllocated(Strategy):
 class MostAllocated(Strategy):
     """The scoring strategy that prefers full nodes."""
 
-    def resource_score(self, usage: Usage) -> int:
+    def resource_score(self, usage: ResourceUsage) -> int:
         return min(usage.requested, usage.allocatable) * MAX_NODE_SCORE // usage.allocatable
 
 
@@ -171,7 +171,7 @@ class RequestedToCapacityRatio(Strategy):
 
     shape: UtilizationShape = _FLAT
 
-    def score(self, usages: Sequence[Usage]) -> int:
+    def score(self, usages: Sequence[ResourceUsage]) -> int:
         """Return the weighted mean of the resource scores that are above 0, rounded half up."""
         scored = [(self.resource_score(usage), usage.weight) for usage in usages]
         weights = sum(weight for score, weight in scored if score > 0)
@@ -180,7 +180,7 @@ class RequestedToCapacityRatio(Strategy):
         total = sum(score * weight for score, weight in scored if score > 0)
         return (2 * total + weights) // (2 * weights)
 
-    def resource_score(self, usage: Usage) -> int:
+    def resource_score(self, usage: ResourceUsage) -> int:
         return self.shape.of(usage.requested, usage.allocatable)
 
 

@@ -17,9 +17,9 @@ from kschedx.engine.plugin import MAX_NODE_SCORE, CycleError, ScorePlugin
 from kschedx.schedulers.kube.profile import Profile
 from kschedx.schedulers.kube.wording import WITHOUT_PRESCORE
 
-_ALWAYS_SOUGHT: Final = 100
-_LEAST_PERCENTAGE: Final = 5
-_MOST_LOADS: Final = 10_000
+_MIN_FEASIBLE_NODES: Final = 100
+_MIN_PERCENTAGE_OF_NODES: Final = 5
+_MAX_CACHED_LOADS: Final = 10_000
 
 
 def nodes_sought(nodes: int, percentage: int | None) -> int:
@@ -28,8 +28,8 @@ def nodes_sought(nodes: int, percentage: int | None) -> int:
     `percentage` is percentageOfNodesToScore; None or 0: upstream derives it from the cluster's size.
     """
     if not percentage:
-        percentage = max(50 - nodes // 125, _LEAST_PERCENTAGE)
-    return min(max(nodes * percentage // 100, _ALWAYS_SOUGHT), nodes)
+        percentage = max(50 - nodes // 125, _MIN_PERCENTAGE_OF_NODES)
+    return min(max(nodes * percentage // 100, _MIN_FEASIBLE_NODES), nodes)
 
 
 class Scores(Mapping[str, NodeScore]):
@@ -105,19 +105,19 @@ def score_nodes(
 
 def _scores(plugin: ScorePlugin, state: Any, nodes: Sequence[NodeView]) -> dict[str, int]:
     """Return one plugin's score for each node, before normalization and weighting."""
-    if not plugin.scores_alone:
+    if not plugin.score_is_cacheable:
         return {node.name: plugin.score(state, node) for node in nodes}
-    known = _remembered(repr(plugin), state)
-    if len(known) > _MOST_LOADS:
-        known.clear()
+    cache = _score_cache(repr(plugin), state)
+    if len(cache) > _MAX_CACHED_LOADS:
+        cache.clear()
     for node in nodes:
-        if node.load not in known:
-            known[node.load] = plugin.score(state, node)
-    return {node.name: known[node.load] for node in nodes}
+        if node.load not in cache:
+            cache[node.load] = plugin.score(state, node)
+    return {node.name: cache[node.load] for node in nodes}
 
 
 @lru_cache(maxsize=32)
-def _remembered(plugin: str, state: Hashable) -> dict[str, int]:
+def _score_cache(plugin: str, state: Hashable) -> dict[str, int]:
     """Return the cache of a plugin's scores, keyed by node load.
 
     Successive pods are often identical, and few nodes change between them.

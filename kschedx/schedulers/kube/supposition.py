@@ -12,7 +12,7 @@ from kschedx.api.record import replace
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError
-from kschedx.engine.rules import Resolved, Supposition, without_claims
+from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
 from kschedx.engine.verdict import Verdict
 from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.profile import Profile
@@ -20,28 +20,28 @@ from kschedx.schedulers.kube.profile import Profile
 
 def suppose_resolved(
     profile: Profile, pod: PodView, cluster: ClusterView, served: Collection[str]
-) -> Supposition:
+) -> HypotheticalRules:
     """Assume each PreFilter rejection fixed in turn, and return the filters that remain.
 
     No node is evaluated.
     """
-    resolved: list[Resolved] = []
+    resolved: list[IgnoredRejection] = []
     while True:
         try:
             filters = Filters(profile, pod, cluster, served)
         except CycleError as error:
-            return Supposition(tuple(resolved), None, str(error))
+            return HypotheticalRules(tuple(resolved), None, str(error))
         rejection = filters.rejection
         if rejection is None:
-            return Supposition(tuple(resolved), filters)
+            return HypotheticalRules(tuple(resolved), filters)
         claims, without = without_claims(pod, rejection, cluster)
         if without is not None:
             pod = without
-            resolved.append(Resolved(rejection, claims=claims))
+            resolved.append(IgnoredRejection(rejection, claims=claims))
         else:
             rules = _rules_of(rejection)
             profile = _without_rules(profile, rules)
-            resolved.append(Resolved(rejection, rules=rules))
+            resolved.append(IgnoredRejection(rejection, rules=rules))
 
 
 def _rules_of(rejection: Verdict) -> tuple[str, ...]:

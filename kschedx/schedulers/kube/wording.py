@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain
 from typing import Any, Final
 
-from kschedx.api.label_syntax import wording as syntax_wording
+from kschedx.api.label_syntax import reword_for_version as syntax_wording
 from kschedx.api.release import Release
 from kschedx.cel.errors import with_hint
 from kschedx.engine.causes import claims, devices, neighbours, never_tried, placement, room
@@ -31,7 +31,7 @@ def _name(key: str) -> str:
     return key.partition("/")[2]
 
 
-def _narrowed_out(cause: placement.NodesNotSatisfying) -> str:
+def _not_satisfying_text(cause: placement.NodesNotSatisfying) -> str:
     names = " ".join(cause.plugins)
     if not cause.simultaneously:
         return f"node(s) didn't satisfy plugin(s) [{names}]"
@@ -206,7 +206,7 @@ _VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
     ),
     placement.UntoleratedTaint: _taint,
     placement.FeatureNotDeclared: _features,
-    placement.NodesNotSatisfying: lambda cause, _: _narrowed_out(cause),
+    placement.NodesNotSatisfying: lambda cause, _: _not_satisfying_text(cause),
     neighbours.AffinityUnreadable: lambda cause, release: (
         f"parsing pod: {syntax_wording(cause.complaint, release.minor)}"
     ),

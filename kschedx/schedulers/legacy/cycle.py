@@ -14,13 +14,13 @@ from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.never_tried import SchedulerNotServed
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.queue import Rank
-from kschedx.engine.rules import Supposition
+from kschedx.engine.rules import HypotheticalRules
 from kschedx.engine.scheduler import Ability, PodByPodScheduler
 from kschedx.engine.verdict import Verdict
-from kschedx.schedulers.legacy.policy import Policy
+from kschedx.schedulers.legacy.policy import ResolvedPolicy
 from kschedx.schedulers.legacy.preemption import preempt
 from kschedx.schedulers.legacy.queue import LegacyQueue
-from kschedx.schedulers.legacy.rules import Predicates
+from kschedx.schedulers.legacy.rules import PredicateRules
 from kschedx.schedulers.legacy.scoring import score_nodes, top_scorers
 from kschedx.schedulers.legacy.supposition import suppose_resolved
 from kschedx.schedulers.legacy.unknown_fields import unknown_fields
@@ -29,8 +29,8 @@ from kschedx.schedulers.legacy.wording import (
     aggregate_error,
     error_in,
     fit_error,
-    is_own,
-    joined_errors,
+    is_legacy_reason,
+    join_errors,
     texts_of,
 )
 
@@ -41,13 +41,13 @@ class LegacyScheduler(PodByPodScheduler):
     abilities = frozenset(Ability) - {Ability.BATCH}
     name = "kube-scheduler 1.11"
     retry = "at once if a pod is deleted or a node changes, otherwise within 90 s"
-    accounting = Accounting(plain=True, ports_of_sidecars=False)
+    accounting = Accounting(like_1_11=True, ports_of_sidecars=False)
     scheduler_names = ("default-scheduler",)
 
-    def __init__(self, policy: Policy | None = None) -> None:
-        self.policy = policy or Policy()
+    def __init__(self, policy: ResolvedPolicy | None = None) -> None:
+        self.policy = policy or ResolvedPolicy()
 
-    def held(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
+    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
         if self.serves(pod):
             return None
         name = pod.pod.spec.scheduler_name
@@ -62,14 +62,14 @@ class LegacyScheduler(PodByPodScheduler):
     def queue(self, rank: Rank) -> LegacyQueue:
         return LegacyQueue(rank)
 
-    def rules(self, pod: PodView, cluster: ClusterView) -> Predicates:
-        return Predicates(self.policy, pod, cluster, self.scheduler_names)
+    def rules(self, pod: PodView, cluster: ClusterView) -> PredicateRules:
+        return PredicateRules(self.policy, pod, cluster, self.scheduler_names)
 
-    def suppose_resolved(self, pod: PodView, cluster: ClusterView) -> Supposition:
+    def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
         return suppose_resolved(self.policy, pod, cluster, self.scheduler_names)
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
-        return any(rule.looks_elsewhere(pod, cluster) for rule in self.policy.predicates)
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
+        return any(rule.reads_beyond_node(pod, cluster) for rule in self.policy.predicates)
 
     def _try(
         self, pod: PodView, cluster: ClusterView, *, every_rule: bool, dry_runs: bool
@@ -81,26 +81,26 @@ class LegacyScheduler(PodByPodScheduler):
             node_count=len(cluster.nodes),
             not_modelled=self.not_modelled(pod),
             unknown_fields=self.unknown_fields(pod),
-            writes=is_own,
-            takes_turns=True,
-            may_refuse=tuple(e.name for e in self.policy.extenders if e.filters),
+            can_write_reason=is_legacy_reason,
+            round_robin=True,
+            may_reject=tuple(e.name for e in self.policy.extenders if e.filters),
         )
-        held = self.held(pod, cluster)
+        held = self.hold_verdict(pod, cluster)
         if held is not None:
             return replace(attempt, held=held, message=", ".join(texts_of(held)))
         predicates = self.rules(pod, cluster)
         if predicates.rejection is not None:
-            return _failed(attempt, predicates.rejection, error_in(predicates.rejection))
+            return _fail(attempt, predicates.rejection, error_in(predicates.rejection))
         if not cluster.nodes:
             return replace(attempt, message=NO_NODES)
         every = every_rule or self.policy.always_check_all_predicates
         attempt = replace(attempt, traces=predicates.traces(cluster, every=every))
-        reported = [predicates.reported(trace) for trace in attempt.traces.values()]
+        reported = [predicates.reported_verdicts(trace) for trace in attempt.traces.values()]
         errors = [verdict for verdicts in reported for verdict in verdicts if error_in(verdict)]
         if errors:
-            return _failed(attempt, errors[0], joined_errors(map(error_in, errors)))
+            return _fail(attempt, errors[0], join_errors(map(error_in, errors)))
         if attempt.feasible:
-            return self._scored(attempt, cluster)
+            return self._score(attempt, cluster)
         if attempt.outcome is Outcome.NOT_CHECKED:
             return attempt
         per_node = (
@@ -112,7 +112,7 @@ class LegacyScheduler(PodByPodScheduler):
             preemption=preempt(predicates, cluster, attempt.traces) if dry_runs else None,
         )
 
-    def _scored(self, attempt: Attempt, cluster: ClusterView) -> Attempt:
+    def _score(self, attempt: Attempt, cluster: ClusterView) -> Attempt:
         """Score the feasible nodes, unless there is only one."""
         priorities, feasible = self.policy.priorities, attempt.feasible
         weights = tuple((entry.name, entry.weight) for entry in priorities)
@@ -130,7 +130,7 @@ class LegacyScheduler(PodByPodScheduler):
         return replace(attempt, scores=scores, winners=winners)
 
 
-def _failed(attempt: Attempt, rejection: Verdict, error: str) -> Attempt:
+def _fail(attempt: Attempt, rejection: Verdict, error: str) -> Attempt:
     """End the attempt with an error that preemption cannot resolve."""
     return replace(
         attempt,

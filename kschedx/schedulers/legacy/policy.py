@@ -31,10 +31,10 @@ from kschedx.schedulers.legacy.predicates.registry import DEFAULT, PREDICATES
 from kschedx.schedulers.legacy.predicates.service_affinity import ServiceAffinity
 from kschedx.schedulers.legacy.priorities.inter_pod_affinity import InterPodAffinity
 from kschedx.schedulers.legacy.priorities.node_label import NodeLabel
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 from kschedx.schedulers.legacy.priorities.registry import (
     DEFAULT_PRIORITIES,
-    OFF,
+    OPTIONAL_PRIORITIES,
     Priorities,
     WeightedPriority,
 )
@@ -59,7 +59,7 @@ _MAX_HARD_WEIGHT: Final = 100
 _DEFAULT_PREDICATES: Final = tuple(p for p in PREDICATES if p.name in DEFAULT)
 
 
-class Policy(Record):
+class ResolvedPolicy(Record):
     """The predicates, priorities and extenders of a scheduler; by default the DefaultProvider's."""
 
     predicates: tuple[FilterPlugin, ...] = _DEFAULT_PREDICATES
@@ -69,7 +69,7 @@ class Policy(Record):
     always_check_all_predicates: bool = False
 
 
-class _RefusedError(Exception):
+class _InvalidPolicyError(Exception):
     """An error in a Policy that stops the scheduler from starting.
 
     The caller adds the file name.
@@ -80,7 +80,7 @@ class _RefusedError(Exception):
         self.hint = f"near names: {', '.join(near)}" if near else ""
 
 
-def parse_policy(value: object, source: str = "scheduler policy") -> Policy:
+def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPolicy:
     """Build a Policy from parsed YAML or JSON. `source` names the file in errors.
 
     Raises KschedxError for any policy with which the real scheduler would not start.
@@ -103,13 +103,13 @@ def parse_policy(value: object, source: str = "scheduler policy") -> Policy:
         predicates = _predicates(written.predicates)
         priorities = _priorities(written.priorities, written.hard_pod_affinity_symmetric_weight)
         extenders = tuple(_extenders(written.extenders))
-    except _RefusedError as refused:
+    except _InvalidPolicyError as refused:
         raise unusable_policy(source, str(refused), refused.hint) from None
     if ignored := [name for extender in extenders for name in extender.ignored_resources]:
         resources = PodFitsResources(ignored)
         by_type = {PodFitsResources: resources, GeneralPredicates: GeneralPredicates(resources)}
         predicates = tuple(by_type.get(type(predicate), predicate) for predicate in predicates)
-    return Policy(predicates, priorities, extenders, written.always_check_all_predicates)
+    return ResolvedPolicy(predicates, priorities, extenders, written.always_check_all_predicates)
 
 
 def _predicates(written: Sequence[PredicatePolicy] | None) -> tuple[FilterPlugin, ...]:
@@ -141,7 +141,7 @@ def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
         return ServiceAffinity(affinity.labels)
     if presence is not None and affinity is None:
         return NodeLabelPresence(presence.labels, presence.presence)
-    raise _RefusedError(
+    raise _InvalidPolicyError(
         f"predicate {entry.name}: argument needs either serviceAffinity or labelsPresence"
     )
 
@@ -149,33 +149,35 @@ def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
 def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> Priorities:
     """Return the priorities that a policy lists. If a name is repeated, the last entry wins."""
     if not 0 <= hard_weight <= _MAX_HARD_WEIGHT:
-        raise _RefusedError(
+        raise _InvalidPolicyError(
             f"hardPodAffinitySymmetricWeight {hard_weight} is not within 1 to {_MAX_HARD_WEIGHT}"
         )
     if written is None:
         chosen = {entry.name: entry for entry in DEFAULT_PRIORITIES}
     else:
-        registered = {entry.name: entry.priority for entry in (*DEFAULT_PRIORITIES, *OFF)}
+        registered = {
+            entry.name: entry.priority for entry in (*DEFAULT_PRIORITIES, *OPTIONAL_PRIORITIES)
+        }
         chosen = {}
         for index, own in enumerate(written):
             if own.weight <= 0:
-                raise _RefusedError(f"priority {own.name}: the weight must be above 0")
+                raise _InvalidPolicyError(f"priority {own.name}: the weight must be above 0")
             _check_name(own.name, f"priorities[{index}]")
             if own.argument is None and own.name not in registered:
                 raise _unknown("priority", own.name, registered)
             priority = _rule_with_argument(own) if own.argument else registered[own.name]
             chosen[own.name] = WeightedPriority(own.name, priority, own.weight)
     if sum(entry.weight for entry in chosen.values()) > MAX_INT64 // MAX_PRIORITY:
-        raise _RefusedError("priorities: the weights are too large")
+        raise _InvalidPolicyError("priorities: the weights are too large")
     affinity = chosen.get(InterPodAffinity.name)
     if hard_weight and affinity is not None and isinstance(affinity.priority, InterPodAffinity):
         chosen[affinity.name] = affinity._replace(priority=InterPodAffinity(hard_weight))
     return tuple(chosen.values())
 
 
-def _rule_with_argument(entry: PriorityPolicy) -> Priority:
+def _rule_with_argument(entry: PriorityPolicy) -> PriorityFunction:
     argument = entry.argument
-    rules: list[Priority] = []
+    rules: list[PriorityFunction] = []
     if argument is not None:
         if argument.service_anti_affinity is not None:
             rules.append(ServiceAntiAffinity(argument.service_anti_affinity.label))
@@ -184,7 +186,7 @@ def _rule_with_argument(entry: PriorityPolicy) -> Priority:
         if (ratio := argument.requested_to_capacity_ratio_arguments) is not None:
             rules.append(RequestedToCapacityRatio(_shape(entry.name, ratio)))
     if len(rules) != 1:
-        raise _RefusedError(
+        raise _InvalidPolicyError(
             f"priority {entry.name}: argument needs one of serviceAntiAffinity, labelPreference "
             "and requestedToCapacityRatioArguments"
         )
@@ -195,7 +197,7 @@ def _shape(name: str, ratio: RequestedToCapacityRatioArguments) -> UtilizationSh
     points = tuple((point.utilization, point.score) for point in ratio.shape)
     shape = UtilizationShape(points)
     if not shape.valid(MAX_PRIORITY):
-        raise _RefusedError(
+        raise _InvalidPolicyError(
             f"priority {name}: shape: utilization must rise from 0 to {MAX_UTILIZATION}, and score "
             f"lie within 0 to {MAX_PRIORITY}"
         )
@@ -206,14 +208,14 @@ def _extenders(written: Sequence[ExtenderConfig]) -> Iterator[Extender]:
     managed = [resource.name for entry in written for resource in entry.managed_resources]
     for name in managed:
         if not is_extended(name):
-            raise _RefusedError(f"extenders: {name!r} is not an extended resource")
+            raise _InvalidPolicyError(f"extenders: {name!r} is not an extended resource")
         if managed.count(name) > 1:
-            raise _RefusedError(f"extenders: resource {name} is managed twice")
+            raise _InvalidPolicyError(f"extenders: resource {name} is managed twice")
     if sum(bool(entry.bind_verb) for entry in written) > 1:
-        raise _RefusedError("extenders: only one extender can bind pods")
+        raise _InvalidPolicyError("extenders: only one extender can bind pods")
     for entry in written:
         if entry.prioritize_verb and entry.weight <= 0:
-            raise _RefusedError(f"extender {entry.url_prefix}: the weight must be above 0")
+            raise _InvalidPolicyError(f"extender {entry.url_prefix}: the weight must be above 0")
         yield Extender(
             entry.url_prefix,
             filters=bool(entry.filter_verb),
@@ -228,9 +230,9 @@ def _extenders(written: Sequence[ExtenderConfig]) -> Iterator[Extender]:
 def _check_name(name: str, place: str) -> None:
     if not _NAME.fullmatch(name):
         problem = "a name is missing" if not name else f"{name!r} is not a valid name"
-        raise _RefusedError(f"{place}: {problem}")
+        raise _InvalidPolicyError(f"{place}: {problem}")
 
 
-def _unknown(what: str, name: str, known: Iterable[str]) -> _RefusedError:
+def _unknown(what: str, name: str, known: Iterable[str]) -> _InvalidPolicyError:
     near = difflib.get_close_matches(name, list(known))
-    return _RefusedError(f"kube-scheduler 1.11 has no {what} {name!r}", near)
+    return _InvalidPolicyError(f"kube-scheduler 1.11 has no {what} {name!r}", near)

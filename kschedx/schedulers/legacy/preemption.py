@@ -15,20 +15,26 @@ from kschedx.api.record import replace
 from kschedx.cluster.budgets import by_namespace
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Candidate, Preemption
-from kschedx.engine.candidates import COMMON_CRITERIA, Criterion, best, ranked, unchecked
+from kschedx.engine.candidates import (
+    COMMON_CRITERIA,
+    Criterion,
+    best_candidates,
+    unchecked_rules,
+    with_rank,
+)
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.causes.neighbours import AffinityLabelMissing, NoPodToBeNear
 from kschedx.engine.verdict import NodeTrace
 from kschedx.schedulers.legacy.go_sort import go_sorted
 from kschedx.schedulers.legacy.predicates.check_node_condition import UnhealthyNode
-from kschedx.schedulers.legacy.rules import Predicates
+from kschedx.schedulers.legacy.rules import PredicateRules
 
 TERMINATING: Final = "a pod of lower priority is still terminating on the node that is held for it"
 CRITERIA: Final[tuple[Criterion, ...]] = (
     ("no pod has to go", lambda candidate: not candidate.victims),
     *COMMON_CRITERIA,
 )
-_HOPELESS: Final = ("Ready", "NetworkUnavailable")
+_UNRESOLVABLE_CONDITIONS: Final = ("Ready", "NetworkUnavailable")
 """Node conditions for which preemption skips the node.
 
 Preemption is still tried for the conditions that report a shortage.
@@ -41,13 +47,13 @@ def might_help(cause: Cause) -> bool:
     It does so for some causes that no eviction can fix.
     """
     if isinstance(cause, UnhealthyNode):
-        return cause.condition not in _HOPELESS
+        return cause.condition not in _UNRESOLVABLE_CONDITIONS
     return cause.outcome <= Outcome.UNSCHEDULABLE or isinstance(
         cause, AffinityLabelMissing | NoPodToBeNear
     )
 
 
-class Budgets:
+class ExhaustedBudgets:
     """The PodDisruptionBudgets that allow no disruption now.
 
     In 1.11 a dry run does not count evictions against the other budgets.
@@ -56,35 +62,35 @@ class Budgets:
     def __init__(self, budgets: Iterable[PodDisruptionBudget]) -> None:
         self._exhausted = by_namespace(b for b in budgets if b.status.disruptions_allowed <= 0)
 
-    def violated(self, pod: PodView) -> tuple[str, ...]:
+    def violations(self, pod: PodView) -> tuple[str, ...]:
         """Return the keys of the budgets that evicting the pod would violate."""
         budgets = self._exhausted.get(pod.namespace)
         if budgets is None or not pod.labels:
             return ()
         return tuple(
             key
-            for key, _, selector in budgets.near(pod.labels)
+            for key, _, selector in budgets.candidates(pod.labels)
             if not selector.empty and selector.matches(pod.labels)
         )
 
 
 def preempt(
-    predicates: Predicates, cluster: ClusterView, traces: Mapping[str, NodeTrace]
+    predicates: PredicateRules, cluster: ClusterView, traces: Mapping[str, NodeTrace]
 ) -> Preemption:
     """Run a preemption dry run on every node where 1.11 would try one, and pick the best."""
     potential = tuple(
         name for name, trace in traces.items() if all(map(might_help, predicates.causes(trace)))
     )
     tried = set(potential)
-    helpless = tuple(name for name in traces if name not in tried)
+    not_helpful = tuple(name for name in traces if name not in tried)
     if _awaits_victims(predicates.pod, cluster):
         return Preemption(
             eligible=False,
             ineligible_reason=TERMINATING,
-            potential=potential,
-            not_helpful=helpless,
+            tried_nodes=potential,
+            not_helpful=not_helpful,
         )
-    budgets = Budgets(cluster.snapshot.all(PodDisruptionBudget).values())
+    budgets = ExhaustedBudgets(cluster.snapshot.all(PodDisruptionBudget).values())
     candidates: dict[str, Candidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
     no_victims: list[str] = []
@@ -96,18 +102,18 @@ def preempt(
             candidates[name] = found
         else:
             still_rejected[name] = found
-    best_nodes, decided_by = best(candidates, CRITERIA)
-    doubts = {rule for candidate in candidates.values() for rule in candidate.not_checked}
+    best_nodes, decided_by = best_candidates(candidates, CRITERIA)
+    not_checked = {rule for candidate in candidates.values() for rule in candidate.not_checked}
     return Preemption(
         eligible=True,
-        potential=potential,
+        tried_nodes=potential,
         candidates=candidates,
         still_rejected=still_rejected,
         no_victims=tuple(no_victims),
-        not_helpful=helpless,
+        not_helpful=not_helpful,
         best=best_nodes,
         decided_by=decided_by,
-        undecided_by=tuple(sorted(doubts)),
+        undecided_by=tuple(sorted(not_checked)),
         stays_nominated=bool(potential),
     )
 
@@ -124,7 +130,7 @@ def _awaits_victims(pod: PodView, cluster: ClusterView) -> bool:
 
 
 def dry_run(
-    predicates: Predicates, node: NodeView, budgets: Budgets
+    predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudgets
 ) -> Candidate | NodeTrace | None:
     """Find the pods to evict from one node so that the pod fits there.
 
@@ -139,7 +145,7 @@ def dry_run(
     if predicates.outcome(states, view) > Outcome.NOT_CHECKED:
         return predicates.trace_with(states, view, every=True)
     ordered = go_sorted(lower, lambda pod: -pod.priority)
-    violated = {pod.key: budgets.violated(pod) for pod in ordered}
+    violated = {pod.key: budgets.violations(pod) for pod in ordered}
     victims: list[PodView] = []
     spared: list[PodView] = []
     # Those whose eviction breaks a budget are put back first, and come first among the victims.
@@ -152,6 +158,6 @@ def dry_run(
             view, states = fuller, fuller_states
             spared.append(other)
     broken = {pod.key: violated[pod.key] for pod in victims if violated[pod.key]}
-    doubts = unchecked(predicates.trace_with(states, view, every=True))
+    not_checked = unchecked_rules(predicates.trace_with(states, view, every=True))
     found = Candidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
-    return ranked(replace(found, not_checked=doubts), CRITERIA)
+    return with_rank(replace(found, not_checked=not_checked), CRITERIA)

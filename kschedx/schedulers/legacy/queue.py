@@ -34,7 +34,7 @@ class LegacyQueue(PriorityQueue):
     ) -> None:
         super().fail(entry, pod, rejected_by, math.floor(now))
 
-    def _helped(
+    def _requeued_by(
         self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
     ) -> Iterable[QueuedPod]:
         """Return the unschedulable pods that the event requeues.
@@ -50,5 +50,5 @@ class LegacyQueue(PriorityQueue):
             if any(selects(t, entry.pod.namespace, event.pod) for t in entry.pod.affinity.required)
         )
 
-    def wake_one(self, key: str, now: Seconds) -> None:
+    def requeue(self, key: str, now: Seconds) -> None:
         """Do nothing, as 1.11 does not retry a pod whose status changed. Upstream: isPodUpdated."""

@@ -13,20 +13,20 @@ from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
 from kschedx.engine.verdict import NodeTrace, Verdict
 from kschedx.schedulers.legacy.claims import unusable_claim
-from kschedx.schedulers.legacy.policy import Policy
+from kschedx.schedulers.legacy.policy import ResolvedPolicy
 from kschedx.schedulers.legacy.predicates.check_volume_binding import Claims
 from kschedx.schedulers.legacy.wording import error_in
 from kschedx.schedulers.shared.plugin_rules import PluginRules
 
 
-class Predicates(PluginRules):
+class PredicateRules(PluginRules):
     """The predicates of a policy, prepared for one pod and one cluster state."""
 
     narrowed_to = None
     narrowed_by = ()
 
     def __init__(
-        self, policy: Policy, pod: PodView, cluster: ClusterView, served: Collection[str]
+        self, policy: ResolvedPolicy, pod: PodView, cluster: ClusterView, served: Collection[str]
     ) -> None:
         """Prepare the predicates.
 
@@ -50,9 +50,9 @@ class Predicates(PluginRules):
         )
         self.configured = tuple(predicate.name for predicate in predicates)
         self._served = served
-        self.nominated = self._held_places(cluster)
+        self.nominated = self._nominated_pods(cluster)
 
-    def _held_places(self, cluster: ClusterView) -> dict[str, list[PodView]]:
+    def _nominated_pods(self, cluster: ClusterView) -> dict[str, list[PodView]]:
         pod = self.pod
         return {
             node: counted
@@ -68,10 +68,10 @@ class Predicates(PluginRules):
             )
         }
 
-    def again(self, pod: PodView, cluster: ClusterView) -> Predicates:
+    def reuse_for(self, pod: PodView, cluster: ClusterView) -> PredicateRules:
         equal = copy.copy(self)
         equal.pod = pod
-        equal.nominated = equal._held_places(cluster)
+        equal.nominated = equal._nominated_pods(cluster)
         return equal
 
     @property
@@ -83,7 +83,7 @@ class Predicates(PluginRules):
                 return self.rejection or (verdict if error_in(verdict) else None)
         return self.rejection
 
-    def reported(self, trace: NodeTrace) -> Iterable[Verdict]:
+    def reported_verdicts(self, trace: NodeTrace) -> Iterable[Verdict]:
         """Return the rejections of a node that the real scheduler would report.
 
         That is only the first, unless the policy sets alwaysCheckAllPredicates.
@@ -94,4 +94,4 @@ class Predicates(PluginRules):
 
     def causes(self, trace: NodeTrace) -> Iterable[Cause]:
         """Return the causes of the rejections that the real scheduler would report for a node."""
-        return [cause for verdict in self.reported(trace) for cause in verdict.causes]
+        return [cause for verdict in self.reported_verdicts(trace) for cause in verdict.causes]

@@ -9,29 +9,29 @@ from collections.abc import Collection
 
 from kschedx.api.record import replace
 from kschedx.cluster.views import ClusterView, PodView
-from kschedx.engine.rules import Resolved, Supposition, without_claims
-from kschedx.schedulers.legacy.policy import Policy
-from kschedx.schedulers.legacy.rules import Predicates
+from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
+from kschedx.schedulers.legacy.policy import ResolvedPolicy
+from kschedx.schedulers.legacy.rules import PredicateRules
 
 
 def suppose_resolved(
-    policy: Policy, pod: PodView, cluster: ClusterView, served: Collection[str]
-) -> Supposition:
+    policy: ResolvedPolicy, pod: PodView, cluster: ClusterView, served: Collection[str]
+) -> HypotheticalRules:
     """Assume each claim error fixed in turn, and return the predicates that remain.
 
     No node is evaluated.
     """
-    resolved: list[Resolved] = []
+    resolved: list[IgnoredRejection] = []
     while True:
-        predicates = Predicates(policy, pod, cluster, served)
+        predicates = PredicateRules(policy, pod, cluster, served)
         failure = predicates.failure
         if failure is None:
-            return Supposition(tuple(resolved), predicates)
+            return HypotheticalRules(tuple(resolved), predicates)
         claims, without = without_claims(pod, failure, cluster)
         if without is not None:
             pod = without
-            resolved.append(Resolved(failure, claims=claims))
+            resolved.append(IgnoredRejection(failure, claims=claims))
         else:
             kept = tuple(rule for rule in policy.predicates if rule.name != failure.plugin)
             policy = replace(policy, predicates=kept)
-            resolved.append(Resolved(failure, rules=(failure.plugin,)))
+            resolved.append(IgnoredRejection(failure, rules=(failure.plugin,)))

@@ -90,7 +90,7 @@ def _text(cause: Cause, texts: Mapping[type[Cause], str | Callable[[Any], str]])
     return text if isinstance(text, str) else text(cause)
 
 
-def is_own(reason: str) -> bool:
+def is_legacy_reason(reason: str) -> bool:
     """Return whether a reason in a FitError message is one that 1.11 can produce."""
     fixed = {_AFFINITY, *_NEIGHBOURS.values(), *_CONDITIONS.values(), *_TEXTS.values()}
     return reason in fixed or reason.startswith("Insufficient ")
@@ -116,7 +116,7 @@ def fit_error(node_count: int, per_node: Iterable[Sequence[str]]) -> str:
     return f"0/{node_count} nodes are available: {', '.join(counted)}."
 
 
-def joined_errors(errors: Iterable[str]) -> str:
+def join_errors(errors: Iterable[str]) -> str:
     """Join the errors of several nodes into one message, counting repeated ones."""
     counted = [
         f"{text} (repeated {count} times)" if count > 1 else text

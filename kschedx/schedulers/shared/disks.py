@@ -16,19 +16,19 @@ from kschedx.engine.causes.room import DiskInUse
 
 def exclusive_disks(pod: PodView) -> tuple[Volume, ...]:
     """Return the pod's inline disk volumes that can conflict with other pods on a node."""
-    return tuple(volume for volume in pod.pod.spec.volumes if _conflicting(volume))
+    return tuple(volume for volume in pod.pod.spec.volumes if _can_conflict(volume))
 
 
 def disks_in_use(disks: Sequence[Volume], node: NodeView) -> Iterator[DiskInUse]:
     """Yield a cause for each of `disks` and each pod on the node that already uses that disk."""
     for mine in disks:
         for other in node.pods:
-            for disk in dict.fromkeys(_shared(mine, v) for v in other.pod.spec.volumes):
+            for disk in dict.fromkeys(_conflicting_disk(mine, v) for v in other.pod.spec.volumes):
                 if disk:
                     yield DiskInUse(disk, other.key)
 
 
-def _conflicting(volume: Volume) -> bool:
+def _can_conflict(volume: Volume) -> bool:
     return (
         volume.gce_persistent_disk is not None
         or volume.aws_elastic_block_store is not None
@@ -45,7 +45,7 @@ def _same_image(mine: RBDVolume, other: RBDVolume) -> bool:
     )
 
 
-def _shared(mine: Volume, other: Volume) -> str:
+def _conflicting_disk(mine: Volume, other: Volume) -> str:
     """Return the kind and name of the disk on which two volumes conflict, or "" if they don't."""
     gce, other_gce = mine.gce_persistent_disk, other.gce_persistent_disk
     if (

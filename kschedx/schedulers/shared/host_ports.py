@@ -13,11 +13,11 @@ def ports_in_use(ports: Sequence[HostPort], node: NodeView) -> Iterator[HostPort
     if not ports or not node.host_ports:
         return
     in_use = HostPorts(("", port) for port in node.host_ports)
-    refused = [wanted for wanted in ports if in_use.holder(wanted) is not None]
-    if not refused:
+    taken = [wanted for wanted in ports if in_use.holder(wanted) is not None]
+    if not taken:
         return
     holders = HostPorts((pod.key, port) for pod in node.pods for port in pod.host_ports)
-    for wanted in refused:
+    for wanted in taken:
         holder = holders.holder(wanted)
         if holder is not None:
             address, protocol, port = wanted

@@ -13,23 +13,25 @@ from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMisma
 NODE_NAME: Final = "metadata.name"
 
 
-def _failed_of(term: NodeTerm, node: NodeView) -> tuple[FailedRequirement, ...]:
+def _unmet_requirements(term: NodeTerm, node: NodeView) -> tuple[FailedRequirement, ...]:
     """Return the requirements of one term that the node does not meet."""
     failed = []
     for wanted, parsed in zip(term.term.match_expressions, term.labels, strict=False):
         if not parsed.matches(node.labels):
-            found = node.labels.get(wanted.key)
-            failed.append(FailedRequirement(wanted.key, wanted.operator, wanted.values, found))
+            node_value = node.labels.get(wanted.key)
+            failed.append(FailedRequirement(wanted.key, wanted.operator, wanted.values, node_value))
     for wanted, (field, equal, value) in zip(term.term.match_fields, term.fields, strict=False):
-        found = node.name if field == NODE_NAME else None
-        if ((found or "") == value) is not equal:
-            failed.append(FailedRequirement(wanted.key, wanted.operator, wanted.values, found))
+        node_value = node.name if field == NODE_NAME else None
+        if ((node_value or "") == value) is not equal:
+            failed.append(FailedRequirement(wanted.key, wanted.operator, wanted.values, node_value))
     return tuple(failed)
 
 
 def nearest_failure(terms: Sequence[NodeTerm], node: NodeView) -> tuple[FailedRequirement, ...]:
     """Return the unmet requirements of the valid term that has the fewest of them."""
-    return min((_failed_of(term, node) for term in terms if term.valid), key=len, default=())
+    return min(
+        (_unmet_requirements(term, node) for term in terms if term.valid), key=len, default=()
+    )
 
 
 def mismatch(required: RequiredNodeAffinity, node: NodeView) -> Iterator[NodeAffinityMismatch]:

@@ -32,9 +32,9 @@ class PairCounts(Record, Generic[K]):
     """The topology keys of all pairs, sorted."""
     changes: Mapping[tuple[K, K], int] = field(default_factory=dict)
     """Differences to add to the number of matches in `base`, per topology domain."""
-    gone: frozenset[str] = frozenset()
+    removed_pods: frozenset[str] = frozenset()
     """Keys of the pods in `base` that have since been removed."""
-    came: tuple[Match[K], ...] = ()
+    added: tuple[Match[K], ...] = ()
 
     @classmethod
     def of(cls, matches: Iterable[Match[K]]) -> PairCounts[K]:
@@ -61,11 +61,11 @@ class PairCounts(Record, Generic[K]):
     def example(self, pair: tuple[K, K]) -> Match[K] | None:
         """Return one match in the domain, always the same one, or None if there is none."""
         for match in self.base.get(pair, ()):
-            if match.pod not in self.gone:
+            if match.pod not in self.removed_pods:
                 return match
-        return next((match for match in self.came if match.pair == pair), None)
+        return next((match for match in self.added if match.pair == pair), None)
 
-    def changed(self, came: Sequence[Match[K]], gone: Sequence[Match[K]]) -> PairCounts[K]:
+    def with_changes(self, came: Sequence[Match[K]], gone: Sequence[Match[K]]) -> PairCounts[K]:
         """Return a copy with the matches in `came` added and those in `gone` removed."""
         if not came and not gone:
             return self
@@ -78,8 +78,8 @@ class PairCounts(Record, Generic[K]):
             self.base,
             tuple(sorted({*self.keys, *(match.pair[0] for match in came)}, key=str)),
             changes,
-            (self.gone | left) - {match.pod for match in came},
-            (*(match for match in self.came if match.pod not in left), *came),
+            (self.removed_pods | left) - {match.pod for match in came},
+            (*(match for match in self.added if match.pod not in left), *came),
         )
 
 

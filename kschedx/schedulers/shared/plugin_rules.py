@@ -36,11 +36,11 @@ class PluginRules(Rules):
         chosen, names = tuple(plugins), set(adjusting)
         self.plugins = tuple(plugin for plugin, _ in chosen)
         self.states: States = tuple(state for _, state in chosen)
-        self.asked = tuple(plugin.name for plugin in self.plugins)
+        self.applicable = tuple(plugin.name for plugin in self.plugins)
         self._adjusted = tuple(
             index
             for index, plugin in enumerate(self.plugins)
-            if type(plugin).after is not FilterPlugin.after and plugin.name in names
+            if type(plugin).update_state is not FilterPlugin.update_state and plugin.name in names
         )
 
     def after(
@@ -56,31 +56,33 @@ class PluginRules(Rules):
             return states
         changed = list(states)
         for index in self._adjusted:
-            changed[index] = self.plugins[index].after(changed[index], node, added, removed)
+            changed[index] = self.plugins[index].update_state(changed[index], node, added, removed)
         return tuple(changed)
 
     def _verdicts(self, states: States, node: NodeView, *, every: bool) -> list[Verdict]:
-        found: list[Verdict] = []
+        verdicts: list[Verdict] = []
         for index, plugin in enumerate(self.plugins):  # faster than a strict zip
             state = states[index]
             try:
                 causes = tuple(plugin.filter(state, node))
             except CycleError as error:
                 # The scheduler stops at a node's first rejection, so this error never occurs there.
-                if _rejects(found):
+                if _rejects(verdicts):
                     continue
                 error.plugin = plugin.name
                 raise
             if causes:
                 if every:
-                    causes = tuple(plugin.detailed(state, node, causes))
+                    causes = tuple(plugin.add_details(state, node, causes))
                 verdict = Verdict(plugin.name, causes)
-                found.append(verdict)
+                verdicts.append(verdict)
                 if not every and verdict.outcome > NOT_CHECKED:
                     break
-        return found
+        return verdicts
 
-    def _held_for(self, node: NodeView, states: States) -> tuple[NodeView, States] | None:
+    def _with_nominated_pods(
+        self, node: NodeView, states: States
+    ) -> tuple[NodeView, States] | None:
         """Return the node and states with its nominated pods added, or None if it has none."""
         nominated = self.nominated.get(node.name)
         if not nominated:
@@ -109,12 +111,12 @@ class PluginRules(Rules):
 
     def trace_with(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
         """Run the filters on a node like `trace`, but with plugin states returned by `after`."""
-        held = self._held_for(node, states) if self.nominated else None
+        held = self._with_nominated_pods(node, states) if self.nominated else None
         if held is not None:
-            crowded = self._verdicts(held[1], held[0], every=every)
-            if _rejects(crowded):
+            with_nominated = self._verdicts(held[1], held[0], every=every)
+            if _rejects(with_nominated):
                 alone = every and self._first_outcome(states, node) <= NOT_CHECKED
-                verdicts = (*self.not_checked, *crowded)
+                verdicts = (*self.not_checked, *with_nominated)
                 return NodeTrace(node.name, verdicts, fits_without_nominated=alone)
         return NodeTrace(node.name, (*self.not_checked, *self._verdicts(states, node, every=every)))
 
@@ -136,11 +138,11 @@ class PluginRules(Rules):
 
     def outcome(self, states: States, node: NodeView) -> Outcome:
         """Run the filters on a node and return FITS, NOT_CHECKED or the outcome of a rejection."""
-        held = self._held_for(node, states)
-        crowded = FITS if held is None else self._first_outcome(held[1], held[0])
-        if crowded > NOT_CHECKED:
-            return crowded
-        return max(crowded, self._first_outcome(states, node))
+        held = self._with_nominated_pods(node, states)
+        with_nominated = FITS if held is None else self._first_outcome(held[1], held[0])
+        if with_nominated > NOT_CHECKED:
+            return with_nominated
+        return max(with_nominated, self._first_outcome(states, node))
 
     def _first_outcome(self, states: States, node: NodeView) -> Outcome:
         """Run the filters up to the first rejection and return the outcome.

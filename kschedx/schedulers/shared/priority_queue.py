@@ -16,24 +16,32 @@ from typing import ClassVar, Final
 
 from kschedx.api.record import replace
 from kschedx.cluster.views import PodView
-from kschedx.engine.queue import NodeEvent, PodEvent, Queue, QueuedPod, Rank, Rejects, Seconds
+from kschedx.engine.queue import (
+    NodeEvent,
+    PodEvent,
+    QueuedPod,
+    Rank,
+    Rejects,
+    Seconds,
+    SimulatedQueue,
+)
 
 FLUSH_EVERY_SECONDS: Final = 30
 
 _AGE_SECONDS: Final = 30
 
-Place = tuple[Seconds, ...]
+SortKey = tuple[Seconds, ...]
 """The sort key of a pod in the queue. The pod with the lowest key is tried first."""
 
 
-class Line(dict[str, QueuedPod]):
+class SortedPods(dict[str, QueuedPod]):
     """Queued pods by key, which are also kept in the order in which they are tried."""
 
     def __init__(self) -> None:
-        self._places: deque[tuple[Place, QueuedPod]] = deque()
+        self._places: deque[tuple[SortKey, QueuedPod]] = deque()
         """Entries in sort order, including stale ones that the dict no longer holds."""
 
-    def add(self, entry: QueuedPod, place: Place) -> None:
+    def add(self, entry: QueuedPod, place: SortKey) -> None:
         self[entry.pod.key] = entry
         places = self._places
         if not places or places[-1][0] < place:  # woken pods mostly come in their order
@@ -66,7 +74,7 @@ class Line(dict[str, QueuedPod]):
         return taken
 
 
-class PriorityQueue(Queue):
+class PriorityQueue(SimulatedQueue):
     """A queue that hands out one pod at a time. Subclasses decide which events requeue a pod."""
 
     flush_after_seconds: ClassVar[int]
@@ -74,40 +82,40 @@ class PriorityQueue(Queue):
 
     def __init__(self, rank: Rank = lambda pod: 0) -> None:
         self._rank = rank
-        self._active = Line()
+        self._active = SortedPods()
         self._unschedulable: dict[str, QueuedPod] = {}
         self._held: dict[str, QueuedPod] = {}
         self._sequence = 0
 
-    def _helped(
+    def _requeued_by(
         self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
     ) -> Iterable[QueuedPod]:
         """Return the unschedulable pods that are tried again because of the event."""
         raise NotImplementedError
 
-    def _parts(self) -> tuple[dict[str, QueuedPod], ...]:
+    def _sub_queues(self) -> tuple[dict[str, QueuedPod], ...]:
         """Return the sub-queues, which together hold all waiting pods."""
         return self._active, self._unschedulable, self._held
 
-    def _next(self) -> int:
+    def _next_sequence(self) -> int:
         self._sequence += 1
         return self._sequence
 
-    def _order(self, entry: QueuedPod) -> Place:
+    def _sort_key(self, entry: QueuedPod) -> SortKey:
         """Return the sort key of an entry: the policy's rank, then priority, then time."""
         return self._rank(entry.pod), -entry.pod.priority, entry.timestamp, entry.sequence
 
     def _activate(self, entry: QueuedPod) -> None:
-        self._active.add(entry, self._order(entry))
+        self._active.add(entry, self._sort_key(entry))
 
     def add(self, pod: PodView, now: Seconds, *, held: bool = False) -> None:
-        entry = QueuedPod(pod, now, self._next())
+        entry = QueuedPod(pod, now, self._next_sequence())
         if held:
             self._held[pod.key] = entry
         else:
             self._activate(entry)
 
-    def age(self) -> None:
+    def expire_backoffs(self) -> None:
         self._age(self._unschedulable)
 
     def _age(self, part: dict[str, QueuedPod]) -> None:
@@ -115,11 +123,11 @@ class PriorityQueue(Queue):
             part[key] = replace(entry, timestamp=entry.timestamp - _AGE_SECONDS, attempts=1)
 
     def remove(self, key: str) -> None:
-        for part in self._parts():
+        for part in self._sub_queues():
             part.pop(key, None)
 
     def update(self, pod: PodView) -> None:
-        for part in self._parts():
+        for part in self._sub_queues():
             if pod.key in part:
                 part[pod.key] = replace(part[pod.key], pod=pod)
         if pod.key in self._active:
@@ -150,20 +158,20 @@ class PriorityQueue(Queue):
         self, entry: QueuedPod, pod: PodView, rejected_by: frozenset[str], now: Seconds
     ) -> None:
         self._unschedulable[entry.pod.key] = replace(
-            entry, pod=pod, timestamp=now, sequence=self._next(), rejected_by=rejected_by
+            entry, pod=pod, timestamp=now, sequence=self._next_sequence(), rejected_by=rejected_by
         )
 
     def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
-        return self._wake(self._helped(event, self._unschedulable.values()), now)
+        return self._wake(self._requeued_by(event, self._unschedulable.values()), now)
 
     def _wake(self, woken: Iterable[QueuedPod], now: Seconds) -> tuple[PodView, ...]:
-        ordered = sorted([(self._order(entry), entry) for entry in woken], key=itemgetter(0))
+        ordered = sorted([(self._sort_key(entry), entry) for entry in woken], key=itemgetter(0))
         for _, entry in ordered:
             del self._unschedulable[entry.pod.key]
         self._retry(ordered, now)
         return tuple([entry.pod for _, entry in ordered])
 
-    def _retry(self, woken: Iterable[tuple[Place, QueuedPod]], now: Seconds) -> None:
+    def _retry(self, woken: Iterable[tuple[SortKey, QueuedPod]], now: Seconds) -> None:
         """Put pods that are to be retried into the active queue."""
         for place, entry in woken:
             self._active.add(entry, place)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kschedx.api.volcano import Queue
 from kschedx.schedulers.volcano.heap import Heap
-from kschedx.schedulers.volcano.jobs import Job, Task
+from kschedx.schedulers.volcano.jobs import JobInfo, Task
 from kschedx.schedulers.volcano.session import Session
 
 
@@ -14,7 +14,7 @@ class Agenda:
     def __init__(self, session: Session) -> None:
         self._session = session
         self.queues: Heap[Queue] = Heap(session.queue_before)
-        self.jobs: dict[str, Heap[Job]] = {}
+        self.jobs: dict[str, Heap[JobInfo]] = {}
         """The jobs to process, by queue name."""
         self.tasks: dict[str, Heap[Task]] = {}
         """The tasks to process, by job key."""
@@ -27,18 +27,18 @@ class Agenda:
             self.jobs[name] = Heap(self._session.job_before)
             self.queues.push(self._session.queues[name])
 
-    def add_job(self, job: Job) -> None:
+    def add_job(self, job: JobInfo) -> None:
         self.add_queue(job.queue)
         self.jobs[job.queue].push(job)
         self._added += 1
 
-    def next_job(self, queue: str) -> Job:
+    def next_job(self, queue: str) -> JobInfo:
         """Remove and return the queue's first job."""
         self._session.on_progress("PodGroups", self._taken, self._added)
         self._taken += 1
         return self.jobs[queue].pop()
 
-    def add_tasks(self, job: Job, tasks: list[Task]) -> None:
+    def add_tasks(self, job: JobInfo, tasks: list[Task]) -> None:
         """Add a job to the agenda, together with the tasks to process."""
         self.tasks[job.key] = Heap(self._session.task_before, tasks)
         self.add_job(job)

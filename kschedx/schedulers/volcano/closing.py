@@ -18,19 +18,19 @@ from kschedx.schedulers.volcano.jobs import (
     COMPLETED,
     HOLDING,
     SCHEDULED,
-    Job,
-    Placement,
-    Status,
+    JobInfo,
     Task,
+    TaskStatus,
+    TransactionContext,
 )
 from kschedx.schedulers.volcano.resources import Resources
 from kschedx.schedulers.volcano.session import Session
 
 UNSCHEDULABLE: Final = "Unschedulable"
-_REPORTED: Final = (Status.ALLOCATED, Status.PENDING, Status.PIPELINED)
+_REPORTED: Final = (TaskStatus.ALLOCATED, TaskStatus.PENDING, TaskStatus.PIPELINED)
 
 
-class PodReport(Record):
+class UnschedulableCondition(Record):
     """The pod's condition PodScheduled=False as the session writes it."""
 
     reason: str
@@ -44,7 +44,7 @@ class Closing(Record):
 
     groups: Mapping[str, PodGroupStatus] = field(default_factory=dict)
     """The status of every PodGroup in the session."""
-    pods: Mapping[str, PodReport] = field(default_factory=dict)
+    pods: Mapping[str, UnschedulableCondition] = field(default_factory=dict)
     """The PodScheduled conditions that have changed, by pod key."""
     queues: Mapping[str, Resources] = field(default_factory=dict)
     """The resources allocated to the pods of each queue, by queue name."""
@@ -57,7 +57,7 @@ class Closing(Record):
 def close(session: Session) -> Closing:
     """Close the session, and return the statuses, conditions and events that it writes."""
     groups: dict[str, PodGroupStatus] = {}
-    pods: dict[str, PodReport] = {}
+    pods: dict[str, UnschedulableCondition] = {}
     events = list(session.events)
     messages = {}
     gang = session.plugin("gang") is not None
@@ -67,10 +67,10 @@ def close(session: Session) -> Closing:
         status = groups[job.key] = _group_status(job, condition)
         name = f"PodGroup {job.key}"
         if status.phase in ("Unknown", "Pending", "Inqueue"):
-            waiting = len(job.by_status[Status.PENDING])
+            waiting = len(job.by_status[TaskStatus.PENDING])
             sentence = f"{waiting}/{len(job.tasks)} tasks in gang unschedulable: {text}"
             events.append((name, "Warning", UNSCHEDULABLE, sentence))
-        elif status != _written(job.group.status):
+        elif status != _without_times(job.group.status):
             events.append((name, "Normal", "Scheduled", "pod group is ready"))
         for task in job.tasks.values():
             if task.status not in _REPORTED or task.gated:
@@ -87,13 +87,13 @@ def close(session: Session) -> Closing:
     return Closing(groups, pods, held, tuple(events), messages)
 
 
-def fit_error(session: Session, job: Job) -> str:
+def fit_error(session: Session, job: JobInfo) -> str:
     """Return Volcano's message about whether a job is ready and why its tasks are pending."""
     counts = [f"{len(tasks)} {status.value}" for status, tasks in job.by_status.items() if tasks]
     counts.append(f"{job.min_available} minAvailable")
     ready = "pod group is ready" if job.ready else "pod group is not ready"
     text = f"{ready}, {', '.join(sorted(counts))}"
-    pending = job.by_status[Status.PENDING].values()
+    pending = job.by_status[TaskStatus.PENDING].values()
     if pending:
         found = Counter(_reason(session, task).reason for task in pending)
         text += f"; Pending: {', '.join(sorted(f'{n} {reason}' for reason, n in found.items()))}"
@@ -102,32 +102,32 @@ def fit_error(session: Session, job: Job) -> str:
     return text
 
 
-def _reason(session: Session, task: Task) -> PodReport:
+def _reason(session: Session, task: Task) -> UnschedulableCondition:
     """Return the reason and message for one task.
 
     The message is empty if only the job's message applies.
     """
-    now = task.last or Placement(task.status, task.node, task.evicted)
-    if now.status is Status.ALLOCATED:
+    now = task.last or TransactionContext(task.status, task.node, task.evicted)
+    if now.status is TaskStatus.ALLOCATED:
         place = f"Pod {task.key} can possibly be assigned to {now.node}"
-        return PodReport("Schedulable", f"{place}, once minAvailable is satisfied")
-    if now.status is Status.PIPELINED:
+        return UnschedulableCondition("Schedulable", f"{place}, once minAvailable is satisfied")
+    if now.status is TaskStatus.PIPELINED:
         place = f"Pod {task.key} can possibly be assigned to {now.node}"
         text = f"{place}, once resource is released and minAvailable is satisfied"
-        return PodReport(UNSCHEDULABLE, text, now.node if now.evicted else "")
-    if now.status is Status.PENDING:
+        return UnschedulableCondition(UNSCHEDULABLE, text, now.node if now.evicted else "")
+    if now.status is TaskStatus.PENDING:
         errors = session.fit_errors.get(task.job.key, {}) if task.job is not None else {}
         own = errors.get(task.uid)
-        return PodReport(UNSCHEDULABLE, own.text() if own is not None else "")
-    return PodReport(now.status.value, "")
+        return UnschedulableCondition(UNSCHEDULABLE, own.text() if own is not None else "")
+    return UnschedulableCondition(now.status.value, "")
 
 
-def _report(session: Session, task: Task, of_job: str) -> PodReport:
+def _report(session: Session, task: Task, of_job: str) -> UnschedulableCondition:
     found = _reason(session, task)
-    return found if found.message else PodReport(found.reason, of_job, found.nominated)
+    return found if found.message else UnschedulableCondition(found.reason, of_job, found.nominated)
 
 
-def _is_new(task: Task, report: PodReport) -> bool:
+def _is_new(task: Task, report: UnschedulableCondition) -> bool:
     pod = task.view.pod
     if report.nominated and report.nominated != pod.status.nominated_node_name:
         return True
@@ -139,17 +139,17 @@ def _is_new(task: Task, report: PodReport) -> bool:
     )
 
 
-def _gang_condition(job: Job, text: str) -> PodGroupCondition | None:
+def _gang_condition(job: JobInfo, text: str) -> PodGroupCondition | None:
     if job.ready:
         reason = "tasks in gang are ready to be scheduled"
         return PodGroupCondition(type="Scheduled", status="True", reason=reason)
-    leaving = sum(bool(task.node) for task in job.by_status[Status.RELEASING].values())
-    waiting = job.by_status[Status.PENDING] or job.by_status[Status.PIPELINED]
+    leaving = sum(bool(task.node) for task in job.by_status[TaskStatus.RELEASING].values())
+    waiting = job.by_status[TaskStatus.PENDING] or job.by_status[TaskStatus.PIPELINED]
     if leaving and not waiting and job.count(SCHEDULED) + leaving >= job.min_available:
         return None
     placed = job.ready_count + sum(
         task.last is not None and task.last.status in HOLDING
-        for task in job.by_status[Status.PENDING].values()
+        for task in job.by_status[TaskStatus.PENDING].values()
     )
     missing = job.min_available - placed
     return PodGroupCondition(
@@ -160,36 +160,36 @@ def _gang_condition(job: Job, text: str) -> PodGroupCondition | None:
     )
 
 
-def _group_status(job: Job, condition: PodGroupCondition | None) -> PodGroupStatus:
-    conditions = list(_written(job.group.status).conditions)
+def _group_status(job: JobInfo, condition: PodGroupCondition | None) -> PodGroupStatus:
+    conditions = list(_without_times(job.group.status).conditions)
     if condition is not None:
         places = [n for n, own in enumerate(conditions) if own.type == condition.type]
         if places:
             conditions[places[0]] = condition
         else:
             conditions.append(condition)
-    running = len(job.by_status[Status.RUNNING])
+    running = len(job.by_status[TaskStatus.RUNNING])
     unschedulable = condition is not None and condition.type == UNSCHEDULABLE
     return PodGroupStatus(
         phase=_phase(job, unschedulable=unschedulable),
         conditions=tuple(conditions),
         running=running,
-        succeeded=len(job.by_status[Status.SUCCEEDED]),
-        failed=len(job.by_status[Status.FAILED]),
+        succeeded=len(job.by_status[TaskStatus.SUCCEEDED]),
+        failed=len(job.by_status[TaskStatus.FAILED]),
     )
 
 
-def _phase(job: Job, *, unschedulable: bool) -> str:
-    if job.by_status[Status.RUNNING] and unschedulable:
+def _phase(job: JobInfo, *, unschedulable: bool) -> str:
+    if job.by_status[TaskStatus.RUNNING] and unschedulable:
         return "Unknown"
-    leaving = sum(bool(task.node) for task in job.by_status[Status.RELEASING].values())
+    leaving = sum(bool(task.node) for task in job.by_status[TaskStatus.RELEASING].values())
     scheduled = job.count(SCHEDULED) + leaving
     if scheduled >= job.min_available:
         return "Completed" if scheduled == job.count(COMPLETED) else "Running"
     return "Inqueue" if job.phase == "Inqueue" else "Pending"
 
 
-def _written(status: PodGroupStatus) -> PodGroupStatus:
+def _without_times(status: PodGroupStatus) -> PodGroupStatus:
     """Return a PodGroup status without timestamps, which do not count as a change."""
     conditions = tuple(
         PodGroupCondition(type=own.type, status=own.status, reason=own.reason, message=own.message)

@@ -136,7 +136,7 @@ def _tier(names: str) -> Tier:
     return tuple(PluginOption(name) for name in names.split())
 
 
-class Configuration(Record):
+class VolcanoConfiguration(Record):
     """The configuration of the Volcano scheduler. The defaults are Volcano's built-in ones."""
 
     actions: tuple[str, ...] = ("enqueue", "allocate", "backfill")
@@ -171,10 +171,10 @@ class Configuration(Record):
     @property
     def may_refuse(self) -> tuple[str, ...]:
         """Unmodelled actions and plugins that may keep a pod pending that the model places."""
-        return tuple(name for name in self.not_replayed if name not in _HARMLESS)
+        return tuple(name for name in self.not_modelled if name not in _HARMLESS)
 
     @property
-    def not_replayed(self) -> tuple[str, ...]:
+    def not_modelled(self) -> tuple[str, ...]:
         """The configured actions and plugins that affect decisions but are not modelled."""
         plugins = (p.name for tier in self.tiers for p in tier if p.name not in PLUGINS)
         return tuple(dict.fromkeys((*self.gang_evictions, *plugins)))
@@ -193,7 +193,9 @@ class _UnreadableError(Exception):
         self.hint = hint or f"expected what ConfigMap {CONFIG_MAP} holds: actions and tiers"
 
 
-def parse_configuration(value: object, source: str = "scheduler configuration") -> Configuration:
+def parse_configuration(
+    value: object, source: str = "scheduler configuration"
+) -> VolcanoConfiguration:
     """Build a Configuration from parsed YAML, either the file itself or its ConfigMap.
 
     `source` names the file in errors. Raises KschedxError if the real scheduler would reject it
@@ -210,10 +212,10 @@ def parse_configuration(value: object, source: str = "scheduler configuration") 
         ) from error
 
 
-def parse_text(text: str, source: str = "scheduler configuration") -> Configuration:
+def parse_text(text: str, source: str = "scheduler configuration") -> VolcanoConfiguration:
     """Parse a configuration from YAML text. Empty text gives the default. Raises KschedxError."""
     values = [document.value for document in documents(text, source) if document.value is not None]
-    return parse_configuration(values[0], source) if values else Configuration()
+    return parse_configuration(values[0], source) if values else VolcanoConfiguration()
 
 
 def is_configuration(value: object) -> bool:
@@ -223,20 +225,20 @@ def is_configuration(value: object) -> bool:
     )
 
 
-def settings_of(config_map: ConfigMap | None) -> Configuration:
+def settings_of(config_map: ConfigMap | None) -> VolcanoConfiguration:
     """Return the configuration in Volcano's ConfigMap.
 
     If that is missing or invalid, return the default, with the reason in `assumed`.
     """
     if config_map is None:
-        return Configuration(assumed=f"ConfigMap {CONFIG_MAP} was not read")
+        return VolcanoConfiguration(assumed=f"ConfigMap {CONFIG_MAP} was not read")
     try:
         return parse_text(configured_text(config_map.data), CONFIG_MAP)
     except KschedxError as error:
-        return Configuration(assumed=error.message)
+        return VolcanoConfiguration(assumed=error.message)
 
 
-def _configuration(value: object) -> Configuration:
+def _configuration(value: object) -> VolcanoConfiguration:
     item = _mapping(value, "top level")
     if "apiVersion" in item or "kind" in item:
         raise _UnreadableError(f"this is a {item.get('kind')}, not a configuration of Volcano")
@@ -254,7 +256,7 @@ def _configuration(value: object) -> Configuration:
                 for number, plugin in enumerate(plugins)
             )
         )
-        _refuse_conflict(tiers[-1], place)
+        _reject_conflict(tiers[-1], place)
     arguments: dict[str, Arguments] = {}
     for index, entry in enumerate(_list(item.get("configurations"), "configurations")):
         place = f"configurations[{index}]"
@@ -262,7 +264,7 @@ def _configuration(value: object) -> Configuration:
         given = Arguments(_mapping(action.get("arguments"), f"{place}.arguments"))
         arguments.setdefault(_name(action.get("name"), place), given)
     actions = _actions(item.get("actions"))
-    return Configuration(actions, tuple(tiers), arguments, ignored=tuple(ignored))
+    return VolcanoConfiguration(actions, tuple(tiers), arguments, ignored=tuple(ignored))
 
 
 def _actions(value: object) -> tuple[str, ...]:
@@ -301,7 +303,7 @@ def _plugin(value: object, place: str, ignored: list[str]) -> PluginOption:
     return PluginOption(_name(item.get("name"), place), switches, Arguments(arguments))
 
 
-def _refuse_conflict(tier: Tier, place: str) -> None:
+def _reject_conflict(tier: Tier, place: str) -> None:
     names = {plugin.name for plugin in tier}
     if "proportion" in names and any(
         plugin.name == "drf" and plugin.enabled(Switch.HIERARCHY) for plugin in tier

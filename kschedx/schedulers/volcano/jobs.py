@@ -25,7 +25,7 @@ QUEUE_GATE: Final = "scheduling.volcano.sh/queue-allocation-gate"
 _TRUE: Final = frozenset(("1", "t", "T", "true", "TRUE", "True"))
 
 
-class Status(enum.Enum):
+class TaskStatus(enum.Enum):
     """The status of a task. Upstream: TaskStatus."""
 
     PENDING = "Pending"
@@ -42,17 +42,19 @@ class Status(enum.Enum):
     __hash__ = object.__hash__
 
 
-HOLDING: Final = frozenset((Status.BOUND, Status.BINDING, Status.RUNNING, Status.ALLOCATED))
+HOLDING: Final = frozenset(
+    (TaskStatus.BOUND, TaskStatus.BINDING, TaskStatus.RUNNING, TaskStatus.ALLOCATED)
+)
 """The statuses in which a task's resources count as allocated. Upstream: AllocatedStatus."""
-SCHEDULED: Final = (Status.RUNNING, Status.BOUND, Status.FAILED, Status.SUCCEEDED)
-COMPLETED: Final = (Status.FAILED, Status.SUCCEEDED)
-EVICTABLE: Final = frozenset((Status.BOUND, Status.RUNNING))
+SCHEDULED: Final = (TaskStatus.RUNNING, TaskStatus.BOUND, TaskStatus.FAILED, TaskStatus.SUCCEEDED)
+COMPLETED: Final = (TaskStatus.FAILED, TaskStatus.SUCCEEDED)
+EVICTABLE: Final = frozenset((TaskStatus.BOUND, TaskStatus.RUNNING))
 
 
-class Placement(Record):
+class TransactionContext(Record):
     """A task's placement in a statement that was later undone. Upstream: TransactionContext."""
 
-    status: Status
+    status: TaskStatus
     node: str
     evicted: bool
 
@@ -84,10 +86,10 @@ class Task:
         meta, spec = pod.metadata, pod.spec
         self.view = view
         self.uid = meta.uid or view.key
-        self.job: Job | None = None
+        self.job: JobInfo | None = None
         self.role = meta.annotations.get(TASK_ANNOTATION) or meta.labels.get(TASK_ANNOTATION, "")
         self.priority = _priority(meta.annotations.get(PRIORITY), spec.priority)
-        self.request = Resources.requested(
+        self.request = Resources.of_request(
             pod_requests(pod, view.accounting, use_status=False, pod_level=False)
         )
         self.best_effort = self.request.empty
@@ -101,7 +103,7 @@ class Task:
         self.node = spec.node_name
         self.evicted = False
         """Whether other pods were evicted to free resources for this task."""
-        self.last: Placement | None = None
+        self.last: TransactionContext | None = None
         self.index = _index(view.name)
 
     def __repr__(self) -> str:
@@ -123,18 +125,18 @@ def _priority(annotation: str | None, priority: int | None) -> int:
         return 1 if priority is None else priority
 
 
-def _status(view: PodView) -> Status:
+def _status(view: PodView) -> TaskStatus:
     pod = view.pod
     phase = pod.status.phase
     if phase in (SUCCEEDED, FAILED):
-        return Status(phase)
+        return TaskStatus(phase)
     if phase == "Unknown":
-        return Status.UNKNOWN
+        return TaskStatus.UNKNOWN
     if view.terminating:
-        return Status.RELEASING
+        return TaskStatus.RELEASING
     if phase == "Running":
-        return Status.RUNNING
-    return Status.BOUND if pod.spec.node_name else Status.PENDING
+        return TaskStatus.RUNNING
+    return TaskStatus.BOUND if pod.spec.node_name else TaskStatus.PENDING
 
 
 def _index(name: str) -> int | None:
@@ -149,7 +151,7 @@ def group_of(view: PodView) -> str:
     return f"{view.namespace}/{name}" if name else ""
 
 
-class Job:
+class JobInfo:
     """A PodGroup with its tasks."""
 
     def __init__(self, group: PodGroup, queue: str, priority: int) -> None:
@@ -169,7 +171,7 @@ class Job:
         )
         self.tasks: dict[str, Task] = {}
         """The job's tasks, by UID."""
-        self.by_status: dict[Status, dict[str, Task]] = {status: {} for status in Status}
+        self.by_status: dict[TaskStatus, dict[str, Task]] = {status: {} for status in TaskStatus}
         self.allocated = Resources()
         self.pending_best_effort = 0
 
@@ -185,24 +187,24 @@ class Job:
         self.by_status[task.status][task.uid] = task
         if task.status in HOLDING:
             self.allocated.add(task.request)
-        elif task.status is Status.PENDING and task.best_effort:
+        elif task.status is TaskStatus.PENDING and task.best_effort:
             self.pending_best_effort += 1
 
-    def update(self, task: Task, status: Status) -> None:
+    def update(self, task: Task, status: TaskStatus) -> None:
         """Set a task's status and update the job's totals."""
         del self.by_status[task.status][task.uid]
         if task.status in HOLDING:
             self.allocated.sub(task.request)
-        elif task.status is Status.PENDING and task.best_effort:
+        elif task.status is TaskStatus.PENDING and task.best_effort:
             self.pending_best_effort -= 1
         task.status = status
         self._enter(task)
 
-    def count(self, statuses: Iterable[Status]) -> int:
+    def count(self, statuses: Iterable[TaskStatus]) -> int:
         return sum(len(self.by_status[status]) for status in statuses)
 
     def pending(self) -> list[Task]:
-        return list(self.by_status[Status.PENDING].values())
+        return list(self.by_status[TaskStatus.PENDING].values())
 
     @property
     def ready_count(self) -> int:
@@ -211,7 +213,7 @@ class Job:
 
     @property
     def waiting_count(self) -> int:
-        return len(self.by_status[Status.PIPELINED])
+        return len(self.by_status[TaskStatus.PIPELINED])
 
     @property
     def valid_count(self) -> int:
@@ -240,7 +242,7 @@ class Job:
         """The resources allocated to the job beyond its minResources."""
         return self.allocated.exceeding(self.min_resources or Resources())
 
-    def ungated(self, wanted: Resources) -> Resources:
+    def without_gated(self, wanted: Resources) -> Resources:
         """Return `wanted` minus the requests of gated pods. Upstream: DeductSchGatedResources."""
         rest = wanted.copy()
         for task in self.tasks.values():
@@ -253,7 +255,7 @@ class Job:
         return rest
 
     def lacking_role(
-        self, statuses: Iterable[Status], *, best_effort_too: bool = False
+        self, statuses: Iterable[TaskStatus], *, best_effort_too: bool = False
     ) -> str | None:
         """Return a role that has fewer tasks in these statuses than its minimum, or None.
 
@@ -266,11 +268,11 @@ class Job:
             for task in self.by_status[status].values():
                 counts[task.role] = counts.get(task.role, 0) + 1
         if best_effort_too:
-            for task in self.by_status[Status.PENDING].values():
+            for task in self.by_status[TaskStatus.PENDING].values():
                 if task.best_effort:
                     counts[task.role] = counts.get(task.role, 0) + 1
         return next((r for r, least in self.role_min.items() if counts.get(r, 0) < least), None)
 
 
-_READY: Final = (*HOLDING, Status.SUCCEEDED)
-_VALID: Final = (*_READY, Status.PIPELINED, Status.PENDING)
+_READY: Final = (*HOLDING, TaskStatus.SUCCEEDED)
+_VALID: Final = (*_READY, TaskStatus.PIPELINED, TaskStatus.PENDING)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 
 
-class LiveCluster(ClusterView):
+class SessionCluster(ClusterView):
     """A mutable copy of a cluster view, updated as the session places and evicts pods."""
 
     def __init__(self, cluster: ClusterView) -> None:

@@ -7,11 +7,11 @@ Differences: oversubscription is not modelled.
 from __future__ import annotations
 
 from kschedx.cluster.views import NodeView
-from kschedx.schedulers.volcano.jobs import Status, Task
+from kschedx.schedulers.volcano.jobs import Task, TaskStatus
 from kschedx.schedulers.volcano.resources import TOLERANCE, Resources
 
 
-class Node:
+class NodeInfo:
     """A node and the tasks on it, pipelined ones included."""
 
     __slots__ = (
@@ -54,10 +54,10 @@ class Node:
     def _count(self, task: Task, sign: int) -> None:
         gain = Resources.add if sign > 0 else Resources.sub
         lose = Resources.sub if sign > 0 else Resources.add
-        if task.status is Status.PIPELINED:
+        if task.status is TaskStatus.PIPELINED:
             gain(self.pipelined, task.request)
             return
-        if task.status is Status.RELEASING:
+        if task.status is TaskStatus.RELEASING:
             gain(self.releasing, task.request)
         lose(self.idle, task.request)
         gain(self.used, task.request)

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from kschedx.api.quantity import amount
 from kschedx.api.record import replace
 from kschedx.api.volcano import Queue
-from kschedx.engine.batch import Batch, Eviction, Group, Member, QueueState
+from kschedx.engine.batch import Batch, BatchEviction, Group, GroupMember, QueueState
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.never_tried import SchedulingGated
 from kschedx.engine.causes.queues import (
@@ -22,7 +22,7 @@ from kschedx.engine.causes.queues import (
     RoomNotFreeYet,
 )
 from kschedx.schedulers.volcano.closing import Closing
-from kschedx.schedulers.volcano.jobs import HOLDING, Job, Status, Task
+from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
 from kschedx.schedulers.volcano.queue_account import QueueAccount
 from kschedx.schedulers.volcano.resources import Resources, unit_amount
 from kschedx.schedulers.volcano.session import Session
@@ -99,24 +99,24 @@ def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) 
     for own in groups.values():
         if own.queue in phases:
             phases[own.queue][own.phase] += 1
-    by_groups = tuple(_by_groups(session))
+    by_groups = tuple(_unmodelled_features(session))
     return Batch(
         queues={name: replace(own, phases=dict(phases[name])) for name, own in queues.items()},
         groups=groups,
         binds=dict(session.binds),
         evictions=tuple(
-            Eviction(task.key, reason, for_task.key if for_task is not None else "")
+            BatchEviction(task.key, reason, for_task.key if for_task is not None else "")
             for task, reason, for_task in session.evictions
         ),
         by_chance=session.by_chance,
-        not_modelled=(*session.configuration.not_replayed, *by_groups),
+        not_modelled=(*session.configuration.not_modelled, *by_groups),
         may_refuse=(*session.configuration.may_refuse, *by_groups),
         may_evict=session.configuration.gang_evictions,
         assumed=session.configuration.assumed,
     )
 
 
-def _by_groups(session: Session) -> Iterator[str]:
+def _unmodelled_features(session: Session) -> Iterator[str]:
     """Yield the unmodelled features that the session's PodGroups and queues use."""
     specs = [job.group.spec for job in session.jobs.values()]
     if any(spec.network_topology is not None for spec in specs):
@@ -127,7 +127,7 @@ def _by_groups(session: Session) -> Iterator[str]:
         yield "queues below other queues"
 
 
-def _group(job: Job, session: Session, closing: Closing) -> Group:
+def _group(job: JobInfo, session: Session, closing: Closing) -> Group:
     refused = session.refused.get(job.key)
     phase = closing.groups[job.key].phase
     waits: list[Cause] = []
@@ -152,19 +152,19 @@ def _group(job: Job, session: Session, closing: Closing) -> Group:
     )
 
 
-def _tried(job: Job, session: Session) -> bool:
+def _tried(job: JobInfo, session: Session) -> bool:
     """Return whether the allocate action has tried any of the job's tasks."""
     return bool(session.fit_errors.get(job.key)) or any(
         uid in session.held_back or task.last is not None for uid, task in job.tasks.items()
     )
 
 
-def _member(task: Task, job: Job, session: Session) -> Member:
+def _member(task: Task, job: JobInfo, session: Session) -> GroupMember:
     status, node = task.status, task.node
-    if status is Status.PENDING and task.last is not None:  # planned, but its gang cannot start
+    if status is TaskStatus.PENDING and task.last is not None:  # planned, but its gang cannot start
         status, node = task.last.status, task.last.node
     errors = session.fit_errors.get(job.key, {}).get(task.uid)
-    return Member(
+    return GroupMember(
         task.key,
         status.value,
         node,
@@ -174,14 +174,14 @@ def _member(task: Task, job: Job, session: Session) -> Member:
     )
 
 
-def _causes(task: Task, status: Status, job: Job, session: Session) -> Iterator[Cause]:
+def _causes(task: Task, status: TaskStatus, job: JobInfo, session: Session) -> Iterator[Cause]:
     """Yield why an unbound task does not start, apart from rejections by individual nodes."""
-    if task.node and task.status in HOLDING and task.status is not Status.ALLOCATED:
+    if task.node and task.status in HOLDING and task.status is not TaskStatus.ALLOCATED:
         return
-    if task.status in (Status.SUCCEEDED, Status.FAILED, Status.RELEASING):
+    if task.status in (TaskStatus.SUCCEEDED, TaskStatus.FAILED, TaskStatus.RELEASING):
         return
     placed = sum(
-        own.status in HOLDING or own.status is Status.PIPELINED or own.last is not None
+        own.status in HOLDING or own.status is TaskStatus.PIPELINED or own.last is not None
         for own in job.tasks.values()
     )
     failed = [job.tasks[uid].key for uid in session.fit_errors.get(job.key, ())]
@@ -190,17 +190,17 @@ def _causes(task: Task, status: Status, job: Job, session: Session) -> Iterator[
         yield SchedulingGated(tuple(gate.name for gate in task.view.pod.spec.scheduling_gates))
     elif job.not_enqueued:
         yield GroupNotAdmitted(job.key)
-    elif status is Status.PIPELINED:
+    elif status is TaskStatus.PIPELINED:
         yield RoomNotFreeYet(task.node or (task.last.node if task.last is not None else ""))
-    elif status is Status.ALLOCATED:
+    elif status is TaskStatus.ALLOCATED:
         yield GroupIncomplete(job.key, placed, job.min_available)
     elif held is not None:
-        yield _of_cluster(held, session)
+        yield _blame_full_cluster(held, session)
     elif failed and task.key not in failed:
         yield OtherMemberFailed(tuple(failed))
 
 
-def _of_cluster(cause: Cause, session: Session) -> Cause:
+def _blame_full_cluster(cause: Cause, session: Session) -> Cause:
     """Replace a BeyondDeserved cause with ClusterFull if the queue deserves the whole cluster."""
     if isinstance(cause, BeyondDeserved) and all(
         each.limit >= unit_amount(each.resource, session.total.get(each.resource))

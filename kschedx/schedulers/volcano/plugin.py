@@ -13,17 +13,17 @@ from kschedx.api.volcano import Queue
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.verdict import Verdict
 from kschedx.schedulers.volcano.configuration import Arguments, Switch
-from kschedx.schedulers.volcano.jobs import Job, Task
-from kschedx.schedulers.volcano.nodes import Node
-from kschedx.schedulers.volcano.world import World
+from kschedx.schedulers.volcano.jobs import JobInfo, Task
+from kschedx.schedulers.volcano.nodes import NodeInfo
+from kschedx.schedulers.volcano.world import SessionState
 
 
-class Plugin:
+class VolcanoPlugin:
     """A Volcano plugin. Each session creates its own instances."""
 
     name: ClassVar[str]
 
-    def __init__(self, arguments: Arguments, world: World) -> None:
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
         """Compute what the callbacks need. Upstream: OnSessionOpen."""
         self.arguments = arguments
         self.world = world
@@ -33,7 +33,7 @@ class Plugin:
     def task_order(self, left: Task, right: Task) -> float:
         raise NotImplementedError
 
-    def job_order(self, left: Job, right: Job) -> float:
+    def job_order(self, left: JobInfo, right: JobInfo) -> float:
         raise NotImplementedError
 
     def queue_order(self, left: Queue, right: Queue) -> float:
@@ -41,27 +41,27 @@ class Plugin:
 
     # Jobs
 
-    def job_valid(self, job: Job) -> Cause | None:
+    def job_valid(self, job: JobInfo) -> Cause | None:
         """Return why the job is invalid and cannot run, or None if it is valid."""
         raise NotImplementedError
 
-    def job_enqueueable(self, job: Job) -> Cause | bool:
+    def job_enqueueable(self, job: JobInfo) -> Cause | bool:
         """Return a cause to reject the job, True to admit it, or False to abstain."""
         raise NotImplementedError
 
-    def job_enqueued(self, job: Job) -> None:
+    def job_enqueued(self, job: JobInfo) -> None:
         """Update the plugin's state after a job was admitted to its queue."""
         raise NotImplementedError
 
-    def job_ready(self, job: Job) -> bool:
+    def job_ready(self, job: JobInfo) -> bool:
         """Return whether enough of the job's tasks have a node for it to start."""
         raise NotImplementedError
 
-    def job_pipelined(self, job: Job) -> bool | None:
+    def job_pipelined(self, job: JobInfo) -> bool | None:
         """Return whether enough tasks have a node or are pipelined to one, or None to abstain."""
         raise NotImplementedError
 
-    def job_starving(self, job: Job) -> bool:
+    def job_starving(self, job: JobInfo) -> bool:
         """Return whether the job needs more resources and may evict other pods to get them."""
         raise NotImplementedError
 
@@ -96,11 +96,11 @@ class Plugin:
         """
         raise NotImplementedError
 
-    def predicate(self, task: Task, node: Node) -> tuple[Verdict, ...]:
+    def predicate(self, task: Task, node: NodeInfo) -> tuple[Verdict, ...]:
         """Return the verdicts that reject the task on the node, not counting resources."""
         raise NotImplementedError
 
-    def node_order(self, task: Task, node: Node) -> float:
+    def node_order(self, task: Task, node: NodeInfo) -> float:
         """Return the node's score for the task, independent of the other nodes."""
         raise NotImplementedError
 
@@ -112,7 +112,7 @@ class Plugin:
         """
         return None
 
-    def batch_node_order(self, task: Task, nodes: Sequence[Node]) -> Mapping[str, float]:
+    def batch_node_order(self, task: Task, nodes: Sequence[NodeInfo]) -> Mapping[str, float]:
         """Return scores that compare the nodes with each other. Raises CycleError on failure."""
         raise NotImplementedError
 
@@ -155,6 +155,6 @@ SWITCHES: Final[Mapping[str, Switch | None]] = {
 """The switch that enables each callback; None for a callback that is always enabled."""
 
 
-def registers(plugin: Plugin, callback: str) -> bool:
+def registers(plugin: VolcanoPlugin, callback: str) -> bool:
     """Return whether the plugin defines this callback."""
-    return getattr(type(plugin), callback) is not getattr(Plugin, callback)
+    return getattr(type(plugin), callback) is not getattr(VolcanoPlugin, callback)

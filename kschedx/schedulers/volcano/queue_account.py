@@ -12,15 +12,15 @@ from collections.abc import Iterable, Sequence
 from kschedx.api.volcano import Queue
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import QueueFull, QueueNotOpen, Shortage
-from kschedx.schedulers.volcano.jobs import HOLDING, Job, Status
+from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, TaskStatus
 from kschedx.schedulers.volcano.resources import Resources, unit_amount
-from kschedx.schedulers.volcano.world import OPEN, World
+from kschedx.schedulers.volcano.world import OPEN, SessionState
 
 
 class QueueAccount:
     """The allocated, requested and deserved resources and the limits of one queue."""
 
-    def __init__(self, queue: Queue, jobs: Sequence[Job], others_left: Resources) -> None:
+    def __init__(self, queue: Queue, jobs: Sequence[JobInfo], others_left: Resources) -> None:
         """Sum up the queue's jobs. `others_left` is the cluster's total minus all guarantees."""
         self.queue = queue
         self.has_jobs = bool(jobs)
@@ -30,7 +30,7 @@ class QueueAccount:
             limit = Resources.of(queue.spec.capability)
             limit.cpu = limit.cpu if limit.cpu > 0 else math.inf
             limit.memory = limit.memory if limit.memory > 0 else math.inf
-            self.at_most.capped(limit, missing_is_zero=False)
+            self.at_most.cap_at(limit, missing_is_zero=False)
         self.deserved = Resources()
         self.allocated = Resources()
         self.request = Resources()
@@ -40,16 +40,16 @@ class QueueAccount:
         for job in jobs:
             self.allocated.add(job.allocated)
             self.request.add(job.allocated)
-            for task in job.by_status[Status.PENDING].values():
+            for task in job.by_status[TaskStatus.PENDING].values():
                 self.request.add(task.request)
             self.elastic.add(job.elastic)
             if job.min_resources is not None and (
                 job.phase == "Inqueue"
                 or (job.phase == "Running" and job.count(HOLDING) >= job.min_available)
             ):
-                self.inqueue.add(job.ungated(job.min_resources.exceeding(job.allocated)))
+                self.inqueue.add(job.without_gated(job.min_resources.exceeding(job.allocated)))
 
-    def admits(self, job: Job) -> Cause | bool:
+    def admits(self, job: JobInfo) -> Cause | bool:
         """Return True if the queue admits the job, else the cause. Upstream: JobEnqueueable."""
         if self.queue.status.state != OPEN:
             return QueueNotOpen(self.queue.name, self.queue.status.state)
@@ -64,13 +64,13 @@ class QueueAccount:
         return QueueFull(self.queue.name, shortages(names, asked, taken, self.at_most))
 
 
-def accounts(world: World) -> dict[str, QueueAccount]:
+def accounts(world: SessionState) -> dict[str, QueueAccount]:
     """Return the resource account of each queue, by queue name."""
     guaranteed = Resources()
     for queue in world.queues.values():
         guaranteed.add(Resources.of(queue.spec.guarantee.resource))
     left = world.total.exceeding(guaranteed)
-    jobs: dict[str, list[Job]] = {name: [] for name in world.queues}
+    jobs: dict[str, list[JobInfo]] = {name: [] for name in world.queues}
     for job in world.jobs.values():
         jobs[job.queue].append(job)
     return {name: QueueAccount(world.queues[name], own, left) for name, own in jobs.items()}

@@ -25,7 +25,7 @@ TOLERANCE: Final = 0.1
 _HUGEPAGES: Final = "hugepages-"
 
 
-def counted(resource: str) -> bool:
+def is_tracked(resource: str) -> bool:
     """Return whether Volcano tracks a resource other than cpu, memory and pods."""
     return (
         resource == EPHEMERAL_STORAGE
@@ -60,14 +60,14 @@ class Resources:
                 found.memory = float(whole(quantity))
             elif name == PODS:
                 found.scalars[PODS] = float(whole(quantity))
-            elif counted(name):
+            elif is_tracked(name):
                 found.scalars[name] = float(milli(quantity))
         return found
 
     @classmethod
-    def requested(cls, thousandths: Amounts) -> Resources:
+    def of_request(cls, thousandths: Amounts) -> Resources:
         """Convert one pod's total requests, given in thousandths, and add one pod slot."""
-        scalars = {name: float(value) for name, value in thousandths.items() if counted(name)}
+        scalars = {name: float(value) for name, value in thousandths.items() if is_tracked(name)}
         memory = -(-thousandths.get(MEMORY, 0) // 1000)
         return cls(float(thousandths.get(CPU, 0)), float(memory), {PODS: 1.0, **scalars})
 
@@ -152,7 +152,7 @@ class Resources:
                 found.append(name)
         return found
 
-    def capped(self, limit: Resources, *, missing_is_zero: bool) -> None:
+    def cap_at(self, limit: Resources, *, missing_is_zero: bool) -> None:
         """Lower each amount to at most that in `limit`, in place."""
         self.cpu = min(self.cpu, limit.cpu)
         self.memory = min(self.memory, limit.memory)
@@ -165,7 +165,7 @@ class Resources:
             for name in limit.scalars:
                 self.scalars.setdefault(name, 0.0)
 
-    def raised(self, other: Resources) -> None:
+    def raise_to(self, other: Resources) -> None:
         """Raise each amount to at least that in `other`, in place."""
         self.cpu = max(self.cpu, other.cpu)
         self.memory = max(self.memory, other.memory)

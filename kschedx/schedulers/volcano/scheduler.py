@@ -12,7 +12,7 @@ from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.batch import Batch, Member, Victim
+from kschedx.engine.batch import Batch, BatchVictim, GroupMember
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.never_tried import SchedulerNotServed, SchedulingGated
 from kschedx.engine.causes.queues import GroupMissing
@@ -20,7 +20,7 @@ from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.engine.verdict import Verdict
 from kschedx.schedulers.volcano.closing import Closing
-from kschedx.schedulers.volcano.configuration import Configuration
+from kschedx.schedulers.volcano.configuration import VolcanoConfiguration
 from kschedx.schedulers.volcano.cycle import run
 from kschedx.schedulers.volcano.jobs import group_of
 from kschedx.schedulers.volcano.kubernetes import KUBERNETES
@@ -30,7 +30,7 @@ from kschedx.schedulers.volcano.victims import victims_for
 from kschedx.snapshot.snapshot import Snapshot
 
 
-class _Decided(Record):
+class _SessionResult(Record):
     """The results of one session, with the cluster state that it ran on."""
 
     cluster: ClusterView
@@ -46,18 +46,20 @@ class VolcanoScheduler(Scheduler):
     scheduler_names = (VOLCANO,)
     retry = "every second"
 
-    def __init__(self, configuration: Configuration) -> None:
+    def __init__(self, configuration: VolcanoConfiguration) -> None:
         self.accounting = Accounting.of(KUBERNETES)
         self.configuration = configuration
         self.configured_texts = configuration.texts
-        self._last: _Decided | None = None
+        self._last: _SessionResult | None = None
 
-    def _decide(self, cluster: ClusterView, on_progress: OnProgress = no_progress) -> _Decided:
+    def _decide(
+        self, cluster: ClusterView, on_progress: OnProgress = no_progress
+    ) -> _SessionResult:
         if self._last is None or self._last.cluster is not cluster:
             session = Session(cluster, self.configuration, on_progress)
             queues = queue_states(session)
             closing = run(session)
-            self._last = _Decided(cluster, closing, batch_of(session, closing, queues))
+            self._last = _SessionResult(cluster, closing, batch_of(session, closing, queues))
         return self._last
 
     def batch(self, cluster: ClusterView, on_progress: OnProgress = no_progress) -> Batch:
@@ -72,7 +74,7 @@ class VolcanoScheduler(Scheduler):
                 "scheduler-fails", f"{self.name} itself fails in this cluster: {error}"
             ) from error
 
-    def victims(self, group: str, cluster: ClusterView) -> tuple[Victim, ...]:
+    def victims(self, group: str, cluster: ClusterView) -> tuple[BatchVictim, ...]:
         session = Session(cluster, self.configuration)
         job = session.jobs.get(group)
         return () if job is None else tuple(victims_for(session, job))
@@ -100,16 +102,18 @@ class VolcanoScheduler(Scheduler):
         members = {m.pod: m for group in decided.batch.groups.values() for m in group.members}
         return {pod.key: self._attempt(pod, members.get(pod.key), decided) for pod in pods}
 
-    def _attempt(self, pod: PodView, member: Member | None, decided: _Decided) -> Attempt:
+    def _attempt(
+        self, pod: PodView, member: GroupMember | None, decided: _SessionResult
+    ) -> Attempt:
         attempt = Attempt(
             pod,
             self.name,
             self.retry,
-            held=self.held(pod, decided.cluster),
+            held=self.hold_verdict(pod, decided.cluster),
             node_count=len(decided.cluster.nodes),
             batch=decided.batch,
             not_modelled=decided.batch.not_modelled,
-            may_refuse=decided.batch.may_refuse,
+            may_reject=decided.batch.may_refuse,
         )
         if attempt.held is not None:
             return attempt
@@ -130,7 +134,7 @@ class VolcanoScheduler(Scheduler):
             message=report.message if report is not None else group.message,
         )
 
-    def held(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
+    def hold_verdict(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
         if not self.serves(pod):
             name = pod.pod.spec.scheduler_name
             return Verdict("", (SchedulerNotServed(name, self.scheduler_names),))
@@ -138,7 +142,7 @@ class VolcanoScheduler(Scheduler):
         return Verdict("", (SchedulingGated(gates),)) if gates else None
 
     def not_modelled(self, pod: PodView) -> tuple[str, ...]:
-        return self.configuration.not_replayed
+        return self.configuration.not_modelled
 
 
 def _without_group(pod: PodView, snapshot: Snapshot) -> Cause:

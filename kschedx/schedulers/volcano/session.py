@@ -14,12 +14,12 @@ from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.verdict import Verdict
-from kschedx.schedulers.volcano.configuration import Configuration
+from kschedx.schedulers.volcano.configuration import VolcanoConfiguration
 from kschedx.schedulers.volcano.fit_errors import FitErrors
 from kschedx.schedulers.volcano.heap import Heap
-from kschedx.schedulers.volcano.jobs import Job, Task
-from kschedx.schedulers.volcano.nodes import Node
-from kschedx.schedulers.volcano.plugin import SWITCHES, Plugin, registers
+from kschedx.schedulers.volcano.jobs import JobInfo, Task
+from kschedx.schedulers.volcano.nodes import NodeInfo
+from kschedx.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, registers
 from kschedx.schedulers.volcano.plugins.binpack import Binpack
 from kschedx.schedulers.volcano.plugins.capacity import Capacity
 from kschedx.schedulers.volcano.plugins.conformance import Conformance
@@ -31,9 +31,9 @@ from kschedx.schedulers.volcano.plugins.predicates import Predicates
 from kschedx.schedulers.volcano.plugins.priority import Priority
 from kschedx.schedulers.volcano.plugins.proportion import Proportion
 from kschedx.schedulers.volcano.plugins.sla import Sla
-from kschedx.schedulers.volcano.world import World
+from kschedx.schedulers.volcano.world import SessionState
 
-PLUGINS: Final[dict[str, type[Plugin]]] = {
+PLUGINS: Final[dict[str, type[VolcanoPlugin]]] = {
     plugin.name: plugin
     for plugin in (
         Priority,
@@ -51,13 +51,13 @@ PLUGINS: Final[dict[str, type[Plugin]]] = {
 }
 
 
-class Session(World):
+class Session(SessionState):
     """One Volcano scheduling cycle, with its jobs, nodes, queues and plugins."""
 
     def __init__(
         self,
         cluster: ClusterView,
-        configuration: Configuration,
+        configuration: VolcanoConfiguration,
         on_progress: OnProgress = no_progress,
     ) -> None:
         super().__init__(cluster)
@@ -78,7 +78,7 @@ class Session(World):
         self.binds: dict[str, str] = {}
         self.evictions: list[tuple[Task, str, Task | None]] = []
         """The committed evictions, as (victim, reason, task that it was evicted for)."""
-        self.tiers: list[list[Plugin]] = []
+        self.tiers: list[list[VolcanoPlugin]] = []
         callbacks: dict[str, list[list[Any]]] = {name: [] for name in SWITCHES}
         for tier in configuration.tiers:
             self.tiers.append([])
@@ -101,7 +101,7 @@ class Session(World):
         """Whether random choices could make the real scheduler decide differently."""
         return self.found_victims or bool(self.ties)
 
-    def plugin(self, name: str) -> Plugin | None:
+    def plugin(self, name: str) -> VolcanoPlugin | None:
         return next((own for tier in self.tiers for own in tier if own.name == name), None)
 
     # Order
@@ -119,7 +119,7 @@ class Session(World):
             return order < 0
         return _age(left) < _age(right)
 
-    def job_before(self, left: Job, right: Job) -> bool:
+    def job_before(self, left: JobInfo, right: JobInfo) -> bool:
         order = self._first("job_order", left, right)
         return order < 0 if order else (left.created, left.uid) < (right.created, right.uid)
 
@@ -147,14 +147,14 @@ class Session(World):
 
     # Jobs
 
-    def job_valid(self, job: Job) -> Cause | None:
+    def job_valid(self, job: JobInfo) -> Cause | None:
         return next((c for ask in self._all["job_valid"] if (c := ask(job)) is not None), None)
 
-    def skips(self, job: Job) -> bool:
+    def skips(self, job: JobInfo) -> bool:
         """Return whether actions after enqueue skip the job, as not enqueued or not valid."""
         return job.not_enqueued or self.job_valid(job) is not None
 
-    def job_enqueueable(self, job: Job) -> Cause | None:
+    def job_enqueueable(self, job: JobInfo) -> Cause | None:
         for tier in self._tiers["job_enqueueable"]:
             admitted = False
             for ask in tier:
@@ -166,14 +166,14 @@ class Session(World):
                 return None
         return None
 
-    def job_enqueued(self, job: Job) -> None:
+    def job_enqueued(self, job: JobInfo) -> None:
         for tell in self._all["job_enqueued"]:
             tell(job)
 
-    def job_ready(self, job: Job) -> bool:
+    def job_ready(self, job: JobInfo) -> bool:
         return all(ask(job) for ask in self._all["job_ready"])
 
-    def job_pipelined(self, job: Job) -> bool:
+    def job_pipelined(self, job: JobInfo) -> bool:
         for tier in self._tiers["job_pipelined"]:
             answers = [ask(job) for ask in tier]
             if False in answers:
@@ -182,7 +182,7 @@ class Session(World):
                 return True
         return True
 
-    def job_starving(self, job: Job) -> bool:
+    def job_starving(self, job: JobInfo) -> bool:
         for tier in self._tiers["job_starving"]:
             if tier:
                 return all(ask(job) for ask in tier)
@@ -231,24 +231,24 @@ class Session(World):
         answers = (ask(task) for ask in self._all["pre_predicate"])
         return next((verdict for verdict in answers if verdict is not None), None)
 
-    def predicate(self, task: Task, node: Node) -> tuple[Verdict, ...]:
+    def predicate(self, task: Task, node: NodeInfo) -> tuple[Verdict, ...]:
         for ask in self._all["predicate"]:
             verdicts: tuple[Verdict, ...] = ask(task, node)
             if verdicts:
                 return verdicts
         return ()
 
-    def scores(self, task: Task, nodes: Sequence[Node]) -> dict[str, float]:
+    def scores(self, task: Task, nodes: Sequence[NodeInfo]) -> dict[str, float]:
         """Return each node's score for the task, by node name. Higher is better."""
 
-        def alone(node: Node) -> float:
+        def alone(node: NodeInfo) -> float:
             return sum((ask(task, node) for ask in self._all["node_order"]), 0.0)
 
         shape = self.shape("node_order", task)
         if shape is None:
             own: Mapping[str, float] = {node.name: alone(node) for node in nodes}
         else:
-            own = self.memory.of_each_node(("node_order", shape), alone)
+            own = self.cache.of_each_node(("node_order", shape), alone)
         scores = {node.name: own[node.name] for node in nodes}
         for ask in self._all["batch_node_order"]:
             compared = ask(task, nodes)
@@ -265,7 +265,7 @@ class Session(World):
         shapes = [ask.__self__.shape(task) for ask in self._all[callback]]
         return None if None in shapes else (task.request.key, *shapes)
 
-    def resolvable_nodes(self, task: Task) -> list[Node]:
+    def resolvable_nodes(self, task: Task) -> list[NodeInfo]:
         """Return all nodes except those known to reject the task even after evictions."""
         errors = self.fit_errors.get(task.job.key, {}) if task.job is not None else {}
         known = errors.get(task.uid)
@@ -292,12 +292,12 @@ class Session(World):
 
     # Events
 
-    def tell_allocated(self, task: Task) -> bool:
+    def notify_allocated(self, task: Task) -> bool:
         """Notify the plugins that a task was placed. Returns False if any of them fails."""
         answers = [tell(task) for tell in self._all["allocated"]]
         return all(answers)
 
-    def tell_deallocated(self, task: Task) -> None:
+    def notify_deallocated(self, task: Task) -> None:
         for tell in self._all["deallocated"]:
             tell(task)
 

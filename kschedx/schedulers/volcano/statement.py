@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import enum
 
-from kschedx.schedulers.volcano.jobs import Placement, Status, Task
-from kschedx.schedulers.volcano.nodes import Node
+from kschedx.schedulers.volcano.jobs import Task, TaskStatus, TransactionContext
+from kschedx.schedulers.volcano.nodes import NodeInfo
 from kschedx.schedulers.volcano.session import Session
 
 
@@ -19,12 +19,12 @@ class _Step(enum.Enum):
     ALLOCATE = enum.auto()
 
 
-def set_status(session: Session, task: Task, status: Status, node: str | None = None) -> None:
+def set_status(session: Session, task: Task, status: TaskStatus, node: str | None = None) -> None:
     """Set a task's status and, if `node` is given, its node. Pass "" to unassign the task."""
     old = session.nodes.get(task.node)
     if old is not None:
         old.remove(task)
-        session.memory.changed(old)
+        session.cache.invalidate(old)
     if task.job is not None:
         task.job.update(task, status)
     else:
@@ -34,13 +34,13 @@ def set_status(session: Session, task: Task, status: Status, node: str | None = 
     new = session.nodes.get(task.node)
     if new is not None:
         new.add(task)
-        session.memory.changed(new)
+        session.cache.invalidate(new)
 
 
 def release(session: Session, task: Task) -> None:
     """Remove the task from its node and make it pending again."""
-    session.tell_deallocated(task)
-    set_status(session, task, Status.PENDING, "")
+    session.notify_deallocated(task)
+    set_status(session, task, TaskStatus.PENDING, "")
     task.evicted = False
 
 
@@ -52,25 +52,27 @@ class Statement:
         self._steps: list[tuple[_Step, Task, str, Task | None]] = []
 
     def evict(self, task: Task, reason: str, for_task: Task | None = None) -> None:
-        set_status(self.session, task, Status.RELEASING)
-        self.session.tell_deallocated(task)
+        set_status(self.session, task, TaskStatus.RELEASING)
+        self.session.notify_deallocated(task)
         self._steps.append((_Step.EVICT, task, reason, for_task))
 
-    def pipeline(self, task: Task, node: Node, *, evicted: bool) -> bool:
+    def pipeline(self, task: Task, node: NodeInfo, *, evicted: bool) -> bool:
         """Reserve resources that are being released for the task.
 
         Returns False if a plugin fails.
         """
-        return self._place(task, node, Status.PIPELINED, _Step.PIPELINE, evicted=evicted)
+        return self._place(task, node, TaskStatus.PIPELINED, _Step.PIPELINE, evicted=evicted)
 
-    def allocate(self, task: Task, node: Node) -> bool:
+    def allocate(self, task: Task, node: NodeInfo) -> bool:
         """Allocate idle resources of the node to the task. Returns False if a plugin fails."""
-        return self._place(task, node, Status.ALLOCATED, _Step.ALLOCATE, evicted=False)
+        return self._place(task, node, TaskStatus.ALLOCATED, _Step.ALLOCATE, evicted=False)
 
-    def _place(self, task: Task, node: Node, status: Status, step: _Step, *, evicted: bool) -> bool:
+    def _place(
+        self, task: Task, node: NodeInfo, status: TaskStatus, step: _Step, *, evicted: bool
+    ) -> bool:
         set_status(self.session, task, status, node.name)
         task.evicted = evicted
-        if self.session.tell_allocated(task):
+        if self.session.notify_allocated(task):
             self._steps.append((step, task, "", None))
             return True
         release(self.session, task)
@@ -89,16 +91,16 @@ class Statement:
                 self.session.evict(task, reason, for_task)
             elif step is _Step.ALLOCATE:
                 self.session.bind(task)
-                set_status(self.session, task, Status.BINDING)
+                set_status(self.session, task, TaskStatus.BINDING)
         self._steps = []
 
     def discard(self) -> None:
         """Undo all steps of the statement, in reverse order."""
         for step, task, _, _ in reversed(self._steps):
-            task.last = Placement(task.status, task.node, task.evicted)
+            task.last = TransactionContext(task.status, task.node, task.evicted)
             if step is _Step.EVICT:
-                set_status(self.session, task, Status.RUNNING)
-                self.session.tell_allocated(task)
+                set_status(self.session, task, TaskStatus.RUNNING)
+                self.session.notify_allocated(task)
             else:
                 release(self.session, task)
         self._steps = []

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kschedx.engine.batch import Victim
+from kschedx.engine.batch import BatchVictim
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.evictions import (
     ActionNotConfigured,
@@ -23,13 +23,13 @@ from kschedx.engine.causes.evictions import (
 )
 from kschedx.schedulers.volcano.actions import preempt, reclaim
 from kschedx.schedulers.volcano.configuration import GANG
-from kschedx.schedulers.volcano.jobs import EVICTABLE, Job, Task
+from kschedx.schedulers.volcano.jobs import EVICTABLE, JobInfo, Task
 from kschedx.schedulers.volcano.placing import unresolvable
-from kschedx.schedulers.volcano.plugin import SWITCHES, Plugin, registers
+from kschedx.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, registers
 from kschedx.schedulers.volcano.session import Session
 
 
-def victims_for(session: Session, job: Job) -> Iterator[Victim]:
+def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
     """Yield the possible victims on the nodes where the job's next pod could run.
 
     Each comes with the rule that protects it, if any. `session` must not have run any action yet.
@@ -60,7 +60,7 @@ def victims_for(session: Session, job: Job) -> Iterator[Victim]:
                 elif own.uid not in chosen:
                     causes = (_protection(session, task, own, action, candidates),)
                 assert own.job is not None
-                yield Victim(own.key, node.name, own.job.key, own.job.queue, action, causes)
+                yield BatchVictim(own.key, node.name, own.job.key, own.job.queue, action, causes)
 
 
 def _queue(task: Task) -> str:
@@ -77,29 +77,29 @@ def _protection(
     session: Session, task: Task, victim: Task, action: str, candidates: Sequence[Task]
 ) -> Cause:
     """Return the cause for the first rule that protects the victim from eviction."""
-    own, job = victim.job, task.job
-    assert own is not None
+    victim_job, job = victim.job, task.job
+    assert victim_job is not None
     assert job is not None
     if not victim.preemptable:
         return NotPreemptable()
-    if action == reclaim.REASON and not session.queues[own.queue].spec.reclaimable:
-        return QueueNotReclaimable(own.queue)
+    if action == reclaim.REASON and not session.queues[victim_job.queue].spec.reclaimable:
+        return QueueNotReclaimable(victim_job.queue)
     callback = "preemptable" if action == preempt.REASON else "reclaimable"
     known: dict[str, Cause] = {
         "conformance": SystemPod(),
-        "priority": PriorityNotLower(own.priority, job.priority),
-        "gang": GroupAtMinimum(own.key, own.min_available),
-        "proportion": QueueWithinShare(own.queue),
-        "capacity": QueueWithinShare(own.queue),
+        "priority": PriorityNotLower(victim_job.priority, job.priority),
+        "gang": GroupAtMinimum(victim_job.key, victim_job.min_available),
+        "proportion": QueueWithinShare(victim_job.queue),
+        "capacity": QueueWithinShare(victim_job.queue),
     }
-    for plugin in _asked(session, callback):
+    for plugin in _victim_plugins(session, callback):
         allowed = getattr(plugin, callback)(task, candidates)
         if allowed is not None and victim not in allowed:
             return known.get(plugin.name, PluginRefuses(plugin.name))
     return PluginRefuses("drf")
 
 
-def _asked(session: Session, callback: str) -> Iterator[Plugin]:
+def _victim_plugins(session: Session, callback: str) -> Iterator[VolcanoPlugin]:
     """Yield the plugins that have this victim callback enabled, in configured order."""
     switch = SWITCHES[callback]
     for plugin in (own for tier in session.tiers for own in tier):

@@ -26,13 +26,13 @@ def _texts(verdict: Verdict) -> list[str]:
     return texts_of(verdict, KUBERNETES)
 
 
-def pre_predicate_failed(verdict: Verdict) -> str:
+def pre_predicate_message(verdict: Verdict) -> str:
     """Return Volcano's message for a task that a pre-predicate rejects on all nodes."""
     texts = ", ".join(texts_of(verdict, KUBERNETES))
     return f"plugin {verdict.plugin} pre-predicates failed {texts}"
 
 
-def not_enqueued(cause: Cause) -> str:
+def not_enqueued_message(cause: Cause) -> str:
     """Return the event message for a job that is not admitted, or "" if there is no event."""
     if isinstance(cause, ClusterOvercommitted):
         names = ", ".join(f"overused {own.resource}" for own in cause.shortages)

@@ -14,38 +14,38 @@ from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.volcano import DEFAULT_QUEUE, VOLCANO, PodGroup, Queue
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.schedulers.volcano.heap import Heap
-from kschedx.schedulers.volcano.jobs import Job, Status, Task, group_of
-from kschedx.schedulers.volcano.live_cluster import LiveCluster
-from kschedx.schedulers.volcano.memory import Memory
-from kschedx.schedulers.volcano.nodes import Node
+from kschedx.schedulers.volcano.jobs import JobInfo, Task, TaskStatus, group_of
+from kschedx.schedulers.volcano.live_cluster import SessionCluster
+from kschedx.schedulers.volcano.node_cache import SessionCache
+from kschedx.schedulers.volcano.nodes import NodeInfo
 from kschedx.schedulers.volcano.resources import Resources
 
 OPEN: Final = "Open"
 
 
-class World:
+class SessionState:
     """The cluster state that plugins can read. Each session has its own mutable copy."""
 
     def __init__(self, cluster: ClusterView) -> None:
         self.cluster = cluster
-        self.kube = LiveCluster(cluster)
-        self.nodes = {name: Node(view) for name, view in cluster.nodes.items()}
+        self.kube = SessionCluster(cluster)
+        self.nodes = {name: NodeInfo(view) for name, view in cluster.nodes.items()}
         self.queues = dict(cluster.snapshot.all(Queue))
         self.total = Resources()
         for node in self.nodes.values():
             self.total.add(node.allocatable)
-        self.jobs: dict[str, Job] = {}
+        self.jobs: dict[str, JobInfo] = {}
         self.ignored: dict[str, PodGroup] = {}
         """PodGroups whose queue does not exist, by "namespace/name"."""
         self.events: list[tuple[str, str, str, str]] = []
         """The events recorded so far, as (object, type, reason, message)."""
-        self.memory = Memory(self.nodes)
+        self.cache = SessionCache(self.nodes)
         self._read_groups()
         self.tasks = {}
         """All tasks of the session, by pod key."""
         for view in pods_of(cluster):
             task = Task(view)
-            if task.status is Status.PENDING and view.pod.spec.scheduler_name != VOLCANO:
+            if task.status is TaskStatus.PENDING and view.pod.spec.scheduler_name != VOLCANO:
                 continue
             self.tasks[view.key] = task
             job = self.jobs.get(group_of(view))
@@ -65,7 +65,7 @@ class World:
                 self.ignored[key] = group
                 continue
             priority = values.get(group.spec.priority_class_name, default)
-            self.jobs[key] = Job(group, queue, priority)
+            self.jobs[key] = JobInfo(group, queue, priority)
 
     def victims_in_order(self, evictor: Task, victims: Sequence[Task]) -> Heap[Task]:
         """Return the victims as a heap that pops them in eviction order."""

@@ -12,9 +12,9 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import ClassVar
 
-from kschedx.api.change import replaced
 from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.pod import Affinity, NodeAffinity, Pod
+from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.revision import ControllerRevision
@@ -22,9 +22,9 @@ from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated
+from kschedx.simulate.controllers.deletion_order import MAX_EQUAL_PODS, DeletionOrder
 from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix, template_hash
-from kschedx.simulate.controllers.turns import MOST_EQUALS, Turns
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
@@ -35,19 +35,19 @@ def _initial_revisions(world: World, item: DaemonSet) -> Revisions:
     The update revision is the newest ControllerRevision, or else the revision of most pods.
     """
     owner = Owner.of(item)
-    own = [
+    history = [
         revision
         for revision in world.snapshot.all(ControllerRevision).values()
         if owner_of(revision.metadata) == owner
     ]
     templates = {
         _hash_of(revision, item): revision.data.spec.template
-        for revision in own
+        for revision in history
         if revision.data.spec.template is not None
     }
     labels = [live.revision for live in world.store.pods_of(owner) if live.revision]
-    if own:
-        update = _hash_of(max(own, key=lambda r: (r.revision, r.name)), item)
+    if history:
+        update = _hash_of(max(history, key=lambda r: (r.revision, r.name)), item)
     elif labels:
         update = max(sorted(set(labels)), key=labels.count)
     else:
@@ -129,7 +129,7 @@ class _IncrementalSync:
         self._node_of: dict[str, str] = {}
         self._events_seen = len(world.events)
         for key in world.store.owned.get(self.owner, ()):
-            self._notice(key)
+            self._reindex_pod(key)
 
     def is_current(self, item: DaemonSet, revisions: Revisions) -> bool:
         same_nodes = self.nodes is self.world.snapshot.all(Node)
@@ -139,10 +139,10 @@ class _IncrementalSync:
         """Update the index of pods by node from the events since the last call."""
         for event in self.world.events[self._events_seen :]:
             if event.pod.owner == self.owner:
-                self._notice(event.pod.key)
+                self._reindex_pod(event.pod.key)
         self._events_seen = len(self.world.events)
 
-    def _notice(self, key: str) -> None:
+    def _reindex_pod(self, key: str) -> None:
         """Update the index of pods by node for a pod that was created, changed or removed."""
         self.old_pods.discard(key)
         if node := self._node_of.pop(key, ""):
@@ -182,38 +182,38 @@ class _IncrementalSync:
 
         Upstream: manage.
         """
-        needing: list[str] = []
-        going: dict[str, str] = {}
+        nodes_needing_pod: list[str] = []
+        to_delete: dict[str, str] = {}
         for name in sorted(self.due):
             pods = self.on_node.get(name, [])
             alive = [live for live in pods if not live.terminating]
             if name in self.should_run and not pods:
-                needing.append(name)
+                nodes_needing_pod.append(name)
             elif name in self.should_run or _stays_on(self.world, self.item, name):
                 ended = [live for live in alive if live.terminal]
-                going |= {live.key: "it has ended" for live in ended}
+                to_delete |= {live.key: "it has ended" for live in ended}
                 running = sorted(
                     (live for live in alive if not live.terminal),
                     key=lambda live: (not live.node, live.created, live.key),
                 )
                 if self.item.limits(1).max_surge == 0:
-                    going |= {live.key: "one too many on its node" for live in running[1:]}
+                    to_delete |= {live.key: "one too many on its node" for live in running[1:]}
                 elif running:
-                    going |= self._beyond_two(running)
+                    to_delete |= self._surplus_with_surge(running)
                 elif name in self.should_run:
-                    needing.append(name)
+                    nodes_needing_pod.append(name)
             else:
                 # A node that is gone takes its pods along; the scheduler's are left over.
                 left = alive if name in self.world.cluster.nodes else []
                 left = left or [live for live in alive if not live.node]
-                going |= {live.key: "its node should not run it" for live in left}
-        for name in needing:
+                to_delete |= {live.key: "its node should not run it" for live in left}
+        for name in nodes_needing_pod:
             self._create(name)
-        for key, why in going.items():
+        for key, why in to_delete.items():
             self.world.delete(key, why=why)
-        return bool(needing or going)
+        return bool(nodes_needing_pod or to_delete)
 
-    def _beyond_two(self, running: list[LivePod]) -> dict[str, str]:
+    def _surplus_with_surge(self, running: list[LivePod]) -> dict[str, str]:
         """Return the surplus pods of one node under maxSurge, each with the reason to delete it.
 
         An old pod stays beside a new one only while it is Ready and the new one is not yet
@@ -221,14 +221,14 @@ class _IncrementalSync:
         """
         new = [live for live in running if not self.outdated(live)]
         old = [live for live in running if self.outdated(live)]
-        going = dict.fromkeys(
+        to_delete = dict.fromkeys(
             (live.key for live in (*new[1:], *old[1:])), "one too many on its node"
         )
         if new and old and not old[0].ready:
-            going[old[0].key] = "it is not ready and has a successor"
+            to_delete[old[0].key] = "it is not ready and has a successor"
         elif new and old and self.available(new[0]):
-            going[old[0].key] = "its successor is available"
-        return going
+            to_delete[old[0].key] = "its successor is available"
+        return to_delete
 
     def _by_revision(self, node: str) -> tuple[list[LivePod], list[LivePod]]:
         """Return the node's new pods and its old pods. Upstream: findUpdatedPodsOnNode."""
@@ -271,23 +271,23 @@ class _IncrementalSync:
         elif old:
             yield _State.CANDIDATE if self.available(old[0]) else _State.URGENT
 
-    def _old_pods_in(self, state: _State, most: int | None = None) -> list[LivePod]:
+    def _old_pods_in(self, state: _State, limit: int | None = None) -> list[LivePod]:
         """Return the old pod of each node in this state, sorted by node name."""
-        return [self._by_revision(name)[1][0] for name in sorted(self.nodes_in[state])[:most]]
+        return [self._by_revision(name)[1][0] for name in sorted(self.nodes_in[state])[:limit]]
 
-    def _next(self, allowed: int, *, beside: bool) -> list[LivePod]:
+    def _choose_pods_to_replace(self, allowed: int, *, beside: bool) -> list[LivePod]:
         """Choose the old pods to replace now. Upstream takes candidates in random map order."""
         chosen = self._old_pods_in(_State.URGENT)
-        many = allowed - len(self.nodes_in[_State.IN_PROGRESS])
-        if many <= 0:
+        count = allowed - len(self.nodes_in[_State.IN_PROGRESS])
+        if count <= 0:
             return chosen
-        candidates = self._old_pods_in(_State.CANDIDATE, many + MOST_EQUALS)
-        if len(candidates) <= many:
+        candidates = self._old_pods_in(_State.CANDIDATE, count + MAX_EQUAL_PODS)
+        if len(candidates) <= count:
             return chosen + candidates
-        successor = self.world.cluster.view(Pod(spec=self.item.spec.template.spec))
-        turns = Turns(self.world, successor, beside=beside)
-        for _ in range(many):
-            live = turns.next(candidates)
+        replacement = self.world.cluster.view(Pod(spec=self.item.spec.template.spec))
+        deletion_order = DeletionOrder(self.world, replacement, beside=beside)
+        for _ in range(count):
+            live = deletion_order.choose_next(candidates)
             candidates.remove(live)
             chosen.append(live)
         return chosen
@@ -297,12 +297,12 @@ class _IncrementalSync:
 
         Upstream: rollingUpdate.
         """
-        for live in self._next(self.limits.max_unavailable, beside=False):
+        for live in self._choose_pods_to_replace(self.limits.max_unavailable, beside=False):
             self.world.delete(live.key, why="its revision is old")
 
     def _surge(self) -> None:
         """Create the next replacement pods beside the old pods (maxSurge above 0)."""
-        for live in self._next(self.limits.max_surge, beside=True):
+        for live in self._choose_pods_to_replace(self.limits.max_surge, beside=True):
             self._create(target_node(live))
         # On nodes that should run none, they stay until enough are available on the others.
         elsewhere = self._old_pods_in(_State.UNWANTED)
@@ -317,22 +317,22 @@ class _IncrementalSync:
         name = f"{self.item.name}-{pod_suffix(self.world.admission.next_serial())}"
         labels = {REVISION_LABEL: self.revisions.update}
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
-        spec = replaced(
+        spec = replace(
             pod.spec,
-            affinity=_only_on(node, pod.spec.affinity),
+            affinity=_pin_to_node(node, pod.spec.affinity),
             tolerations=self.tolerations,
         )
-        self.world.create(self.world.admission.admit_pod(replaced(pod, spec=spec)), self.owner)
+        self.world.create(self.world.admission.admit_pod(replace(pod, spec=spec)), self.owner)
 
 
-def _only_on(node: str, affinity: Affinity | None) -> Affinity:
+def _pin_to_node(node: str, affinity: Affinity | None) -> Affinity:
     """Return the affinity with its required node terms replaced by the name of this node."""
     match = NodeSelectorRequirement("metadata.name", "In", (node,))
     required = NodeSelector((NodeSelectorTerm(match_fields=(match,)),))
     if affinity is None:
         return Affinity(node_affinity=NodeAffinity(required=required))
-    own = affinity.node_affinity or NodeAffinity()
-    return replaced(affinity, node_affinity=replaced(own, required=required))
+    node_affinity = affinity.node_affinity or NodeAffinity()
+    return replace(affinity, node_affinity=replace(node_affinity, required=required))
 
 
 class DaemonSetController(RevisionController[DaemonSet]):
@@ -353,7 +353,7 @@ class DaemonSetController(RevisionController[DaemonSet]):
             self._sync = _IncrementalSync(self.world, item, revisions)
         self._sync.run()
         if not self._sync.old_pods:
-            self.revisions = revisions.advanced()
+            self.revisions = revisions.with_update_completed()
 
     def desired_pods(self) -> int:
         return len(_nodes_for(self.world, self.item))

@@ -11,11 +11,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import PodTemplate
 from kschedx.api.policy import ResourceQuota
+from kschedx.api.record import replace
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
@@ -43,17 +43,17 @@ class _ReplicaSets:
         self.owner = Owner.of(item)
         self.wanted = item.replicas
         limits = item.limits
-        self.most = self.wanted + limits.max_surge
+        self.max_pods = self.wanted + limits.max_surge
         """Maximum number of pods during a rollout, which is replicas plus maxSurge."""
-        self.least = self.wanted - limits.max_unavailable
+        self.min_available = self.wanted - limits.max_unavailable
         """Minimum number of available pods during a rollout."""
 
     def all(self) -> list[ReplicaSet]:
         """Return the Deployment's ReplicaSets, the oldest first."""
         store = self.world.store
         items = (store.workloads[owner] for owner in store.replica_sets_of(self.owner))
-        own = [item for item in items if isinstance(item, ReplicaSet)]
-        return sorted(own, key=lambda r: (r.metadata.creation_timestamp or "", r.name))
+        replica_sets = [item for item in items if isinstance(item, ReplicaSet)]
+        return sorted(replica_sets, key=lambda r: (r.metadata.creation_timestamp or "", r.name))
 
     def new(self) -> ReplicaSet | None:
         """Return the oldest ReplicaSet that has the Deployment's template.
@@ -91,12 +91,12 @@ class _ReplicaSets:
 
     def annotate(self, replica_set: ReplicaSet) -> None:
         """Store the ReplicaSet with the Deployment's current size in its annotations."""
-        notes = {**replica_set.metadata.annotations, **self._sizes()}
-        metadata = replaced(replica_set.metadata, annotations=notes)
-        self.world.set_workload(replaced(replica_set, metadata=metadata))
+        annotations = {**replica_set.metadata.annotations, **self._sizes()}
+        metadata = replace(replica_set.metadata, annotations=annotations)
+        self.world.set_workload(replace(replica_set, metadata=metadata))
 
     def _sizes(self) -> dict[str, str]:
-        return {DESIRED: str(self.wanted), MAXIMUM: str(self.most)}
+        return {DESIRED: str(self.wanted), MAXIMUM: str(self.max_pods)}
 
     def create_new(self, size: int) -> None:
         """Create a ReplicaSet with the Deployment's template, unless a quota forbids it."""
@@ -108,13 +108,13 @@ class _ReplicaSets:
         )
         refusal = count_refusal(REPLICA_SETS, item.namespace, existing, quotas)
         if refusal is not None:
-            world.blocked.refuse(self.owner, refusal)
+            world.blocked.record_refusal(self.owner, refusal)
             return
         template = item.spec.template
         digest = template_hash(template)
         name = f"{item.name}-{digest}"
         labels = {**template.metadata.labels, TEMPLATE_HASH_LABEL: digest}
-        template = replaced(template, metadata=replaced(template.metadata, labels=labels))
+        template = replace(template, metadata=replace(template.metadata, labels=labels))
         owner = OwnerReference("Deployment", item.name, item.metadata.uid, controller=True)
         metadata = ObjectMeta(
             name=name,
@@ -222,17 +222,17 @@ def _new_size(sets: _ReplicaSets, size: int) -> int:
     """
     if size > sets.wanted:
         return sets.wanted
-    return size + min(max(sets.most - _total(sets.all()), 0), sets.wanted - size)
+    return size + min(max(sets.max_pods - _total(sets.all()), 0), sets.wanted - size)
 
 
 def _shrink_old(sets: _ReplicaSets, new: ReplicaSet) -> None:
     """Scale down the old ReplicaSets, unavailable pods first. Upstream: reconcileOldReplicaSets."""
     old = sets.old()
     new_unavailable = new.replicas - sets.available(new)
-    removable = _total(sets.all()) - sets.least - new_unavailable
+    removable = _total(sets.all()) - sets.min_available - new_unavailable
     if removable <= 0:
         return
-    spare = sum(map(sets.available, sets.all())) - sets.least
+    spare = sum(map(sets.available, sets.all())) - sets.min_available
     sizes = {r.name: r.replicas for r in old}
     for replica_set in old:
         broken = sizes[replica_set.name] - sets.available(replica_set)
@@ -268,8 +268,8 @@ def _is_resized(sets: _ReplicaSets) -> bool:
     Upstream: isScalingEvent.
     """
     wanted = str(sets.wanted)
-    notes = [r.metadata.annotations for r in sets.all() if r.replicas > 0]
-    return any(note.get(DESIRED, wanted) != wanted for note in notes)
+    annotations = [r.metadata.annotations for r in sets.all() if r.replicas > 0]
+    return any(note.get(DESIRED, wanted) != wanted for note in annotations)
 
 
 def _scale_proportionally(sets: _ReplicaSets) -> None:
@@ -301,14 +301,14 @@ def _is_saturated(sets: _ReplicaSets, new: ReplicaSet) -> bool:
 
 def _proportional_sizes(sets: _ReplicaSets, active: list[ReplicaSet]) -> Mapping[str, int]:
     """Return the new size of each ReplicaSet by name. The largest gets the rounding remainder."""
-    change = sets.most - _total(active)
+    change = sets.max_pods - _total(active)
     # The largest first. Of equal ones the newest grows first, and the oldest shrinks first.
     by_age = active[::-1] if change > 0 else active
     by_size = sorted(by_age, key=lambda item: item.replicas, reverse=True)
     sizes = {}
     left = change
     for replica_set in by_size:
-        part = _part_of(sets, replica_set, left) if left else 0
+        part = _proportion_of(sets, replica_set, left) if left else 0
         sizes[replica_set.name] = replica_set.replicas + part
         left -= part
     largest = by_size[0].name
@@ -316,7 +316,7 @@ def _proportional_sizes(sets: _ReplicaSets, active: list[ReplicaSet]) -> Mapping
     return sizes
 
 
-def _part_of(sets: _ReplicaSets, replica_set: ReplicaSet, left: int) -> int:
+def _proportion_of(sets: _ReplicaSets, replica_set: ReplicaSet, left: int) -> int:
     """Return a ReplicaSet's share of a change in replicas, of which `left` is undistributed.
 
     Upstream: GetReplicaSetProportion.
@@ -331,5 +331,5 @@ def _part_of(sets: _ReplicaSets, replica_set: ReplicaSet, left: int) -> int:
         part = 0
     else:
         # Round half up, as Go's math.Round does for positive numbers.
-        part = int(Fraction(size * sets.most, before) + Fraction(1, 2)) - size
+        part = int(Fraction(size * sets.max_pods, before) + Fraction(1, 2)) - size
     return min(part, left) if left > 0 else max(part, left)

@@ -12,8 +12,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.record import replace
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Scalable
 from kschedx.cluster.budgets import Health, health
@@ -33,16 +33,16 @@ class DisruptionController:
         self._world = world
         self._pods: dict[str, set[str]] = {}
         """The keys of the pods that each budget currently covers."""
-        self._first: dict[str, tuple[PodDisruptionBudget, Health | None]] = {}
+        self._initial: dict[str, tuple[PodDisruptionBudget, Health | None]] = {}
         """The initial object and initial health of each budget that has been recounted."""
 
     def sync(self) -> None:
         """Update the budgets of all pods that have changed."""
         world = self._world
-        if not world.touched:
+        if not world.changed_pods:
             return
-        touched = list(world.touched.values())
-        world.touched.clear()
+        touched = list(world.changed_pods.values())
+        world.changed_pods.clear()
         if not world.snapshot.all(PodDisruptionBudget):
             return
         index = world.initial.budgets
@@ -55,47 +55,47 @@ class DisruptionController:
                     pods.add(live.key)
                 else:
                     pods.discard(live.key)
-        changed = [budget for key in due if (budget := self._updated(key)) is not None]
+        changed = [budget for key in due if (budget := self._recompute_status(key)) is not None]
         if changed:
             world.set_objects(changed)
 
-    def count_anew(self, keys: Iterable[str]) -> None:
+    def recount(self, keys: Iterable[str]) -> None:
         """Recompute the status of these budgets, which may be stale or missing in the snapshot."""
         world, initial = self._world, self._world.initial
         changed = []
         for key in keys:
             budget = world.snapshot.all(PodDisruptionBudget)[key]
             pods = [initial.store.pods[name] for name in initial.budgets.pods.get(key, ())]
-            now = _health(budget, pods, initial.store.workloads)
-            if now is not None:
-                counted = _with_status(budget, now)
-                self._first[key] = counted, now
+            current_health = _health(budget, pods, initial.store.workloads)
+            if current_health is not None:
+                counted = _with_status(budget, current_health)
+                self._initial[key] = counted, current_health
                 changed += [counted] if counted != budget else []
         if changed:
             world.set_objects(changed)
 
-    def _updated(self, key: str) -> PodDisruptionBudget | None:
+    def _recompute_status(self, key: str) -> PodDisruptionBudget | None:
         """Return the budget with its recomputed status; None if the status does not change."""
         world = self._world
         current = world.snapshot.all(PodDisruptionBudget)[key]
-        if key not in self._first:
+        if key not in self._initial:
             initial = world.initial
             pods = [initial.store.pods[name] for name in initial.budgets.pods.get(key, ())]
-            self._first[key] = current, _health(current, pods, initial.store.workloads)
-        first, before = self._first[key]
-        now = _health(
+            self._initial[key] = current, _health(current, pods, initial.store.workloads)
+        first, before = self._initial[key]
+        current_health = _health(
             first, [world.store.pods[name] for name in self._pods[key]], world.store.workloads
         )
-        if now is None or before is None:
+        if current_health is None or before is None:
             return None
-        changed = first if now == before else _with_status(first, now)
+        changed = first if current_health == before else _with_status(first, current_health)
         return changed if changed != current else None
 
 
 def _with_status(budget: PodDisruptionBudget, counted: Health) -> PodDisruptionBudget:
     # If the controller fails, it does not say that it has seen the budget's latest change.
     seen = budget.metadata.generation if counted.expected else budget.status.observed_generation
-    status = replaced(
+    status = replace(
         budget.status,
         observed_generation=seen,
         disruptions_allowed=counted.allowed,
@@ -103,7 +103,7 @@ def _with_status(budget: PodDisruptionBudget, counted: Health) -> PodDisruptionB
         desired_healthy=counted.desired,
         expected_pods=counted.expected,
     )
-    return replaced(budget, status=status)
+    return replace(budget, status=status)
 
 
 def _health(
@@ -130,10 +130,10 @@ def _total_replicas(owners: Iterable[Owner], workloads: Mapping[Owner, object]) 
         item = workloads.get(owner)
         if not isinstance(item, Scalable):
             return None
-        above = owner_of(item.metadata) if isinstance(item, ReplicaSet) else None
-        parent = workloads.get(above) if above is not None else None
-        if above is not None and isinstance(parent, Scalable) and parent.uses_replica_sets:
-            sizes[above] = parent.replicas
+        parent_owner = owner_of(item.metadata) if isinstance(item, ReplicaSet) else None
+        parent = workloads.get(parent_owner) if parent_owner is not None else None
+        if parent_owner is not None and isinstance(parent, Scalable) and parent.uses_replica_sets:
+            sizes[parent_owner] = parent.replicas
         else:
             sizes[owner] = item.replicas
     return sum(sizes.values())

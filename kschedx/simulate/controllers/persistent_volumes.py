@@ -11,9 +11,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod
+from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import (
     NodeSelector,
@@ -40,20 +40,20 @@ from kschedx.simulate.store import ObjectStore
 from kschedx.snapshot.snapshot import Snapshot
 
 
-def with_volumes(
+def bind_immediate_claims(
     claims: Iterable[PersistentVolumeClaim], snapshot: Snapshot, release: Release
 ) -> list[Object]:
     """Bind new claims whose class binds immediately, and return all claims and bound volumes."""
     changed: list[Object] = []
     taken: set[str] = set()
     for claim in claims:
-        volume = _volume_at_once(claim, snapshot, release, taken)
-        changed += [claim] if volume is None else _bound(claim, volume)
+        volume = _immediate_volume(claim, snapshot, release, taken)
+        changed += [claim] if volume is None else _bind(claim, volume)
         taken |= {volume.name} if volume is not None else set()
     return changed
 
 
-def _volume_at_once(
+def _immediate_volume(
     claim: PersistentVolumeClaim, snapshot: Snapshot, release: Release, taken: set[str]
 ) -> PersistentVolume | None:
     """Return an existing or newly provisioned volume for the claim; None if it has to wait."""
@@ -66,11 +66,11 @@ def _volume_at_once(
     volume = _existing_volume(claim, snapshot, release, taken)
     provisioner = storage_class.provisioner if storage_class is not None else ""
     if volume is None and provisioner not in ("", NO_PROVISIONER) and not claim.spec.selector:
-        return _provisioned(claim, snapshot)
+        return _provision_volume(claim, snapshot)
     return volume
 
 
-def bound_claims(
+def bind_pod_claims(
     pod: PodView, labels: Mapping[str, str], snapshot: Snapshot, release: Release
 ) -> list[Object]:
     """Bind the pod's unbound claims for a node with these labels. Return the changed objects."""
@@ -81,9 +81,9 @@ def bound_claims(
         claim = snapshot.get(PersistentVolumeClaim, key)
         if claim is not None and not claim.spec.volume_name:
             chosen = _existing_volume(claim, snapshot, release, taken, labels)
-            chosen = chosen or _provisioned(claim, snapshot, labels.get(ZONE))
+            chosen = chosen or _provision_volume(claim, snapshot, labels.get(ZONE))
             taken.add(chosen.name)
-            changed += _bound(claim, chosen)
+            changed += _bind(claim, chosen)
     return changed
 
 
@@ -100,11 +100,15 @@ def _existing_volume(
         matches = MatchFinder(volumes.values(), release.minor).matches(claim)
     except SelectorError:
         return None
-    match = matches.anywhere(taken) if labels is None else matches.on(labels, taken)
+    match = (
+        matches.volume_for_any_node(taken)
+        if labels is None
+        else matches.volume_for_node(labels, taken)
+    )
     return None if match is None else volumes[match.name]
 
 
-def _provisioned(
+def _provision_volume(
     claim: PersistentVolumeClaim, snapshot: Snapshot, zone: str | None = None
 ) -> PersistentVolume:
     """Return a new volume for the claim, as the provisioner of its class would create it."""
@@ -130,19 +134,19 @@ def _provisioned(
     )
 
 
-def _bound(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tuple[Object, Object]:
+def _bind(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tuple[Object, Object]:
     """Return the volume and the claim, bound to each other."""
     reference = ObjectReference(
         "PersistentVolumeClaim", claim.namespace, claim.name, claim.metadata.uid
     )
-    notes = {**claim.metadata.annotations, "pv.kubernetes.io/bind-completed": "yes"}
+    annotations = {**claim.metadata.annotations, "pv.kubernetes.io/bind-completed": "yes"}
     return (
-        replaced(volume, spec=replaced(volume.spec, claim_ref=reference)),
-        replaced(
+        replace(volume, spec=replace(volume.spec, claim_ref=reference)),
+        replace(
             claim,
-            metadata=replaced(claim.metadata, annotations=notes),
-            spec=replaced(claim.spec, volume_name=volume.name),
-            status=replaced(claim.status, phase="Bound"),
+            metadata=replace(claim.metadata, annotations=annotations),
+            spec=replace(claim.spec, volume_name=volume.name),
+            status=replace(claim.status, phase="Bound"),
         ),
     )
 

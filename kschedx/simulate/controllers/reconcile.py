@@ -7,11 +7,11 @@ from typing import Final
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.world import World
 
-MOST_SYNCS: Final = 100_000
+MAX_SYNCS: Final = 100_000
 """Maximum number of syncs in one reconcile loop. More would be a bug in the simulation."""
 
 
-class NeverAtRestError(Exception):
+class EndlessSyncError(Exception):
     """Raised when controllers keep undoing each other's changes. The message names the last one."""
 
 
@@ -22,8 +22,8 @@ def run(world: World) -> bool:
         owner = min(world.dirty)
         del world.dirty[owner]
         controller_of(world, owner).sync()
-        world.blocked.synced(owner, world.now)
+        world.blocked.finish_sync(owner, world.now)
         synced += 1
-        if synced > MOST_SYNCS:
-            raise NeverAtRestError(str(owner))
+        if synced > MAX_SYNCS:
+            raise EndlessSyncError(str(owner))
     return synced > 0

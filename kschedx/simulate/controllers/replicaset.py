@@ -20,8 +20,8 @@ from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.views import PodView
 from kschedx.simulate.controllers.controller import Controller, W
+from kschedx.simulate.controllers.deletion_order import DeletionOrder
 from kschedx.simulate.controllers.templates import without_hash
-from kschedx.simulate.controllers.turns import Turns
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
@@ -56,11 +56,11 @@ class ReplicaSetController(ReplicaController[ReplicaSet]):
 
 
 def _choose_pods_to_delete(
-    world: World, item: Object, active: Sequence[LivePod], many: int
+    world: World, item: Object, active: Sequence[LivePod], count: int
 ) -> list[LivePod]:
     """Choose this many active pods, in the order of deletion. Upstream: ActivePodsWithRanks.Less."""
-    own, above = Owner.of(item), owner_of(item.metadata)
-    related = (own,) if above is None else world.store.replica_sets_of(above) or (own,)
+    this_set, parent = Owner.of(item), owner_of(item.metadata)
+    related = (this_set,) if parent is None else world.store.replica_sets_of(parent) or (this_set,)
     ranks: dict[str, int] = {}
     for owner in related:
         for live in world.store.pods_of(owner):
@@ -86,30 +86,32 @@ def _choose_pods_to_delete(
         equals.setdefault(order(live), []).append(live)
     chosen: list[LivePod] = []
     for _, group in sorted(equals.items()):
-        left = many - len(chosen)
+        left = count - len(chosen)
         if left >= len(group):
             chosen += group
         else:
-            chosen += _some(world, item, group, left)
+            chosen += _choose_among_equals(world, item, group, left)
     return chosen
 
 
-def _some(world: World, item: Object, equals: list[LivePod], many: int) -> list[LivePod]:
+def _choose_among_equals(
+    world: World, item: Object, equals: list[LivePod], many: int
+) -> list[LivePod]:
     """Choose `many` pods to delete from pods that rank equally, the lower uid first.
 
     Pods of exactly the same age may go in any order. So may pods that the simulation has created,
     because their uids are invented.
     """
     chosen: list[LivePod] = []
-    known = [live for live in equals if live.created <= 0 and live.pod.metadata.uid]
-    known.sort(key=lambda live: live.pod.metadata.uid)
-    unknown = [live for live in equals if live.created > 0 or not live.pod.metadata.uid]
-    turns = Turns(world, _successor(world, item))
+    with_real_uid = [live for live in equals if live.created <= 0 and live.pod.metadata.uid]
+    with_real_uid.sort(key=lambda live: live.pod.metadata.uid)
+    without_real_uid = [live for live in equals if live.created > 0 or not live.pod.metadata.uid]
+    deletion_order = DeletionOrder(world, _replacement_pod(world, item))
     while len(chosen) < many:
-        same = takewhile(lambda live: _ages(live) == _ages(known[0]), known)
-        free = sorted((*same, *unknown), key=lambda live: live.key)
-        live = turns.next(free)
-        (unknown if live in unknown else known).remove(live)
+        same = takewhile(lambda live: _ages(live) == _ages(with_real_uid[0]), with_real_uid)
+        candidates = sorted((*same, *without_real_uid), key=lambda live: live.key)
+        live = deletion_order.choose_next(candidates)
+        (without_real_uid if live in without_real_uid else with_real_uid).remove(live)
         chosen.append(live)
     return chosen
 
@@ -118,13 +120,13 @@ def _ages(live: LivePod) -> tuple[Seconds | None, Seconds]:
     return live.ready_since, live.created
 
 
-def _successor(world: World, item: Object) -> PodView | None:
+def _replacement_pod(world: World, item: Object) -> PodView | None:
     """Return the Deployment's replacement for a pod of this ReplicaSet; None for a scale-down."""
     owner = owner_of(item.metadata)
-    above = world.store.workloads.get(owner) if owner is not None else None
-    if not isinstance(above, Deployment) or not isinstance(item, ReplicaSet):
+    parent = world.store.workloads.get(owner) if owner is not None else None
+    if not isinstance(parent, Deployment) or not isinstance(item, ReplicaSet):
         return None
-    template = above.spec.template
+    template = parent.spec.template
     if without_hash(item.spec.template) == template:
         return None
     return world.cluster.view(Pod(spec=template.spec))

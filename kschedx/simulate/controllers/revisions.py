@@ -34,13 +34,13 @@ class Revisions(Record):
 
         A template that is already known keeps its name.
         """
-        same = [known for known, other in self.templates.items() if other == template]
+        same = [revision for revision, other in self.templates.items() if other == template]
         if same:
             # Templates can differ in fields that were not read: then this is no change.
             return self if self.update in same else replace(self, update=same[0])
         return replace(self, update=name, templates={**self.templates, name: template})
 
-    def advanced(self) -> Revisions:
+    def with_update_completed(self) -> Revisions:
         """Return the revisions after a completed rollout, with the update revision as current."""
         return replace(self, current=self.update)
 

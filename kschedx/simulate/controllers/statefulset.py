@@ -10,9 +10,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.change import replaced
 from kschedx.api.pod import ClaimVolume, Pod, Volume
-from kschedx.api.record import Record
+from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.api.workloads.statefulset import RollingUpdateStatefulSet, StatefulSet
@@ -23,9 +22,9 @@ from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.statefulset_claims import (
     claims_of,
     collect_claims,
+    deletes_claims_when_scaled,
     disown_claims,
     ensure_claims,
-    go_when_scaled,
     own_claims,
 )
 from kschedx.simulate.controllers.templates import pod_from_template, template_hash
@@ -98,7 +97,7 @@ class _Sync:
         self.now = world.now
         self.spec = _spec_of(item, world.server)
         self.revisions = revisions
-        self.claims_go = go_when_scaled(item)
+        self.deletes_claims = deletes_claims_when_scaled(item)
         self.refused = False
         """Whether the creation of a pod has failed in this sync."""
         end = self.spec.start + self.spec.replicas
@@ -153,18 +152,22 @@ class _Sync:
     def run(self) -> None:
         if self.item.metadata.deletion_timestamp is not None:
             return
-        if self.claims_go:
+        if self.deletes_claims:
             collect_claims(self.world, self.item)
         if self.spec.strategy not in (ROLLING_UPDATE, ON_DELETE):
             strategy = f"update strategy {self.spec.strategy} is not modelled"
             self.world.not_checked[str(self.owner)] = strategy
-        if self._fill() and self._shrink() and self.spec.strategy != ON_DELETE:
+        if (
+            self._process_replicas()
+            and self._process_condemned()
+            and self.spec.strategy != ON_DELETE
+        ):
             self._update()
-        self._complete()
+        self._complete_update()
         pods = self.world.store.pods_of(self.owner)
         self.world.resync_when_available(self.owner, pods, self.spec.min_ready_seconds)
 
-    def _fill(self) -> bool:
+    def _process_replicas(self) -> bool:
         """Create or check the pod of each ordinal in order, and return whether the sync goes on.
 
         A Parallel set takes 1, 2, 4, ... ordinals at a time, until a quota rejects one of its pods.
@@ -176,27 +179,27 @@ class _Sync:
             for index in range(done, min(done + batch, self.spec.replicas)):
                 if index not in self.replicas and self.may_create <= 0:
                     return True
-                if not self._replica(index) and self.spec.ordered:
+                if not self._process_replica(index) and self.spec.ordered:
                     return False
             if self.refused:
                 return False
             done, batch = done + batch, 2 * batch
         return True
 
-    def _replica(self, index: int) -> bool:
+    def _process_replica(self, index: int) -> bool:
         live = self.replicas.get(index)
         if live is None:
-            return self._build(index)
+            return self._create_pod(index)
         if live.terminal:
             self.world.delete(live.key, why="it has ended")
             return False
         if self.spec.ordered and (live.terminating or not self.available(live)):
             return False
-        if self.claims_go:
+        if self.deletes_claims:
             disown_claims(self.world, self.item, live)
         return True
 
-    def _build(self, index: int) -> bool:
+    def _create_pod(self, index: int) -> bool:
         number = self.spec.start + index
         name = f"{self.item.name}-{number}"
         revision = self._revision_for(number)
@@ -236,12 +239,12 @@ class _Sync:
                 return current
         return self.revisions.update
 
-    def _shrink(self) -> bool:
+    def _process_condemned(self) -> bool:
         """Delete surplus pods, highest ordinal first, and return whether the sync goes on.
 
         Upstream: processCondemned.
         """
-        for live in self.condemned if self.claims_go else ():
+        for live in self.condemned if self.deletes_claims else ():
             own_claims(self.world, self.item, live)
         first = self._first_unhealthy()
         for live in self.condemned:
@@ -272,27 +275,27 @@ class _Sync:
         limit = self.spec.max_unavailable
         targets = [index for index in reversed(self.replicas) if index >= self.spec.partition]
         if limit is None:
-            self._one_by_one(range(self.spec.replicas - 1, self.spec.partition - 1, -1))
+            self._update_one_by_one(range(self.spec.replicas - 1, self.spec.partition - 1, -1))
         elif self.world.server.minor >= 37 and not self.spec.ordered:
-            self._broken_first(targets, limit)
+            self._update_unavailable_first(targets, limit)
         else:
-            self._roll(targets, limit - self._missing())
+            self._roll(targets, limit - self._count_unavailable())
 
-    def _missing(self) -> int:
+    def _count_unavailable(self) -> int:
         """Return the number of desired pods that are unavailable or do not exist."""
         available = sum(not self.unavailable(live) for live in self.replicas.values())
         return self.spec.replicas - available
 
-    def _one_by_one(self, targets: Sequence[int]) -> None:
+    def _update_one_by_one(self, targets: Sequence[int]) -> None:
         for index in targets:
-            live = self._now(index)
+            live = self._current_pod(index)
             if live is not None and self.outdated(live) and not live.terminating:
                 self.world.delete(live.key, why="its revision is old")
                 return
             if self.unavailable(live):
                 return
 
-    def _now(self, index: int) -> LivePod | None:
+    def _current_pod(self, index: int) -> LivePod | None:
         """Return the current pod at this index, including changes made by this sync."""
         return self.world.store.pods.get(
             f"{self.item.namespace}/{self.item.name}-{self.spec.start + index}"
@@ -307,7 +310,7 @@ class _Sync:
                 self.world.delete(live.key, why="its revision is old")
                 budget -= 1
 
-    def _broken_first(self, targets: Sequence[int], limit: int) -> None:
+    def _update_unavailable_first(self, targets: Sequence[int], limit: int) -> None:
         """Delete unavailable old pods regardless of the limit, then others within the limit.
 
         A Parallel StatefulSet does this from 1.37 on.
@@ -317,7 +320,7 @@ class _Sync:
             for live in reversed(self.replicas.values())
             if self.unavailable(live) and self.outdated(live) and not live.terminating
         ]
-        missing = self._missing()
+        missing = self._count_unavailable()
         if missing >= limit and not broken:
             return
         for live in broken:
@@ -326,7 +329,7 @@ class _Sync:
         healthy = [index for index in targets if not self.unavailable(self.replicas[index])]
         self._roll(healthy, limit - missing)
 
-    def _complete(self) -> None:
+    def _complete_update(self) -> None:
         """Make the update revision the current one once all pods are updated and Ready.
 
         Upstream: completeRollingUpdate; completeUpdate from 1.37 on.
@@ -336,7 +339,7 @@ class _Sync:
         updated = [p for p in pods if not p.terminating and not self.outdated(p)]
         ready = [p for p in pods if self.running_and_ready(p)]
         if rolling and len(updated) == len(ready) == len(pods) == self.spec.replicas:
-            self.revisions = self.revisions.advanced()
+            self.revisions = self.revisions.with_update_completed()
 
 
 def with_claims(pod: Pod, claims: dict[str, str]) -> Pod:
@@ -344,11 +347,11 @@ def with_claims(pod: Pod, claims: dict[str, str]) -> Pod:
     if not claims:
         return pod
     kept = tuple(volume for volume in pod.spec.volumes if volume.name not in claims)
-    made = tuple(
+    claim_volumes = tuple(
         Volume(name=name, persistent_volume_claim=ClaimVolume(claim_name=claim))
         for name, claim in claims.items()
     )
-    return replaced(pod, spec=replaced(pod.spec, volumes=(*made, *kept)))
+    return replace(pod, spec=replace(pod.spec, volumes=(*claim_volumes, *kept)))
 
 
 class StatefulSetController(RevisionController[StatefulSet]):

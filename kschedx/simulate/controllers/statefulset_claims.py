@@ -16,8 +16,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import ObjectMeta, OwnerReference
+from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.simulate.live_pod import LivePod
@@ -28,7 +28,7 @@ _POD: Final = "Pod"
 _SET: Final = "StatefulSet"
 
 
-def go_when_scaled(item: StatefulSet) -> bool:
+def deletes_claims_when_scaled(item: StatefulSet) -> bool:
     """Whether the StatefulSet deletes the claims of pods that are scaled down."""
     policy = item.spec.persistent_volume_claim_retention_policy
     return (
@@ -76,14 +76,14 @@ def own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
     reference = OwnerReference(
         kind=_POD, name=live.pod.name, uid=live.pod.metadata.uid, api_version="v1", controller=True
     )
-    _refer(world, item, live, (reference,))
+    _set_owner_references(world, item, live, (reference,))
 
 
 def disown_claims(world: World, item: StatefulSet, live: LivePod) -> None:
     """Remove the pod as the owner of its claims, so that they are kept after a scale-up."""
-    kept = any(_owned_by(claim, live) for claim in _claims(world, item, live))
-    if kept:
-        _refer(world, item, live, ())
+    owned = any(_owned_by(claim, live) for claim in _claims(world, item, live))
+    if owned:
+        _set_owner_references(world, item, live, ())
 
 
 def _claims(world: World, item: StatefulSet, live: LivePod) -> Iterator[PersistentVolumeClaim]:
@@ -101,7 +101,7 @@ def _owned_by(claim: PersistentVolumeClaim, live: LivePod) -> bool:
     )
 
 
-def _refer(
+def _set_owner_references(
     world: World, item: StatefulSet, live: LivePod, references: tuple[OwnerReference, ...]
 ) -> None:
     """Replace the owner references from the pod's claims to the StatefulSet or the pod.
@@ -112,16 +112,16 @@ def _refer(
     changed = []
     for claim in _claims(world, item, live):
         owners = claim.metadata.owner_references
-        known = [(owner, ours.get((owner.kind, owner.name))) for owner in owners]
-        foreign = tuple(owner for owner, uid in known if uid is None)
+        expected_uids = [(owner, ours.get((owner.kind, owner.name))) for owner in owners]
+        foreign = tuple(owner for owner, uid in expected_uids if uid is None)
         # Left by an earlier set or pod of the name: upstream does not touch the claim.
-        stale = any(uid is not None and owner.uid != uid for owner, uid in known)
+        stale = any(uid is not None and owner.uid != uid for owner, uid in expected_uids)
         if stale or any(owner.controller for owner in foreign):
             continue
         wanted = (*foreign, *references)
         if wanted != owners:
-            metadata = replaced(claim.metadata, owner_references=wanted)
-            changed.append(replaced(claim, metadata=metadata))
+            metadata = replace(claim.metadata, owner_references=wanted)
+            changed.append(replace(claim, metadata=metadata))
     if changed:
         world.set_objects(changed)
 
@@ -133,7 +133,7 @@ def collect_claims(world: World, item: StatefulSet) -> None:
         owners = claim.metadata.owner_references
         if claim.namespace != item.namespace or not owners:
             continue
-        if any(owner.kind != _POD or _lives(world, claim, owner) for owner in owners):
+        if any(owner.kind != _POD or _owner_exists(world, claim, owner) for owner in owners):
             continue
         user = world.store.user_of(claim)
         if user is None:
@@ -144,6 +144,6 @@ def collect_claims(world: World, item: StatefulSet) -> None:
         world.cluster = world.cluster.with_snapshot(snapshot)
 
 
-def _lives(world: World, claim: PersistentVolumeClaim, owner: OwnerReference) -> bool:
+def _owner_exists(world: World, claim: PersistentVolumeClaim, owner: OwnerReference) -> bool:
     live = world.store.pods.get(f"{claim.namespace}/{owner.name}")
     return live is not None and live.pod.metadata.uid == owner.uid

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from kschedx.api.change import fingerprint, replaced
+from kschedx.api.change import fingerprint
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod, PodStatus, PodTemplate
+from kschedx.api.record import replace
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 
 
@@ -25,7 +26,7 @@ def without_hash(template: PodTemplate) -> PodTemplate:
     if TEMPLATE_HASH_LABEL not in metadata.labels:
         return template
     labels = {k: v for k, v in metadata.labels.items() if k != TEMPLATE_HASH_LABEL}
-    return replaced(template, metadata=replaced(metadata, labels=labels))
+    return replace(template, metadata=replace(metadata, labels=labels))
 
 
 def pod_suffix(serial: int) -> str:
@@ -58,5 +59,5 @@ def pod_from_template(
     )
     spec = template.spec
     if not spec.scheduler_name:
-        spec = replaced(spec, scheduler_name="default-scheduler")
+        spec = replace(spec, scheduler_name="default-scheduler")
     return Pod(metadata=metadata, spec=spec, status=PodStatus(phase="Pending"))

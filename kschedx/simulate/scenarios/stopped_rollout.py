@@ -11,7 +11,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import REVISION_LABEL, Rollable
@@ -31,14 +31,14 @@ from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.rollout.description import describe, outcome_of
-from kschedx.simulate.scenarios.rollout.fixes import rollout_fixes, strategies
+from kschedx.simulate.scenarios.rollout.fixes import rollout_fixes, strategies_without_surge
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.world import SchedulingPolicy, World
 from kschedx.snapshot.snapshot import Snapshot
 
-MOST_LOOKS_FOR_FIX: Final = 500_000
+MAX_LOOKS_FOR_FIX: Final = 500_000
 """Maximum node evaluations when simulating the rollout of a fix (500 pods on 1,000 nodes)."""
 
 
@@ -46,21 +46,25 @@ class _TooLongError(Exception):
     """Raised when a rollout exceeds its limit of node evaluations while still making progress."""
 
 
-class _Limited(SchedulingPolicy):
+class _LimitedPolicy(SchedulingPolicy):
     """A policy that aborts the simulation after a maximum number of node evaluations.
 
     It does not abort once a pod was preempted or another workload's pod was bound, because then the
     final state matters.
     """
 
-    last_look: int
+    max_evaluations: int
 
     def on_assumed(self, world: World, live: LivePod) -> None:
-        if world.decisions.looked_at <= self.last_look or world.evictions or not world.changes:
+        if (
+            world.decisions.node_evaluations <= self.max_evaluations
+            or world.evictions
+            or not world.changes
+        ):
             return
         _, began = world.changes[0]
         bound = (
-            each.workload for each in islice(world.events, began, None) if each.code == "bound"
+            event.workload for event in islice(world.events, began, None) if event.code == "bound"
         )
         if world.store.workload_of(live) in world.watched and world.watched.issuperset(bound):
             raise _TooLongError
@@ -81,25 +85,25 @@ def rolls_out(
     changed = workload
     for edit in edits:
         _, cluster = edit.apply(pod, cluster)
-        changed = edit.in_workload(changed)
+        changed = edit.apply_to_workload(changed)
     snapshot = cluster.snapshot
     if not workload.replaces_waiting_pods:
         snapshot = snapshot.without_object(Pod, pod.key)
-    limited = _Limited(control_plane.decisions.looked_at + MOST_LOOKS_FOR_FIX)
+    limited = _LimitedPolicy(control_plane.decisions.node_evaluations + MAX_LOOKS_FOR_FIX)
     try:
-        played = Rollout(control_plane, snapshot, [changed], policy=limited).simulate()
+        simulated = Rollout(control_plane, snapshot, [changed], policy=limited).simulate()
     except _TooLongError:
         return None
-    if not played.settled or any(live.key == pod.key for live in played.old):
+    if not simulated.settled or any(live.key == pod.key for live in simulated.old):
         return False
-    if outcome_of(played) is not RolloutOutcome.DEADLOCK:
-        return not describe(played).displaced
-    before = [each for each in pods_of(cluster.snapshot, workload) if not cluster.runs(each)]
-    waiting = [live.key for live in played.not_ready]
+    if outcome_of(simulated) is not RolloutOutcome.DEADLOCK:
+        return not describe(simulated).displaced
+    before = [other for other in pods_of(cluster.snapshot, workload) if not cluster.runs(other)]
+    waiting = [live.key for live in simulated.not_ready]
     return pod.key not in waiting and len(waiting) < len(before)
 
 
-def outdated(
+def simulate_recreation(
     pod: Pod, stateful_set: str, snapshot: Snapshot, control_plane: ControlPlane
 ) -> Outdated | None:
     """Simulate deleting a StatefulSet pod that has an old revision, and return the result.
@@ -107,59 +111,66 @@ def outdated(
     Return None if the pod's revision is current, if its StatefulSet replaces it anyway, or if the
     recreated pod gets no node either.
     """
-    own = pod.labels.get(REVISION_LABEL, "")
+    revision = pod.labels.get(REVISION_LABEL, "")
     item = snapshot.get(StatefulSet, f"{pod.namespace}/{stateful_set}")
     current = item.status.update_revision if item is not None else ""
-    if item is None or not own or not current or own == current:
+    if item is None or not revision or not current or revision == current:
         return None
-    key, place, partition = pod.key, ordinal(pod), item.partition
-    held = place is not None and place < partition
-    if place is not None and held:
-        item = LowerPartition(f"{item.namespace}/{item.name}", place).in_workload(item)
+    key, pod_ordinal, partition = pod.key, ordinal(pod), item.partition
+    held = pod_ordinal is not None and pod_ordinal < partition
+    if pod_ordinal is not None and held:
+        item = LowerPartition(f"{item.namespace}/{item.name}", pod_ordinal).apply_to_workload(item)
     rollout = Rollout(control_plane, snapshot, [item])
     if not held and outcome_of(rollout.simulate()) is not RolloutOutcome.DEADLOCK:
         return None
     run = describe(replace(rollout, snapshot=snapshot.without_object(Pod, key)).simulate())
-    nodes = _given(run, key)
+    nodes = _bound_nodes(run, key)
     if not nodes:
         return None
     completes = run.outcome is RolloutOutcome.COMPLETES
-    return Outdated(ObjectName.of(item), own, current, nodes, completes, partition if held else 0)
+    return Outdated(
+        ObjectName.of(item), revision, current, nodes, completes, partition if held else 0
+    )
 
 
-def recreation(found: Outdated, pod: Pod, cluster: ClusterView) -> Fix:
+def recreation_fix(outdated_pod: Outdated, pod: Pod, cluster: ClusterView) -> Fix:
     """Return the fix that deletes the pod, so that it is recreated from the current template."""
     result = (
-        f"StatefulSet {found.workload.name} recreates it with revision "
-        f"{found.current_revision}, which fits "
+        f"StatefulSet {outdated_pod.workload.name} recreates it with revision "
+        f"{outdated_pod.current_revision}, which fits "
     )
-    result += listed(found.nodes, "or")
-    if found.rollout_completes:
+    result += join_names(outdated_pod.nodes, "or")
+    if outdated_pod.rollout_completes:
         result += ", and the rollout completes"
     edits: Edits = (RecreatePods((pod.key,)),)
-    place, name = ordinal(pod), f"{found.workload.namespace}/{found.workload.name}"
-    if found.partition and place is not None:
-        edits = (LowerPartition(name, place), *edits)
-    return Fix(edits, result, found.nodes, steps=steps(edits, pod, cluster))
+    pod_ordinal, name = (
+        ordinal(pod),
+        f"{outdated_pod.workload.namespace}/{outdated_pod.workload.name}",
+    )
+    if outdated_pod.partition and pod_ordinal is not None:
+        edits = (LowerPartition(name, pod_ordinal), *edits)
+    return Fix(edits, result, outdated_pod.nodes, steps=steps(edits, pod, cluster))
 
 
-def another_strategy(
-    found: Deadlock, pod: Pod, cluster: ClusterView, control_plane: ControlPlane
+def strategy_fix(
+    deadlock: Deadlock, pod: Pod, cluster: ClusterView, control_plane: ControlPlane
 ) -> Fix | None:
     """Return a fix with the update strategy that gets the pod a node and the rollout furthest.
 
     Return None if the rollout is not stuck, or if no strategy gets this pod a node.
     """
-    item = cluster.snapshot.get(Deployment, f"{found.workload.namespace}/{found.workload.name}")
+    item = cluster.snapshot.get(
+        Deployment, f"{deadlock.workload.namespace}/{deadlock.workload.name}"
+    )
     if item is None:
         return None
     stuck = StuckRollout(Rollout(control_plane, cluster.snapshot, [item]).simulate())
     if stuck.run.outcome is not RolloutOutcome.DEADLOCK:
         return None
     best: tuple[SetStrategy, RolloutRun, tuple[str, ...]] | None = None
-    for edit in strategies(item):
+    for edit in strategies_without_surge(item):
         run = stuck.replay((edit,))
-        nodes = _given(run, pod.key)
+        nodes = _bound_nodes(run, pod.key)
         if nodes and (best is None or run.updated > best[1].updated):
             best = edit, run, nodes
         if run.outcome is RolloutOutcome.COMPLETES:
@@ -169,12 +180,14 @@ def another_strategy(
     edit, run, nodes = best
     complete = run.outcome is RolloutOutcome.COMPLETES
     then = f"{run.updated} of {run.wanted} new pods get ready"
-    result = f"fits {listed(nodes, 'or')}, and {'the rollout completes' if complete else then}"
-    how = steps((edit,), pod, cluster)
-    return Fix((edit,), result, nodes, complete=complete, steps=how)
+    result = f"fits {join_names(nodes, 'or')}, and {'the rollout completes' if complete else then}"
+    instructions = steps((edit,), pod, cluster)
+    return Fix((edit,), result, nodes, complete=complete, steps=instructions)
 
 
-def of_whole_rollout(pod: Pod, snapshot: Snapshot, control_plane: ControlPlane) -> Fixes | None:
+def fixes_for_whole_rollout(
+    pod: Pod, snapshot: Snapshot, control_plane: ControlPlane
+) -> Fixes | None:
     """Return fixes for the rollout of the pod's workload; None if that rollout is not stuck."""
     item = rollable_owner(pod, snapshot)
     if item is None:
@@ -182,11 +195,11 @@ def of_whole_rollout(pod: Pod, snapshot: Snapshot, control_plane: ControlPlane) 
     stuck = StuckRollout(Rollout(control_plane, snapshot, [item]).simulate())
     if stuck.run.outcome is not RolloutOutcome.DEADLOCK:
         return None
-    found = rollout_fixes(stuck)
-    replays = len(found.items) + len(found.avoid) + len(found.failed)
-    return Fixes(found.items, found.avoid, replays=replays)
+    fixes = rollout_fixes(stuck)
+    replays = len(fixes.items) + len(fixes.avoid) + len(fixes.failed)
+    return Fixes(fixes.items, fixes.avoid, replays=replays)
 
 
-def _given(run: RolloutRun, pod: str) -> tuple[str, ...]:
+def _bound_nodes(run: RolloutRun, pod: str) -> tuple[str, ...]:
     """Return the nodes to which the pod is bound during the rollout; empty if there are none."""
     return tuple(e.node for e in run.timeline if (e.event, e.pod) == ("bound", pod))

@@ -39,7 +39,7 @@ _CONDITION_TAINTS: Final[Mapping[tuple[str, str], tuple[str, tuple[str, ...]]]] 
 }
 """Taint name and effects for each node condition, by (condition type, status)."""
 _TOLERATED_SECONDS: Final = 300
-_MOST_COMPARED: Final = 200
+_MAX_CANDIDATES_COMPARED: Final = 200
 """Maximum number of tolerations to compare pairwise, which takes quadratic time."""
 
 Note = Callable[[str], None]
@@ -196,7 +196,7 @@ class Admission(Record, dict=True):
                         f"with {key}={required[key]}, the pod {key}={own[key]}"
                     )
             changes["node_selector"] = {**required, **own}
-            changes["tolerations"] = merged_tolerations(
+            changes["tolerations"] = merge_tolerations(
                 pod.spec.tolerations, runtime.scheduling.tolerations
             )
         return pod.with_spec(**changes)
@@ -238,12 +238,12 @@ def _default_tolerations(stated: Sequence[Toleration]) -> Iterator[Toleration]:
             )
 
 
-def merged_tolerations(
+def merge_tolerations(
     first: Sequence[Toleration], second: Sequence[Toleration]
 ) -> tuple[Toleration, ...]:
     """Join two lists of tolerations, dropping redundant ones. Upstream: MergeTolerations."""
     candidates = (*first, *second)
-    if len(candidates) > _MOST_COMPARED:
+    if len(candidates) > _MAX_CANDIDATES_COMPARED:
         return tuple(dict.fromkeys(candidates))  # longer, but the same taints are tolerated
     kept: list[Toleration] = []
     for index, toleration in enumerate(candidates):
@@ -279,7 +279,8 @@ def with_label_keys(pod: Pod, server: Release) -> Pod:
     def term(term: PodAffinityTerm) -> PodAffinityTerm:
         keys, mismatch_keys = term.match_label_keys, term.mismatch_label_keys
         return replace(
-            term, label_selector=_extended(term.label_selector, pod.labels, keys, mismatch_keys)
+            term,
+            label_selector=_extend_selector(term.label_selector, pod.labels, keys, mismatch_keys),
         )
 
     def side(side: PodAffinity | None) -> PodAffinity | None:
@@ -303,13 +304,15 @@ def with_label_keys(pod: Pod, server: Release) -> Pod:
         "MatchLabelKeysInPodTopologySpreadSelectorMerge"
     ):
         constraints = tuple(
-            replace(c, label_selector=_extended(c.label_selector, pod.labels, c.match_label_keys))
+            replace(
+                c, label_selector=_extend_selector(c.label_selector, pod.labels, c.match_label_keys)
+            )
             for c in constraints
         )
     return pod.with_spec(affinity=affinity, topology_spread_constraints=constraints)
 
 
-def _extended(
+def _extend_selector(
     selector: LabelSelector | None,
     labels: StringMap,
     match: Sequence[str],

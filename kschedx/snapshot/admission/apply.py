@@ -9,29 +9,29 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from kschedx.api.change import plain, replaced
+from kschedx.api.change import to_plain_values
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.quantity import canonical, nano
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Workload
-from kschedx.ecosystem.deliverers import has_option
-from kschedx.snapshot.admission.defaults import defaulted
+from kschedx.ecosystem.deploy_tools import has_option
+from kschedx.snapshot.admission.defaults import apply_defaults
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners
 from kschedx.snapshot.admission.field_sets import (
     Fields,
     fields_of,
-    overwritten,
-    removed,
+    overwritten_fields,
+    remove_dropped_fields,
     union,
     with_keys_of_maps,
     without_values,
 )
-from kschedx.snapshot.admission.merge import Value, merged
-from kschedx.snapshot.admission.stored_template import changed_fields, stored_value
-from kschedx.snapshot.allow_list import allowed
+from kschedx.snapshot.admission.merge import Value, merge_manifest
+from kschedx.snapshot.admission.stored_template import changed_fields, normalize_spec
+from kschedx.snapshot.allow_list import apply_allow_list
 from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -85,12 +85,12 @@ class Update(Record):
 class Applier(Record):
     """Applies manifests to stored workloads. The stored objects have defaults; manifests do not."""
 
-    today: Snapshot
+    stored: Snapshot
     manifests: Snapshot
     server: Release
     base: Snapshot | None = None
     """The previously applied manifests, if known."""
-    removes_in_doubt: bool = False
+    removes_if_owner_unknown: bool = False
     """Whether to remove a field that the manifest omits when the field's owner is unknown."""
 
     def update(self, before: Object, manifest: Object) -> Update:
@@ -104,18 +104,18 @@ class Applier(Record):
     def _update(self, before: Object, manifest: Object) -> Update:
         last = None if self.base is None else self.base.get(type(before), key_of(before))
         last_spec = None if last is None or self.base is None else _spec(last, self.base)
-        is_whole = has_all_fields(before, self.today)
-        live, stated = _spec(before, self.today), _spec(manifest, self.manifests)
+        is_whole = has_all_fields(before, self.stored)
+        live, stated = _spec(before, self.stored), _spec(manifest, self.manifests)
         new = stated if is_whole else _with_empty_fields(_saved_spec(manifest), stated)
-        owners = field_owners(before, self.today)
+        owners = field_owners(before, self.stored)
         spec = new
-        if not has_option(manifest, owners.deliverer.replace):
-            spec = self._merged(live, new, owners, last_spec)
-        after: Any = defaulted(convert({"spec": spec}, type(before)), self.server)
+        if not has_option(manifest, owners.deploy_tool.replace):
+            spec = self._merge(live, new, owners, last_spec)
+        after: Any = apply_defaults(convert({"spec": spec}, type(before)), self.server)
         if is_whole:
             fields, inner = _changes(before, live, spec)
         else:
-            after = allowed(after)
+            after = apply_allow_list(after)
             fields, inner = _changes(before, _saved_spec(before), _saved_spec(after))
             if last is not None and last_spec is not None:
                 all_fields, all_inner = _changes(before, last_spec, stated)
@@ -126,17 +126,17 @@ class Applier(Record):
             _with_spec(before, after.spec, names),
             frozenset(fields | {"template"} if inner else fields),
             names,
-            tuple(overwritten(owners.others, live, new)),
+            tuple(overwritten_fields(owners.others, live, new)),
             owners,
         )
 
-    def _merged(self, live: Value, new: Value, owners: FieldOwners, last: Value | None) -> Value:
+    def _merge(self, live: Value, new: Value, owners: FieldOwners, last: Value | None) -> Value:
         own = self._applied_last(live, owners, last)
         server_side = owners.server_side
         if server_side is None:  # Helm 4 applies server-side, which removes less
-            server_side = owners.deliverer.keeps_releases and not self.removes_in_doubt
-        kept = removed(live, own, owners.others if server_side else {}, new)
-        spec: Value = merged(new, kept, client_side=not server_side)
+            server_side = owners.deploy_tool.keeps_releases and not self.removes_if_owner_unknown
+        kept = remove_dropped_fields(live, own, owners.others if server_side else {}, new)
+        spec: Value = merge_manifest(new, kept, client_side=not server_side)
         return spec
 
     def _applied_last(self, live: Value, owners: FieldOwners, last: Value | None) -> Fields:
@@ -147,10 +147,10 @@ class Applier(Record):
         own, with_defaults = owners.own, owners.with_defaults
         if own and with_defaults:
             own = with_keys_of_maps(own, live)
-        removes = owners.deliverer.keeps_releases or self.removes_in_doubt
+        removes = owners.deploy_tool.keeps_releases or self.removes_if_owner_unknown
         if own is None and last is None and removes:
             own, with_defaults = without_values(fields_of(live), live, _NOT_FROM_MANIFESTS), True
-        if own and with_defaults and (last is not None or not self.removes_in_doubt):
+        if own and with_defaults and (last is not None or not self.removes_if_owner_unknown):
             own = without_values(own, live, _SERVER_DEFAULTS)
         return union([own or {}, fields_of(last)])
 
@@ -162,12 +162,12 @@ def has_all_fields(item: Object, snapshot: Snapshot) -> bool:
 
 def _spec(item: Object, snapshot: Snapshot) -> Value:
     """Return the object's spec as plain values, with all fields that the snapshot has."""
-    return (snapshot.original(item) or plain(item)).get("spec") or {}
+    return (snapshot.original(item) or to_plain_values(item)).get("spec") or {}
 
 
 def _saved_spec(item: Object) -> Value:
     """Return the object's spec with only the fields that `kschedx snapshot` saves."""
-    return plain(allowed(item)).get("spec") or {}
+    return to_plain_values(apply_allow_list(item)).get("spec") or {}
 
 
 def _with_empty_fields(saved: Any, stated: Any) -> Any:
@@ -194,7 +194,7 @@ def _changes(item: Object, old: Value, new: Value) -> tuple[set[str], set[str]]:
     """Return the fields that differ between two specs, as (outside the pod template, inside)."""
     quantity = nano if isinstance(item, Workload) and item.compares_amounts else canonical
     inner = changed_fields(old.get("template") or {}, new.get("template") or {}, quantity)
-    one, other = stored_value(old), stored_value(new)
+    one, other = normalize_spec(old), normalize_spec(new)
     names = (one.keys() | other.keys()) - {"template"}
     return {name for name in names if one.get(name) != other.get(name)}, set(inner)
 
@@ -209,8 +209,8 @@ def _with_spec(before: Any, spec: Any, template_fields: tuple[str, ...]) -> Obje
         if not template_fields:
             template = before.spec.template
         elif template == before.spec.template:
-            notes = {**template.metadata.annotations, CHANGED_FIELDS: listed(template_fields)}
-            template = replaced(template, metadata=replaced(template.metadata, annotations=notes))
-        spec = replaced(spec, template=template)
-    result: Object = before if spec == before.spec else replaced(before, spec=spec)
+            notes = {**template.metadata.annotations, CHANGED_FIELDS: join_names(template_fields)}
+            template = replace(template, metadata=replace(template.metadata, annotations=notes))
+        spec = replace(spec, template=template)
+    result: Object = before if spec == before.spec else replace(before, spec=spec)
     return result

@@ -76,7 +76,7 @@ def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
     return replace(snapshot, objects=objects)
 
 
-def defaulted(item: Item, server: Release) -> Item:
+def apply_defaults(item: Item, server: Release) -> Item:
     """Return the object with the API server's defaults applied."""
     rule = _RULES.get(type(item))
     if rule is None and isinstance(item, Workload):  # its pods get these defaults in any case

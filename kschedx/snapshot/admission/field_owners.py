@@ -11,14 +11,14 @@ from typing import Any, Final
 
 import msgspec
 
-from kschedx.api.change import plain, replaced
+from kschedx.api.change import to_plain_values
 from kschedx.api.meta import Object, Struct
 from kschedx.api.record import replace
-from kschedx.ecosystem.deliverers import (
-    DELIVERERS,
+from kschedx.ecosystem.deploy_tools import (
+    DEPLOY_TOOLS,
     UNKNOWN,
-    Deliverer,
-    deliverer_of,
+    DeployTool,
+    deploy_tool_of,
     has_option,
 )
 from kschedx.snapshot.admission.field_sets import Fields, fields_of, union, within
@@ -46,8 +46,8 @@ class FieldOwners(Struct, frozen=True):
     """Whether an annotation protects the object from being pruned by its deploy tool."""
 
     @property
-    def deliverer(self) -> Deliverer:
-        return next((each for each in DELIVERERS if each.code == self.by), UNKNOWN)
+    def deploy_tool(self) -> DeployTool:
+        return next((each for each in DEPLOY_TOOLS if each.code == self.by), UNKNOWN)
 
 
 class _Entry(Struct, frozen=True):
@@ -67,12 +67,12 @@ def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
     """Return the owners of the object's fields, as far as the snapshot shows them."""
     original = snapshot.original(item)
     if original is None and FIELD_OWNERS in item.metadata.annotations:
-        return _saved(item.metadata.annotations[FIELD_OWNERS])
+        return _parse_saved_owners(item.metadata.annotations[FIELD_OWNERS])
     entries = [(entry, spec) for entry in _entries(original or {}) if (spec := entry.spec)]
-    deliverer = deliverer_of(item, {entry.manager for entry, _ in entries})
-    owners = FieldOwners(deliverer.code, kept=has_option(item, *deliverer.keep))
-    its_own = [each for each in entries if each[0].manager == deliverer.manager]
-    last = None if deliverer.keeps_releases else _last_applied(item)
+    deploy_tool = deploy_tool_of(item, {entry.manager for entry, _ in entries})
+    owners = FieldOwners(deploy_tool.code, kept=has_option(item, *deploy_tool.keep))
+    its_own = [each for each in entries if each[0].manager == deploy_tool.manager]
+    last = None if deploy_tool.keeps_releases else _last_applied(item)
     # Others apply server-side too, but only a few fields. The last-applied annotation says more.
     applying = [
         (entry, spec)
@@ -87,9 +87,9 @@ def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
         # The manager that writes the annotation has the selector, which cannot change.
         others = union(spec for _, spec in entries if "f:selector" not in spec)
         return replace(owners, server_side=False, own=last, others=others)
-    if its_own and deliverer.keeps_releases:
+    if its_own and deploy_tool.keeps_releases:
         own = union(spec for _, spec in its_own)
-        others = union(spec for entry, spec in entries if entry.manager != deliverer.manager)
+        others = union(spec for entry, spec in entries if entry.manager != deploy_tool.manager)
         return replace(owners, server_side=False, own=own, with_defaults=True, others=others)
     return owners
 
@@ -111,13 +111,13 @@ def _last_applied(item: Object) -> Fields | None:
     return union([fields_of(last.get("spec"))])
 
 
-def _saved(text: str) -> FieldOwners:
+def _parse_saved_owners(text: str) -> FieldOwners:
     try:
         owners = msgspec.json.decode(text, type=FieldOwners)
     except msgspec.DecodeError:
         return FieldOwners()
     own = None if owners.own is None else union([owners.own])
-    return replace(owners, by=owners.deliverer.code, own=own, others=union([owners.others]))
+    return replace(owners, by=owners.deploy_tool.code, own=own, others=union([owners.others]))
 
 
 def with_field_owners(saved: Snapshot, source: Snapshot) -> Snapshot:
@@ -126,19 +126,19 @@ def with_field_owners(saved: Snapshot, source: Snapshot) -> Snapshot:
         annotated
         for kind in APPLIED
         for key, item in saved.all(kind).items()
-        if (annotated := _annotated(item, source.all(kind)[key], source)) is not item
+        if (annotated := _annotate(item, source.all(kind)[key], source)) is not item
     )
 
 
-def _annotated(saved: Object, item: Object, source: Snapshot) -> Object:
+def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
     try:
         owners = field_owners(item, source)
     except RecursionError:
         return saved
     if owners == FieldOwners():
         return saved
-    spec = plain(saved).get("spec")
+    spec = to_plain_values(saved).get("spec")
     own = None if owners.own is None else within(owners.own, spec)
     owners = replace(owners, own=own, others=within(owners.others, spec))
     annotations = {**saved.metadata.annotations, FIELD_OWNERS: msgspec.json.encode(owners).decode()}
-    return replaced(saved, metadata=replaced(saved.metadata, annotations=annotations))
+    return replace(saved, metadata=replace(saved.metadata, annotations=annotations))

@@ -102,7 +102,7 @@ def _parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, 
             yield keys.get(identity(item, names), ""), item, others.get(identity(item, names))
 
 
-def removed(live: Any, own: Fields, others: Fields, new: Any) -> Any:
+def remove_dropped_fields(live: Any, own: Fields, others: Fields, new: Any) -> Any:
     """Return `live` without the fields that only `own` manages and that `new` no longer sets."""
     kept = []
     for key, part, stated in _parts(own, live, new):
@@ -112,7 +112,7 @@ def removed(live: Any, own: Fields, others: Fields, new: Any) -> Any:
         if key not in own:
             kept.append((key, part))
         elif stated is not None or stays:
-            kept.append((key, removed(part, own[key], also or {}, stated)))
+            kept.append((key, remove_dropped_fields(part, own[key], also or {}, stated)))
     if isinstance(live, dict):
         return {key.removeprefix("f:"): part for key, part in kept}
     return [part for _, part in kept] if isinstance(live, list) else live
@@ -131,7 +131,9 @@ def with_keys_of_maps(fields: Fields, live: Any) -> Fields:
     return {**fields, **inner}
 
 
-def overwritten(fields: Fields, live: Any, new: Any, path: Sequence[str] = ()) -> Iterator[str]:
+def overwritten_fields(
+    fields: Fields, live: Any, new: Any, path: Sequence[str] = ()
+) -> Iterator[str]:
     """Yield the paths in `fields`, such as "replicas", to which `new` gives a different value."""
     for key, part, stated in _parts(fields, live, new):
         name = key.removeprefix("f:")
@@ -140,7 +142,7 @@ def overwritten(fields: Fields, live: Any, new: Any, path: Sequence[str] = ()) -
             continue
         inner = path if name == key else (*path, name)
         if has_parts(part, name):
-            yield from overwritten(fields[key], part, stated, inner)
+            yield from overwritten_fields(fields[key], part, stated, inner)
         elif _differs(part, stated):
             yield ".".join(inner)
 

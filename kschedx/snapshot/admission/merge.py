@@ -38,7 +38,7 @@ ATOMIC_MAPS: Final = frozenset({"nodeSelector", "selector"})
 """Maps that a server-side apply replaces as a whole."""
 
 
-def merged(new: Any, live: Any, field: str = "", *, client_side: bool) -> Any:
+def merge_manifest(new: Any, live: Any, field: str = "", *, client_side: bool) -> Any:
     """Merge the manifest's value `new` into the stored value `live`.
 
     A null removes a field. In a server-side apply, a null has no effect on a field whose parts have
@@ -48,7 +48,7 @@ def merged(new: Any, live: Any, field: str = "", *, client_side: bool) -> Any:
         return live
     if isinstance(new, dict):
         stored = live if isinstance(live, dict) else {}
-        parts = {k: merged(new[k], stored.get(k), k, client_side=client_side) for k in new}
+        parts = {k: merge_manifest(new[k], stored.get(k), k, client_side=client_side) for k in new}
         if field not in (_RETAIN_KEYS if client_side else ATOMIC_MAPS):
             parts = {**stored, **parts}
         return {key: part for key, part in parts.items() if part is not None}
@@ -63,10 +63,10 @@ def has_parts(value: Any, field: str) -> bool:
 
 
 def _list(new: Sequence[Any], live: Sequence[Any], field: str, *, client_side: bool) -> list[Any]:
-    stored = _keyed(live, field)
+    stored = _index_by_merge_key(live, field)
     stated = {
-        key: merged(item, stored.get(key), field, client_side=client_side)
-        for key, item in _keyed(new, field).items()
+        key: merge_manifest(item, stored.get(key), field, client_side=client_side)
+        for key, item in _index_by_merge_key(new, field).items()
     }
     if client_side and list(stated.values()) != live:
         # kubectl puts items whose first key is the same next to each other, such as two ports 53.
@@ -83,7 +83,7 @@ def _list(new: Sequence[Any], live: Sequence[Any], field: str, *, client_side: b
     return [*items, *(stored[key] for key in others[done:])]
 
 
-def _keyed(items: Iterable[Any], field: str) -> dict[tuple[str, ...], Any]:
+def _index_by_merge_key(items: Iterable[Any], field: str) -> dict[tuple[str, ...], Any]:
     """Index list items by their merge key. Duplicate keys are numbered in order."""
     seen: Counter[tuple[str, ...]] = Counter()
     keyed = {}

@@ -90,38 +90,38 @@ def changed_fields(
     StatefulSet and a DaemonSet compare `canonical` strings, so they roll out if 1Gi becomes
     1073741824.
     """
-    stored = (stored_template(template, quantity) for template in (old, new))
-    return sorted(set(_changed("template", *stored)))
+    stored = (normalize_template(template, quantity) for template in (old, new))
+    return sorted(set(_changed_names("template", *stored)))
 
 
-def _changed(field: str, old: Any, new: Any) -> Iterator[str]:
+def _changed_names(field: str, old: Any, new: Any) -> Iterator[str]:
     if old == new:
         return
     if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
         for one, other in zip(old, new, strict=True):
-            yield from _changed(field, one, other)
+            yield from _changed_names(field, one, other)
     elif isinstance(old, dict) and isinstance(new, dict):
         for name in old.keys() | new.keys():
             if name in _PARTS:
-                yield from _changed(name, old.get(name), new.get(name))
+                yield from _changed_names(name, old.get(name), new.get(name))
             elif old.get(name) != new.get(name):
                 yield name
     else:
         yield field
 
 
-def stored_template(template: Mapping[str, Any], quantity: Callable[[Any], Any] = nano) -> Any:
+def normalize_template(template: Mapping[str, Any], quantity: Callable[[Any], Any] = nano) -> Any:
     """Normalize a pod template, so that templates which are stored alike compare equal."""
     return {
-        "metadata": _stored(template.get("metadata"), "metadata", quantity),
-        "spec": _stored(template.get("spec") or {}, _POD, quantity),
+        "metadata": _normalize(template.get("metadata"), "metadata", quantity),
+        "spec": _normalize(template.get("spec") or {}, _POD, quantity),
     }
 
 
-def stored_value(spec: Mapping[str, Any]) -> dict[str, Any]:
+def normalize_spec(spec: Mapping[str, Any]) -> dict[str, Any]:
     """Normalize a workload's spec for comparison, leaving out its pod template."""
     beside = {name: part for name, part in spec.items() if name != "template"}
-    found: dict[str, Any] = _stored(beside, _WORKLOAD, nano)
+    found: dict[str, Any] = _normalize(beside, _WORKLOAD, nano)
     found["volumeClaimTemplates"] = [
         (claim.get("metadata"), claim.get("spec"))  # only a server adds a kind and a status
         for claim in found.get("volumeClaimTemplates", ())
@@ -130,17 +130,17 @@ def stored_value(spec: Mapping[str, Any]) -> dict[str, Any]:
     return found
 
 
-def _stored(value: Any, field: str, quantity: Callable[[Any], Any]) -> Any:
+def _normalize(value: Any, field: str, quantity: Callable[[Any], Any]) -> Any:
     if isinstance(value, list):
-        return [_stored(item, field, quantity) for item in value]
+        return [_normalize(item, field, quantity) for item in value]
     if not isinstance(value, dict):
         return quantity(value) if field in _QUANTITY and is_quantity(value) else value
     if field in _QUANTITIES:
         return {k: quantity(part) if is_quantity(part) else part for k, part in value.items()}
-    fields = {name: _stored(part, name, quantity) for name, part in value.items()}
+    fields = {name: _normalize(part, name, quantity) for name, part in value.items()}
     fields = {name: part for name, part in fields.items() if not _unset(name, part)}
     for name, default in _DEFAULTS.get(field, MappingProxyType({})).items():
-        fields.setdefault(name, _stored(default, name, quantity))
+        fields.setdefault(name, _normalize(default, name, quantity))
     if field in ("containers", "initContainers"):
         fields.setdefault("imagePullPolicy", _pull_policy(fields.get("image", "")))
     if field == "volumes" and fields.keys() == {"name"}:

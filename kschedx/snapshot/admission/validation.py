@@ -1,4 +1,4 @@
-"""What the API server refuses in a manifest that is well formed.
+"""Validation that the API server applies to well-formed manifests.
 
 Upstream: pkg/apis/{apps,batch,core,policy,scheduling,storage}/validation/validation.go (v1.35.4).
 Differences: only immutable fields, selectors, and combinations that merging can produce. Of pods
@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from kschedx.api.change import plain
+from kschedx.api.change import to_plain_values
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
@@ -19,7 +19,7 @@ from kschedx.api.quantity import nano
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.api.validation import RECREATE_OBJECT, InvalidField
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.admission.apply import Update
 from kschedx.snapshot.admission.stored_template import changed_fields
@@ -45,10 +45,14 @@ def immutable_in_pod(last: Pod, manifest: Pod) -> Iterator[InvalidField]:
 
     It is compared with the previous manifest, because admission changes the stored pod.
     """
-    fields = [f for f in changed_fields(plain(last), plain(manifest)) if f not in _MUTABLE_IN_PODS]
+    fields = [
+        f
+        for f in changed_fields(to_plain_values(last), to_plain_values(manifest))
+        if f not in _MUTABLE_IN_PODS
+    ]
     if fields:
         yield InvalidField(
-            "spec", f"of a pod cannot change its {listed(fields)}; delete the pod first"
+            "spec", f"of a pod cannot change its {join_names(fields)}; delete the pod first"
         )
 
 
@@ -58,7 +62,7 @@ def immutable_in_other(before: Object, manifest: Object) -> Iterator[InvalidFiel
     `manifest` must not have defaults applied.
     """
     for path in _IMMUTABLE_IF_STATED.get(type(before), ()):
-        old, new = _at(plain(before), path), _at(plain(manifest), path)
+        old, new = _at(to_plain_values(before), path), _at(to_plain_values(manifest), path)
         if None not in (old, new) and old != new:
             yield InvalidField(path, RECREATE_OBJECT)
     if isinstance(before, PersistentVolumeClaim) and isinstance(manifest, PersistentVolumeClaim):
@@ -79,7 +83,7 @@ def _at(value: Any, path: str) -> Any:
     return value
 
 
-def invalid(item: Object) -> Iterator[InvalidField]:
+def invalid_fields(item: Object) -> Iterator[InvalidField]:
     """Yield the fields of a defaulted object that have invalid values."""
     if isinstance(item, PodDisruptionBudget) and None not in (
         item.spec.min_available,

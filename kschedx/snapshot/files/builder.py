@@ -15,7 +15,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.record import replace
-from kschedx.api.words import counted, listed, printable
+from kschedx.api.words import format_count, join_names, printable
 from kschedx.snapshot import kinds
 from kschedx.snapshot.files import tables
 from kschedx.snapshot.files.convert import WrongTypeError, convert
@@ -85,7 +85,7 @@ class SnapshotBuilder:
         """Handle an object of a kind that kschedx has no type for. By default it is skipped."""
         self.skip(kind)
 
-    def listed(self, kind: Kind, namespace: str) -> None:
+    def mark_listed(self, kind: Kind, namespace: str) -> None:
         """Record that all objects of a kind in a namespace were read, even if there are none.
 
         `namespace` is "" for cluster-scoped kinds.
@@ -176,17 +176,17 @@ class SnapshotBuilder:
         if self._replaced:
             count = len(self._replaced)
             yield (
-                f"{counted(count, 'object')} read twice with different content, "
-                f"using the last one: {listed(self._replaced)}"
+                f"{format_count(count, 'object')} read twice with different content, "
+                f"using the last one: {join_names(self._replaced)}"
             )
         if self._skipped[""]:
-            yield f"skipped {counted(self._skipped[''], 'document')} without a kind"
+            yield f"skipped {format_count(self._skipped[''], 'document')} without a kind"
         others = {k: n for k, n in sorted(self._skipped.items()) if k not in ("", *_NEVER_REPORTED)}
         if others:
             total = sum(others.values())
             by_kind = ", ".join(f"{count} {printable(kind[:60])}" for kind, count in others.items())
             verb = "does" if total == 1 else "do"
-            yield f"skipped {counted(total, 'object')} that {verb} not affect scheduling: {by_kind}"
+            yield f"skipped {format_count(total, 'object')} that {verb} not affect scheduling: {by_kind}"
 
     def snapshot(self, *, complete: bool = False) -> Snapshot:
         """Return a Snapshot of all objects added so far, without defaults."""

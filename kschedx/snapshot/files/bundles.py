@@ -39,7 +39,7 @@ _OTHER_WORDS: Final[Mapping[str, str]] = {
 """Non-standard resource names that some bundle tools use, with the standard plural of each."""
 
 
-class Place(NamedTuple):
+class BundleEntry(NamedTuple):
     """The kind and namespace of the objects in a bundle's file, according to its path."""
 
     kind: Kind
@@ -47,7 +47,7 @@ class Place(NamedTuple):
     """Namespace of the objects; empty for cluster-scoped objects."""
 
 
-Layout = Callable[[tuple[str, ...]], Place | None]
+Layout = Callable[[tuple[str, ...]], BundleEntry | None]
 """A function from a file's path to its kind and namespace, or None if the file is irrelevant."""
 
 
@@ -55,28 +55,28 @@ def _stem(file: str) -> str:
     return file.partition(".")[0]
 
 
-def _must_gather(parts: tuple[str, ...]) -> Place | None:
+def _must_gather(parts: tuple[str, ...]) -> BundleEntry | None:
     """Return the kind and namespace for a path in an OpenShift must-gather.
 
     Paths are "cluster-scoped-resources/GROUP/KIND..." or "namespaces/NAME/GROUP/KIND...".
     """
     for place, part in enumerate(parts):
         if part == _MUST_GATHER:
-            return _gathered(parts[place + 1 :], "")
+            return _place_by_group(parts[place + 1 :], "")
         if part == "namespaces" and _GROUPS.intersection(parts[place + 2 : place + 3]):
-            return _gathered(parts[place + 2 :], parts[place + 1])
+            return _place_by_group(parts[place + 2 :], parts[place + 1])
     return None
 
 
-def _gathered(parts: tuple[str, ...], namespace: str) -> Place | None:
+def _place_by_group(parts: tuple[str, ...], namespace: str) -> BundleEntry | None:
     """Return the kind and namespace for a path "GROUP/KIND.yaml" or "GROUP/KIND/NAME.yaml"."""
     if len(parts) not in (2, 3):
         return None
     kind = _KINDS.get((parts[0], _stem(parts[1])))
-    return None if kind is None else Place(kind, namespace)
+    return None if kind is None else BundleEntry(kind, namespace)
 
 
-def _troubleshoot(parts: tuple[str, ...]) -> Place | None:
+def _troubleshoot(parts: tuple[str, ...]) -> BundleEntry | None:
     """Return the kind and namespace for a path in a Troubleshoot support bundle.
 
     Paths are "cluster-resources/KIND.json" or "cluster-resources/KIND/NAMESPACE.json".
@@ -93,7 +93,7 @@ def _troubleshoot(parts: tuple[str, ...]) -> Place | None:
     return _by_word(word, namespace)
 
 
-def _harvester(parts: tuple[str, ...]) -> Place | None:
+def _harvester(parts: tuple[str, ...]) -> BundleEntry | None:
     """Return the kind and namespace for a path in a Harvester or Longhorn support bundle.
 
     Paths are "yamls/cluster/GROUP/VERSION/KIND.yaml" or "yamls/namespaced/NAMESPACE/...".
@@ -103,13 +103,13 @@ def _harvester(parts: tuple[str, ...]) -> Place | None:
         rest, namespace = rest[1:], rest[1]
     match rest[1:]:
         case (_, file):
-            return _gathered((_CORE, file), namespace)
+            return _place_by_group((_CORE, file), namespace)
         case (group, _, file):
-            return _gathered((group, file), namespace)
+            return _place_by_group((group, file), namespace)
     return None
 
 
-def _sonobuoy(parts: tuple[str, ...]) -> Place | None:
+def _sonobuoy(parts: tuple[str, ...]) -> BundleEntry | None:
     """Return the kind and namespace for a path in the results of Sonobuoy.
 
     Paths are "resources/cluster/GROUP_VERSION_KIND.json" or "resources/ns/NAMESPACE/...".
@@ -122,10 +122,10 @@ def _sonobuoy(parts: tuple[str, ...]) -> Place | None:
         case _:
             return None
     group, _, kind = file.partition("_")
-    return _gathered((group, kind.partition("_")[2]), namespace)
+    return _place_by_group((group, kind.partition("_")[2]), namespace)
 
 
-def _cluster_info(parts: tuple[str, ...]) -> Place | None:
+def _cluster_info(parts: tuple[str, ...]) -> BundleEntry | None:
     """Return the kind and namespace for a path in a `kubectl cluster-info dump`.
 
     Paths are "nodes.json" or "NAMESPACE/KIND.json".
@@ -133,12 +133,12 @@ def _cluster_info(parts: tuple[str, ...]) -> Place | None:
     kind = _by_word(_stem(parts[-1]), "")
     if kind is None or not kind.kind.namespaced:
         return kind
-    return Place(kind.kind, parts[-2]) if len(parts) > 1 else None
+    return BundleEntry(kind.kind, parts[-2]) if len(parts) > 1 else None
 
 
-def _by_word(word: str, namespace: str) -> Place | None:
+def _by_word(word: str, namespace: str) -> BundleEntry | None:
     kind = _BY_PLURAL.get(_OTHER_WORDS.get(word, word))
-    return None if kind is None else Place(kind, namespace)
+    return None if kind is None else BundleEntry(kind, namespace)
 
 
 def _layout(paths: Iterable[tuple[str, ...]]) -> Layout | None:
@@ -176,7 +176,7 @@ class Tree:
             return list(self._parts)
         return [path for path in self._parts if self.place(path) or self._states_version(path)]
 
-    def place(self, path: str) -> Place | None:
+    def place(self, path: str) -> BundleEntry | None:
         """Return the kind and namespace that the file's path implies, or None."""
         return None if self._layout is None else self._layout(self._parts[path])
 

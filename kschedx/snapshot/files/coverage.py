@@ -11,9 +11,9 @@ from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.ecosystem.karpenter_labels import NODE_POOL
-from kschedx.snapshot.kinds import OF_DEVICES
+from kschedx.snapshot.kinds import DEVICE_KINDS
 from kschedx.snapshot.snapshot import Snapshot
 
 _SYSTEM: Final = "kube-system"
@@ -31,7 +31,7 @@ def missing_nodes(snapshot: Snapshot) -> str:
     missing = sorted({pod.spec.node_name for pod in lost if not pod.terminal})
     if not missing:
         return ""
-    return f"pods run on {counted(len(missing), 'node')} that were not read ({listed(missing)})"
+    return f"pods run on {format_count(len(missing), 'node')} that were not read ({join_names(missing)})"
 
 
 def lacks_node_pools(snapshot: Snapshot) -> bool:
@@ -50,7 +50,7 @@ def missing_node_pools(snapshot: Snapshot) -> str:
     )
 
 
-def without_devices(snapshot: Snapshot) -> Snapshot:
+def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
     """Mark the DRA kinds as unread if pods use ResourceClaims but the snapshot has none.
 
     A file that is declared complete may still lack kinds that its author did not think of.
@@ -60,7 +60,7 @@ def without_devices(snapshot: Snapshot) -> Snapshot:
         for pod in snapshot.all(Pod).values()
     ):
         return snapshot
-    return replace(snapshot, unread=snapshot.unread | {kind.name for kind in OF_DEVICES})
+    return replace(snapshot, unread=snapshot.unread | {kind.name for kind in DEVICE_KINDS})
 
 
 def missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
@@ -73,7 +73,7 @@ def missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
         return ""
     missing = sorted(set(snapshot.all(Namespace)) - {*listed_in, *_WITHOUT_PODS})
     if listed_in and missing:
-        pods_of = f"the pods of {counted(len(missing), 'namespace')} ({listed(missing)})"
+        pods_of = f"the pods of {format_count(len(missing), 'namespace')} ({join_names(missing)})"
         return f"{pods_of} were not read: nodes with such pods have less room than shown"
     namespaces = listed_in or (snapshot.read_in or {}).get(Pod, ())
     # A bundle of all namespaces would have files for these, too.
@@ -81,6 +81,6 @@ def missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
     # Nodes that report their images are real, and real nodes run pods of the system.
     one = len(namespaces) == 1 and _SYSTEM not in namespaces and all(n.status.images for n in nodes)
     if some or one:
-        read = f"only pods of {listed(sorted(namespaces))} were read"
+        read = f"only pods of {join_names(sorted(namespaces))} were read"
         return f"{read}: nodes with other pods have less room than shown"
     return ""

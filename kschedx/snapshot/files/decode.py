@@ -29,7 +29,7 @@ from kschedx.snapshot.files.archives import GZIP_MAGIC
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.convert import LongNumber
 from kschedx.snapshot.files.limits import BYTES_PER_VALUE, DEFAULT_MAX_BYTES
-from kschedx.snapshot.files.old_versions import in_new_shape, is_old
+from kschedx.snapshot.files.old_versions import is_old, to_current_version
 from kschedx.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts
 from kschedx.snapshot.files.sources import EXAMPLE, STDIN, Document
 from kschedx.snapshot.files.written_scalars import as_kubectl_reads, was_stored
@@ -42,7 +42,7 @@ _ITEM_HEAD: Final = re.compile(
     rb'\s*\{\s*"apiVersion"\s*:\s*"([^"\\]*)"\s*,\s*"kind"\s*:\s*"([^"\\]*)"\s*,'
 )
 """Pattern for the apiVersion and kind with which kubectl and kschedx begin each List item."""
-_MOST_DIGITS: Final = 300
+_MAX_DIGITS: Final = 300
 _MAX_UNCLOSED: Final = 10_000
 _LONG_LIST_BYTES: Final = PART_BYTES
 """Size above which a List is read in parts, without recording the lines of its objects."""
@@ -87,7 +87,7 @@ def read_document(document: Document, builder: SnapshotBuilder) -> None:
     Raises KschedxError with the location of anything that cannot be read.
     """
     if document.place is not None:
-        builder.listed(document.place.kind, document.place.namespace)
+        builder.mark_listed(document.place.kind, document.place.namespace)
     builder.annotate(None)
     start = document.content[:64].lstrip()[:2] or document.content.strip()[:2]
     if not start:
@@ -147,7 +147,9 @@ _raw_items: Final = msgspec.json.Decoder(list[msgspec.Raw]).decode
 
 
 @cache
-def _all_alike(cls: type[Object], version: str, name: str) -> Callable[[memoryview], list[Object]]:
+def _uniform_list_decoder(
+    cls: type[Object], version: str, name: str
+) -> Callable[[memoryview], list[Object]]:
     """Return a decoder for a JSON list that fails unless all items have this version and kind."""
     stated = msgspec.defstruct(
         cls.__name__,
@@ -171,17 +173,17 @@ def _read_json(document: Document, builder: SnapshotBuilder) -> None:
         return
     builder.annotate(outer.metadata)
     item_kind = (outer.kind or "").removesuffix(_LIST)
-    implied = (outer.api_version or "", item_kind) if item_kind else _implied(document)
-    typed = _typed(builder, implied)
+    implied = (outer.api_version or "", item_kind) if item_kind else _type_from_path(document)
+    typed = _item_decoder(builder, implied)
     for raw, source in zip(outer.items, _sources(document, outer.items), strict=False):
         found = typed(raw)
         if found is not None:
             builder.add(*found, source, raw)
-        elif not builder.add_table(*_stated(raw), raw, source):
+        elif not builder.add_table(*_item_type(raw), raw, source):
             _Values(document, builder, source).read_items([_plain(raw)], *implied)
 
 
-def _stated(text: msgspec.Raw | memoryview, at: int = 0) -> tuple[str, str]:
+def _item_type(text: msgspec.Raw | memoryview, at: int = 0) -> tuple[str, str]:
     """Return the apiVersion and kind at the start of a JSON item, or empty strings."""
     head = _ITEM_HEAD.match(text, at)
     if head is None:
@@ -189,7 +191,7 @@ def _stated(text: msgspec.Raw | memoryview, at: int = 0) -> tuple[str, str]:
     return head[1].decode(errors="replace"), head[2].decode(errors="replace")
 
 
-def _typed(
+def _item_decoder(
     builder: SnapshotBuilder, implied: tuple[str, str]
 ) -> Callable[[msgspec.Raw], tuple[Kind, Object] | None]:
     """Return a function that decodes a JSON item directly into its type.
@@ -263,14 +265,14 @@ def _read_in_parts(
     first = next(blocks, b"")
     if len(first) < _LONG_LIST_BYTES or _POD_TABLE in first:
         return False
-    found: list[_Found] = []
-    most_held = sys.getallocatedblocks() + 2 * max_bytes // BYTES_PER_VALUE
-    implied = _implied(document)
+    found: list[_ListItem] = []
+    max_blocks = sys.getallocatedblocks() + 2 * max_bytes // BYTES_PER_VALUE
+    implied = _type_from_path(document)
     parts = Parts(chain((first,), blocks), _part_decoder(builder, implied))
     try:
         for part in parts:
             found += part
-            if _OTHER_LIST.search(parts.start) or sys.getallocatedblocks() > most_held:
+            if _OTHER_LIST.search(parts.start) or sys.getallocatedblocks() > max_blocks:
                 return False
         outer = _json_list(parts.outer)
     except (NotInPartsError, msgspec.DecodeError, RecursionError):
@@ -291,7 +293,7 @@ def _read_in_parts(
     return True
 
 
-_Found = tuple[Kind, Object, bytes] | bytes
+_ListItem = tuple[Kind, Object, bytes] | bytes
 """A List item: (kind, object, raw JSON), or only its raw JSON if it was not decoded.
 
 In the tuple, the raw JSON is empty unless it will be compared with a manifest.
@@ -300,19 +302,19 @@ In the tuple, the raw JSON is empty unless it will be compared with a manifest.
 
 def _part_decoder(
     builder: SnapshotBuilder, implied: tuple[str, str]
-) -> Callable[[memoryview], Iterable[_Found]]:
-    typed = _typed(builder, implied)
+) -> Callable[[memoryview], Iterable[_ListItem]]:
+    typed = _item_decoder(builder, implied)
 
-    def decode(part: memoryview) -> Iterable[_Found]:
-        version, name = _stated(part, 1)
+    def decode(part: memoryview) -> Iterable[_ListItem]:
+        version, name = _item_type(part, 1)
         kind = builder.kind(version, name)
         if kind is not None and kind.type not in APPLIED and not is_old(version):
             with suppress(msgspec.ValidationError):  # items of several kinds, or a null
-                objects = _all_alike(kind.type, version, name)(part)
+                objects = _uniform_list_decoder(kind.type, version, name)(part)
                 return zip(repeat(kind), objects, repeat(b""))
         return map(with_text, _raw_items(part))
 
-    def with_text(raw: msgspec.Raw) -> _Found:
+    def with_text(raw: msgspec.Raw) -> _ListItem:
         found = typed(raw)
         if found is None:
             return bytes(raw)
@@ -336,7 +338,7 @@ def _plain(content: bytes | msgspec.Raw) -> Any:
 
 def _number(text: str) -> int | float | LongNumber:
     """Parse a JSON number of any size, returning a LongNumber if it is too long or too large."""
-    if len(text) > _MOST_DIGITS:
+    if len(text) > _MAX_DIGITS:
         return LongNumber(text)
     value = int(text) if text.lstrip("-").isdecimal() else float(text)
     return value if abs(value) != math.inf else LongNumber(text)
@@ -370,7 +372,7 @@ def _after_logs(text: str, at: int) -> int:
     return at if match is None else match.end()
 
 
-def _implied(document: Document) -> tuple[str, str]:
+def _type_from_path(document: Document) -> tuple[str, str]:
     """Return the default apiVersion and kind that a bundle's file path implies for its objects."""
     place = document.place
     return ("", "") if place is None else (place.kind.api_version, place.kind.kind)
@@ -481,7 +483,7 @@ class _Values:
         `places` has the line and column of individual values, by their id().
         """
         self._discovered = document.discovered
-        self._implied = _implied(document)
+        self._implied = _type_from_path(document)
         self._builder = builder
         self._start = start
         self._places = places
@@ -535,7 +537,7 @@ class _Values:
             if self._as_written and not dumped:
                 value = as_kubectl_reads(value)
             self._builder.add_value(
-                known, in_new_shape(api_version, kind, value), source, as_written=dumped
+                known, to_current_version(api_version, kind, value), source, as_written=dumped
             )
         elif depth == 0 and kind == "Status" and api_version == "v1":
             reason = next(

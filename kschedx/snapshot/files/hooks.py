@@ -14,12 +14,12 @@ from kschedx.api.meta import Object
 from kschedx.api.numbers import parse_integer
 from kschedx.api.record import Record
 from kschedx.api.workloads.workload import runs_to_completion
-from kschedx.ecosystem.deliverers import (
+from kschedx.ecosystem.deploy_tools import (
     ARGO_CD,
     ARGO_CD_HOOK,
     HELM_HOOK,
     UNKNOWN,
-    Deliverer,
+    DeployTool,
     words_of,
 )
 
@@ -55,7 +55,7 @@ class Hook(Record):
 class HookRules(Record):
     """The rules by which a deploy tool runs hooks."""
 
-    deliverer: Deliverer = UNKNOWN
+    deploy_tool: DeployTool = UNKNOWN
     upgrades: bool = False
     """Whether the release is already installed. If not, install and upgrade hooks both count."""
 
@@ -64,14 +64,14 @@ class HookRules(Record):
         return words_of(item, self._annotation(item))
 
     def _annotation(self, item: Object) -> str:
-        return next((key for key in self.deliverer.hooks if key in item.metadata.annotations), "")
+        return next((key for key in self.deploy_tool.hooks if key in item.metadata.annotations), "")
 
     def _due(self, item: Object) -> list[str]:
         """Return the hook's events that this change triggers.
 
         Install events are dropped for an upgrade, except in Argo CD, which treats both alike.
         """
-        past = _INSTALL if self.upgrades and self.deliverer is not ARGO_CD else frozenset()
+        past = _INSTALL if self.upgrades and self.deploy_tool is not ARGO_CD else frozenset()
         return [event for event in self.events(item) if event not in past]
 
     def hooks(self, items: Iterable[Object]) -> list[Hook]:
@@ -81,19 +81,19 @@ class HookRules(Record):
             for before, moment in ((True, _BEFORE), (False, _AFTER)):
                 event = next((event for event in self._due(item) if event in moment), "")
                 if event and runs_to_completion(item):
-                    alone = self._annotation(item) == HELM_HOOK and self.deliverer is not ARGO_CD
+                    alone = self._annotation(item) == HELM_HOOK and self.deploy_tool is not ARGO_CD
                     keeps = not self.deletes_first(item)
                     hooks.append(Hook(item, event, before, self._order(item), alone, keeps))
         return sorted(hooks, key=lambda hook: hook.group)
 
     def _order(self, item: Object) -> int:
-        stated = (item.metadata.annotations.get(_ORDERS[key], "") for key in self.deliverer.hooks)
+        stated = (item.metadata.annotations.get(_ORDERS[key], "") for key in self.deploy_tool.hooks)
         return next((order for text in stated if (order := parse_integer(text)) is not None), 0)
 
     def deletes_first(self, item: Object) -> bool:
         """Return whether the object is a hook whose previous instance is deleted before it runs."""
         policies = [
-            w for key in self.deliverer.hooks for w in words_of(item, f"{key}-delete-policy")
+            w for key in self.deploy_tool.hooks for w in words_of(item, f"{key}-delete-policy")
         ]
         return bool(self._due(item)) and (not policies or not _DELETED_FIRST.isdisjoint(policies))
 

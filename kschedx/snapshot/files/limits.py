@@ -34,8 +34,8 @@ class Limit:
     def count(self, text: bytes, name: str) -> None:
         """Count text against the limit. Raises KschedxError for too many bytes or values."""
         self.take(len(text), name)
-        most_values = self.max_bytes // BYTES_PER_VALUE
-        if len(text) > 2 * most_values and max(text.count(b","), text.count(b"\n")) > most_values:
+        max_values = self.max_bytes // BYTES_PER_VALUE
+        if len(text) > 2 * max_values and max(text.count(b","), text.count(b"\n")) > max_values:
             raise self.too_large(name)
 
     def take(self, size: int, name: str) -> None:

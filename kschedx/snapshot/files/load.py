@@ -15,10 +15,10 @@ from kschedx.snapshot.admission.admit import with_admission
 from kschedx.snapshot.admission.defaults import with_defaults
 from kschedx.snapshot.files.builder import DEFAULT_NAMESPACE, SnapshotBuilder
 from kschedx.snapshot.files.coverage import (
+    mark_devices_unread,
     missing_node_pools,
     missing_nodes,
     missing_pods,
-    without_devices,
 )
 from kschedx.snapshot.files.decode import read_document, read_long_file
 from kschedx.snapshot.files.events import EVENT, Event, with_messages
@@ -57,7 +57,7 @@ def read_files(
             continue
         for document in documents(source, max_bytes, on_read=on_read):
             read_document(document, builder)
-    read = without_devices(_without_events(builder.snapshot(complete=complete)))
+    read = mark_devices_unread(_without_events(builder.snapshot(complete=complete)))
     if not any(read.objects.values()):
         skipped = "; ".join(builder.notes())
         raise KschedxError(
@@ -88,7 +88,7 @@ def _without_events(snapshot: Snapshot) -> Snapshot:
     return replace(snapshot, objects=objects)
 
 
-def changed(  # noqa: PLR0913 - each is an option
+def apply_what_if(  # noqa: PLR0913 - each is an option
     snapshot: Snapshot,
     with_sources: Sequence[str] = (),
     without: Sequence[ObjectName] = (),
@@ -122,10 +122,12 @@ def changed(  # noqa: PLR0913 - each is an option
                 hint=f"did you mean {similar[0]}?" if similar else None,
             )
         snapshot = snapshot.without_object(kind, key)
-    return replace(snapshot, supposed=snapshot.supposed or bool(with_sources or without))
+    return replace(
+        snapshot, has_what_if_changes=snapshot.has_what_if_changes or bool(with_sources or without)
+    )
 
 
-def settled(snapshot: Snapshot, release: Release | ServerFor) -> Snapshot:
+def apply_server_defaults(snapshot: Snapshot, release: Release | ServerFor) -> Snapshot:
     """Apply this release's API server defaults and admission to the snapshot's objects."""
     server = release(snapshot.version) if callable(release) else release
     snapshot = with_admission(with_defaults(snapshot, server), server)

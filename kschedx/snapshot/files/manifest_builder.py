@@ -7,12 +7,11 @@ from typing import Any, Final
 
 import msgspec
 
-from kschedx.api.change import replaced
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import Pod, PodSpec
-from kschedx.api.record import Record
+from kschedx.api.record import Record, replace
 from kschedx.api.words import printable
 from kschedx.api.workloads.job import JobSpec
 from kschedx.api.workloads.workload import Workload
@@ -108,7 +107,7 @@ class ManifestBuilder(SnapshotBuilder):
             if missing := _missing(spec):
                 self._add_patch(item, missing, source)
                 return
-        super().add(kind, _as_created(item), source, original)
+        super().add(kind, _strip_server_fields(item), source, original)
 
     def _add_patch(self, item: Object, missing: str, source: Source) -> None:
         kind = type(item).__name__
@@ -166,12 +165,12 @@ def _missing(spec: PodSpec) -> str:
     return next((f"container {c.name} has no image" for c in containers if not c.image), "")
 
 
-def _as_created(item: Object) -> Object:
+def _strip_server_fields(item: Object) -> Object:
     """Return the object without its status and deletionTimestamp, which cannot be applied.
 
     Otherwise a manifest could declare its pod finished, or add a node with any capacity.
     """
-    metadata = replaced(item.metadata, deletion_timestamp=None)
+    metadata = replace(item.metadata, deletion_timestamp=None)
     status = getattr(item, "status", None)
     changes = {} if status is None else {"status": type(status)()}
-    return replaced(item, metadata=metadata, **changes)
+    return replace(item, metadata=metadata, **changes)

@@ -17,7 +17,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, field, replace
 from kschedx.api.volcano import VolcanoJob
-from kschedx.api.words import counted, listed, printable
+from kschedx.api.words import format_count, join_names, printable
 from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.files.builder import DEFAULT_NAMESPACE
 from kschedx.snapshot.files.custom_resources import CustomResource, ReplicaRange
@@ -97,9 +97,7 @@ class Manifests(Record, dict=True):
             for item in self.items
             if not self.hook_rules.runs(item)
         ]
-        note = (
-            f"skipped {counted(len(names), 'hook')} that this change does not run: {listed(names)}"
-        )
+        note = f"skipped {format_count(len(names), 'hook')} that this change does not run: {join_names(names)}"
         return (*self.notes, printable(note)) if names else self.notes
 
     @property
@@ -164,7 +162,9 @@ def read_manifests(  # noqa: PLR0913 - each is an option of check
     for document in (replace(each, discovered=True) for each in found):
         (plain if _is_plain(document) else others).append(document)
     manifests = _read(plain, namespace, allow_empty=allow_empty, skips_patches=True)
-    note = f"skipped files that are not plain manifests: {listed([each.name for each in others])}"
+    note = (
+        f"skipped files that are not plain manifests: {join_names([each.name for each in others])}"
+    )
     unread = (
         Unread("file", "", each.name, Source(each.name, 1, 1), "it must be rendered first")
         for each in others

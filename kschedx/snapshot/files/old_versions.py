@@ -16,7 +16,7 @@ def is_old(api_version: str) -> bool:
     return api_version in _CHANGED
 
 
-def in_new_shape(api_version: str, kind: str, value: dict[str, Any]) -> dict[str, Any]:
+def to_current_version(api_version: str, kind: str, value: dict[str, Any]) -> dict[str, Any]:
     """Convert an object to the current API version. Values of a wrong type are not changed."""
     change = _CHANGES.get(kind) if is_old(api_version) else None
     return value if change is None else change(value)

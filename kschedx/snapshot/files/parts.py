@@ -14,9 +14,9 @@ from typing import Final, Generic, TypeVar
 import msgspec
 
 PART_BYTES: Final = 4 << 20
-_LONGEST: Final = 4 * PART_BYTES
+_MAX_ITEM_BYTES: Final = 4 * PART_BYTES
 """Maximum size of one item when streaming. Searching repeatedly for its end would be slow."""
-_MOST_TRIES: Final = 3
+_MAX_SPLIT_ATTEMPTS: Final = 3
 _HEAD: Final = re.compile(rb'\s*\{[^\\\[]*?"items"\s*:\s*(?=\[)')
 _FIRST_ITEM: Final = re.compile(rb'\[\s*(\{\s*"[^"\\]+")')
 _SECOND_KEY: Final = re.compile(rb'\s*:\s*"[^"\\]*"\s*,\s*("[^"\\]+")')
@@ -65,7 +65,7 @@ class Parts(Generic[T]):
             if part is not None:
                 decoded, text = part
                 yield decoded
-            elif len(text) > _LONGEST:
+            elif len(text) > _MAX_ITEM_BYTES:
                 raise NotInPartsError
         end = text.rfind(b"]") + 1
         try:
@@ -85,7 +85,7 @@ class Parts(Generic[T]):
         Items start with `beginning`, and have `second` as their second key if it is known.
         """
         at, tries = len(text), 0
-        while tries < _MOST_TRIES and (at := text.rfind(beginning, 1, at)) > 0:
+        while tries < _MAX_SPLIT_ATTEMPTS and (at := text.rfind(beginning, 1, at)) > 0:
             before = text[max(at - _SPACE_BETWEEN, 0) : at]
             end = at - len(before) + len(before.rstrip()) - 1
             if text[end : end + 1] != b"," or _second_key(text, at + len(beginning)) != second:

@@ -17,7 +17,7 @@ from kschedx.api.meta import StringMap
 from kschedx.api.node import Node, short_name
 from kschedx.api.words import visible_json
 from kschedx.snapshot import kinds
-from kschedx.snapshot.allow_list import Rewriter, Text, allowed
+from kschedx.snapshot.allow_list import Rewriter, Text, apply_allow_list
 from kschedx.snapshot.files import tables
 from kschedx.snapshot.redact import public_words
 from kschedx.snapshot.snapshot import COMPLETE, REDACTED, TAKEN_AT, UNREAD, VERSION, Snapshot
@@ -26,11 +26,11 @@ LARGE_PODS: Final = 10_000
 """Number of pods above which a snapshot is saved in the compact table format."""
 
 
-def trimmed(snapshot: Snapshot) -> Snapshot:
+def trim_snapshot(snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with only the data that the allow-list permits saving."""
     return Snapshot(
         objects={
-            kind: {key: allowed(item) for key, item in items.items()}
+            kind: {key: apply_allow_list(item) for key, item in items.items()}
             for kind, items in snapshot.objects.items()
         },
         complete=snapshot.complete,
@@ -46,7 +46,7 @@ def _matching(pattern: re.Pattern[str], text: str | None) -> str | None:
     return match and match.group()
 
 
-def encoded(
+def encode_snapshot(
     snapshot: Snapshot, *, redacted: bool = False, with_tables: bool = False
 ) -> Iterator[bytes]:
     """Yield the snapshot file in chunks, one item per line. Equal snapshots give equal bytes."""
@@ -103,10 +103,10 @@ def with_short_digests(snapshot: Snapshot) -> Snapshot:
     short = {name: short_name(name) for name in names}
     meanings = Counter(short.values())
 
-    def shortened(name: str) -> str:
+    def shorten(name: str) -> str:
         return name if name in used or meanings[short[name]] > 1 else short[name]
 
-    return snapshot.with_objects(map(Rewriter({Text.IMAGE: shortened}), nodes))
+    return snapshot.with_objects(map(Rewriter({Text.IMAGE: shorten}), nodes))
 
 
 def write(parts: Iterable[bytes], path: Path) -> int:

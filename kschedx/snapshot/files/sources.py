@@ -41,7 +41,7 @@ class Document(Record):
     content: bytes
     discovered: bool = False
     """Whether the file was found in a folder or archive, and so may hold unrelated content."""
-    place: bundles.Place | None = None
+    place: bundles.BundleEntry | None = None
     """The kind and namespace that the file's path in a bundle implies, or None."""
 
 
@@ -107,7 +107,7 @@ def _documents_below(folder: Path, limit: Limit, *, manifests: bool) -> Iterator
     for directory, folders, names in os.walk(folder, onerror=_raise_unreadable):
         folders[:] = sorted(name for name in folders if not name.startswith("."))
         for path in (Path(directory) / name for name in sorted(names)):
-            if _uncompressed(path.name).endswith(_SUFFIXES) or path.name == KUSTOMIZATION:
+            if _strip_gz_suffix(path.name).endswith(_SUFFIXES) or path.name == KUSTOMIZATION:
                 files[path.relative_to(folder).as_posix()] = path
     if not files:
         raise KschedxError(
@@ -131,7 +131,7 @@ def example_names() -> list[str]:
 def _example_files() -> dict[str, str]:
     """Return the file name of each bundled example, by the example's name."""
     files = [item.name for item in _EXAMPLES.iterdir()]
-    return {_uncompressed(f).rpartition(".")[0]: f for f in files if f.endswith(_SUFFIXES)}
+    return {_strip_gz_suffix(f).rpartition(".")[0]: f for f in files if f.endswith(_SUFFIXES)}
 
 
 def _example(name: str) -> Document:
@@ -145,7 +145,7 @@ def _example(name: str) -> Document:
     return Document(f"{EXAMPLE}{name}", content)
 
 
-def _uncompressed(name: str) -> str:
+def _strip_gz_suffix(name: str) -> str:
     return name.lower().removesuffix(".gz")
 
 
@@ -191,7 +191,7 @@ def _read_stdin(limit: Limit) -> bytes:
 def _text(content: bytes, name: str, limit: Limit) -> bytes:
     """Decompress the content and convert it to UTF-8. Raises KschedxError if it is broken."""
     if content.startswith(archives.GZIP_MAGIC):
-        content = _unpacked(content, name, limit)
+        content = _gunzip(content, name, limit)
     limit.count(content, name)
     if archives.starts_archive(content):
         raise KschedxError(
@@ -225,7 +225,7 @@ def _utf_16(start: bytes) -> str | None:
     return None
 
 
-def _unpacked(content: bytes, name: str, limit: Limit) -> bytes:
+def _gunzip(content: bytes, name: str, limit: Limit) -> bytes:
     try:
         with gzip.GzipFile(fileobj=io.BytesIO(content)) as stream:
             return limit.read(stream, name)

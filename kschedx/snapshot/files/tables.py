@@ -121,8 +121,8 @@ class _Reader:
     Each use of a value counts, because a small table can expand to huge objects.
     """
 
-    def __init__(self, limit: Limit, file: str, most_rows: int) -> None:
-        self._most_rows = most_rows
+    def __init__(self, limit: Limit, file: str, max_rows: int) -> None:
+        self._max_rows = max_rows
         self._limit = limit
         self._file = file
 
@@ -162,7 +162,7 @@ class _Reader:
         return msgspec.json.decode(column.values, type=list[cls])
 
     def _lists(self, lengths: list[int], column: _Column, cls: Any, uses: _Uses) -> list[Any]:
-        if sum(lengths) > self._most_rows:
+        if sum(lengths) > self._max_rows:
             raise ValueError("lengths do not match the items")
         used = lengths if uses is None else map(mul, lengths, uses)
         self._limit.take(BYTES_PER_VALUE * sum(used), self._file)

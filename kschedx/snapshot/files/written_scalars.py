@@ -34,25 +34,25 @@ def was_stored(value: dict[str, Any]) -> bool:
 
 def as_kubectl_reads(value: Any) -> Any:
     """Resolve YAML scalars as kubectl does, where numbers and booleans never become strings."""
-    return _resolved(value, None)
+    return _resolve(value, None)
 
 
 def with_texts(value: Any, cls: type) -> Any:
     """Resolve YAML scalars for `cls`, keeping their original spelling in its string fields."""
-    return _resolved(value, type_info(cls))
+    return _resolve(value, type_info(cls))
 
 
-def _resolved(value: Any, wanted: types.Type | None) -> Any:
+def _resolve(value: Any, wanted: types.Type | None) -> Any:
     if isinstance(wanted, types.UnionType):
         options = [own for own in wanted.types if not isinstance(own, types.NoneType)]
         wanted = options[0] if len(options) == 1 else None
     if isinstance(value, dict):
         fields = field_types(wanted.cls) if isinstance(wanted, types.StructType) else {}
         of_all = wanted.value_type if isinstance(wanted, types.DictType) else None
-        return {key: _resolved(part, fields.get(key, of_all)) for key, part in value.items()}
+        return {key: _resolve(part, fields.get(key, of_all)) for key, part in value.items()}
     if isinstance(value, list):
         of_all = wanted.item_type if isinstance(wanted, types.VarTupleType) else None
-        return [_resolved(part, of_all) for part in value]
+        return [_resolve(part, of_all) for part in value]
     is_text = isinstance(wanted, types.StrType)
     if isinstance(value, Written):
         return value.text if is_text else value.value

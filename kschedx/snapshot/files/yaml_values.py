@@ -51,7 +51,7 @@ _INTEGER: Final = re.compile(
 )
 _BASES: Final = (16, 2, 8, 10)
 _INT64: Final = 2**63
-_MOST_DIGITS: Final = 64
+_MAX_DIGITS: Final = 64
 """Maximum number of digits that a 64-bit integer can have in any base."""
 _LARGEST_PLAIN_FLOAT: Final = 1e21
 """Smallest whole float that Go writes with an exponent, so that it stays a float in JSON."""
@@ -96,7 +96,7 @@ def _integer(text: str) -> int | None:
     sign, *digits = match.groups()
     base, text = next((b, d) for d, b in zip(digits, _BASES, strict=True) if d)
     text = text.lstrip("0") or "0"
-    if len(text) > _MOST_DIGITS:
+    if len(text) > _MAX_DIGITS:
         return None
     value = int(text, base)
     if sign == "-":
@@ -148,7 +148,7 @@ def documents(
         for event in yaml.parse(text, Loader=_LOADER):
             reader.take(event)
             if isinstance(event, yaml.DocumentEndEvent):
-                yield reader.finished()
+                yield reader.finish_document()
     except yaml.YAMLError as error:
         raise reader.parser_error(error) from error
 
@@ -185,7 +185,7 @@ class _Reader:
         self._line = 1
         self._places: dict[int, tuple[int, int]] = {}
 
-    def finished(self) -> YamlDocument:
+    def finish_document(self) -> YamlDocument:
         """Return the document that has just ended, and reset the reader for the next one."""
         document = YamlDocument(self._root, self._line, self._places)
         self._root, self._places, self._anchors = None, {}, {}
@@ -229,7 +229,7 @@ class _Reader:
             self._line = _line(event)
         text: str = event.value
         unquoted = event.implicit[0]
-        value = resolve(text) if unquoted else self._tagged(event)
+        value = resolve(text) if unquoted else self._resolve_tagged(event)
         if isinstance(value, float) and not math.isfinite(value):
             raise self._error(event, f"{text} is not a valid number in JSON")
         if self._at_key and text == "<<" and (unquoted or event.tag == f"{_TAG}merge"):
@@ -247,7 +247,7 @@ class _Reader:
         else:
             self._put(value, 1, event, event.anchor)
 
-    def _tagged(self, event: yaml.ScalarEvent) -> Scalar:
+    def _resolve_tagged(self, event: yaml.ScalarEvent) -> Scalar:
         """Return the value of a scalar that has quotes or a tag."""
         text: str = event.value
         tag = event.tag or ""

@@ -18,8 +18,8 @@ from kschedx.snapshot.live.credentials import Login
 from kschedx.snapshot.live.kubeconfig import (
     Kubeconfig,
     Overrides,
+    ResolvedContext,
     Server,
-    Target,
     User,
     find_kubeconfig,
 )
@@ -45,7 +45,7 @@ class Access:
         self._login: Login | None = None
 
     @cached_property
-    def target(self) -> Target:
+    def target(self) -> ResolvedContext:
         """The cluster that kubectl would use. Raises KschedxError if there is none."""
         return _target(self._options)
 
@@ -70,14 +70,14 @@ def context_names(options: ClusterOptions) -> list[str]:
     return [] if kubeconfig is None else kubeconfig.contexts
 
 
-def _target(options: ClusterOptions) -> Target:
+def _target(options: ClusterOptions) -> ResolvedContext:
     found, overrides = find_kubeconfig(options.kubeconfig), options.overrides
     if found is None and options.context is not None:
         raise KschedxError("no-kubeconfig", "--context needs a kubeconfig, and there is none")
     kubeconfig = found or Kubeconfig(())
     chosen = options.context or kubeconfig.current or overrides.cluster or overrides.server.server
     if not chosen and (found is None or _own_server()):
-        return overrides.applied_to(_own_cluster())
+        return overrides.apply_to(_own_cluster())
     return kubeconfig.target(options.context, overrides)
 
 
@@ -88,7 +88,7 @@ def _own_server() -> str:
     return f"https://{f'[{host}]' if ':' in host else host}:{port}" if host and port else ""
 
 
-def _own_cluster() -> Target:
+def _own_cluster() -> ResolvedContext:
     """Return the in-cluster server and service account. Raises KschedxError without them."""
     if not _own_server():
         raise KschedxError(
@@ -105,7 +105,7 @@ def _own_cluster() -> Target:
             f"no context of a kubeconfig, and this pod has no service account in {_SERVICE_ACCOUNT}",
             hint="set automountServiceAccountToken: true for the pod",
         ) from None
-    return Target(
+    return ResolvedContext(
         "",
         os.environ.get("POD_NAMESPACE") or namespace or "default",
         Server(server=_own_server(), certificate_authority=str(_SERVICE_ACCOUNT / "ca.crt")),

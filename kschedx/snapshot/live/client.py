@@ -24,7 +24,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.record import Record
 from kschedx.snapshot.files.parts import PART_BYTES
 from kschedx.snapshot.live.credentials import Login
-from kschedx.snapshot.live.kubeconfig import Server, Target
+from kschedx.snapshot.live.kubeconfig import ResolvedContext, Server
 from kschedx.snapshot.live.proxies import PORTS, proxy_for
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ _OK: Final = 200
 _UNAUTHORIZED: Final = 401
 
 
-class Answer(Record):
+class HttpResponse(Record):
     """The API server's response to one request."""
 
     status: int
@@ -71,7 +71,9 @@ class NoAnswerError(Exception):
 class Cluster:
     """A connection to an API server. It holds credentials: never print its fields."""
 
-    def __init__(self, target: Target, login: Login, request_seconds: float | None = None) -> None:
+    def __init__(
+        self, target: ResolvedContext, login: Login, request_seconds: float | None = None
+    ) -> None:
         """Set up the connection. Raises KschedxError for bad credentials, certificates or proxy."""
         self.shown = target.shown
         """Name of the cluster in messages, such as "context prod"."""
@@ -97,8 +99,8 @@ class Cluster:
 
     def get(
         self, path: str, *, accept: str = "application/json", seconds: float | None = None
-    ) -> Answer:
-        """Send one GET request. If the body exceeds PART_BYTES, the rest is in `Answer.more`.
+    ) -> HttpResponse:
+        """Send one GET request. If the body exceeds PART_BYTES, the rest is in `HttpResponse.more`.
 
         Raises NoAnswerError if a retry may succeed, otherwise KschedxError.
         """
@@ -118,13 +120,13 @@ class Cluster:
             for secret in headers.getlist("Authorization"):
                 body = body.replace(secret.partition(" ")[2].encode(), b"...")
         if response.status == _UNAUTHORIZED:
-            self._login.forget()
+            self._login.invalidate()
             raise KschedxError(
                 "not-authenticated",
                 f"{self.shown}: the API server does not accept these credentials",
                 hint=self._login.hint,
             )
-        return Answer(response.status, dict(response.headers), body, more)
+        return HttpResponse(response.status, dict(response.headers), body, more)
 
     def _response(
         self, url: str, headers: HTTPHeaderDict, seconds: float | None
@@ -262,7 +264,7 @@ def _cause(error: Exception) -> str:
     return f"the request failed ({type(error).__name__})"
 
 
-def _proxy(target: Target, server: SplitResult) -> SplitResult | None:
+def _proxy(target: ResolvedContext, server: SplitResult) -> SplitResult | None:
     """Return the proxy to use for the server, if any. Raises KschedxError if it is invalid."""
     url = target.server.proxy_url or proxy_for(server, os.environ)
     proxy = _address(url, PORTS)
@@ -271,7 +273,7 @@ def _proxy(target: Target, server: SplitResult) -> SplitResult | None:
     return proxy
 
 
-def _invalid_proxy(target: Target) -> KschedxError:
+def _invalid_proxy(target: ResolvedContext) -> KschedxError:
     return KschedxError(
         "proxy-unusable",
         f"{target.shown}: the address of the proxy is not valid",
@@ -279,7 +281,7 @@ def _invalid_proxy(target: Target) -> KschedxError:
     )
 
 
-def _client(target: Target, login: Login, proxy: SplitResult | None) -> RESTClientObject:
+def _client(target: ResolvedContext, login: Login, proxy: SplitResult | None) -> RESTClientObject:
     """Create the HTTP client for the server. Raises KschedxError."""
     context = _tls(target, login)
     import urllib3
@@ -310,10 +312,10 @@ def _client(target: Target, login: Login, proxy: SplitResult | None) -> RESTClie
     return client
 
 
-def _tls(target: Target, login: Login) -> ssl.SSLContext:
+def _tls(target: ResolvedContext, login: Login) -> ssl.SSLContext:
     """Create the TLS context with the trusted CAs and client certificate. Raises KschedxError."""
     try:
-        context = _trusting(target.server)
+        context = _context_with_cas(target.server)
     except (OSError, ValueError):
         raise KschedxError(
             "kubeconfig-unusable", f"{target.shown}: certificate-authority cannot be used"
@@ -332,7 +334,7 @@ def _tls(target: Target, login: Login) -> ssl.SSLContext:
     return context
 
 
-def _trusting(server: Server) -> ssl.SSLContext:
+def _context_with_cas(server: Server) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # as in Go, the CA need not be a root
     if server.insecure_skip_tls_verify:

@@ -18,7 +18,7 @@ from urllib.parse import quote
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.record import Record
-from kschedx.snapshot.live.kubeconfig import Plugin, Server, Target, User
+from kschedx.snapshot.live.kubeconfig import ExecConfig, ResolvedContext, Server, User
 from kschedx.snapshot.live.plugin import PluginError, run_plugin
 
 _TOKEN_FILE_SECONDS: Final = 50.0
@@ -42,7 +42,7 @@ class Credentials(Record):
 class Login:
     """The credentials of one user, read when needed and again when they expire."""
 
-    def __init__(self, target: Target) -> None:
+    def __init__(self, target: ResolvedContext) -> None:
         secure = target.server.url.lower().startswith("https:")
         self._user = target.user if secure else User()  # like kubectl, tell nobody who could listen
         self._impersonation = target.user
@@ -55,7 +55,7 @@ class Login:
         self.hint = _RENEW_OIDC if renewable else "log in again, as for kubectl"
         """Advice for the user if the server rejects the credentials."""
 
-    def forget(self) -> None:
+    def invalidate(self) -> None:
         """Discard the cached credentials, so that the next request reads them again."""
         self._current = None
 
@@ -165,7 +165,7 @@ def _refuse(shown: str, problem: str, hint: str = "") -> NoReturn:
     )
 
 
-def _of_plugin(plugin: Plugin, server: Server, shown: str) -> Credentials:
+def _of_plugin(plugin: ExecConfig, server: Server, shown: str) -> Credentials:
     try:
         status = run_plugin(plugin, server)
     except PluginError as error:

@@ -44,7 +44,7 @@ class EnvironmentVariable(Struct, frozen=True):
     value: str = ""
 
 
-class Plugin(Struct, frozen=True):
+class ExecConfig(Struct, frozen=True):
     """The `exec` field of a user: a program that prints credentials."""
 
     command: str = ""
@@ -74,7 +74,7 @@ class User(Struct, frozen=True, rename="kebab"):
     token_file: str = msgspec.field(name="tokenFile", default="")
     username: str = ""
     password: str = ""
-    exec: Plugin | None = None
+    exec: ExecConfig | None = None
     auth_provider: AuthProvider | None = None
     as_: str = msgspec.field(name="as", default="")
     as_uid: str = ""
@@ -146,7 +146,7 @@ class _File(Struct, frozen=True, rename="kebab"):
     current_context: str = ""
 
 
-class Target(Record):
+class ResolvedContext(Record):
     """A resolved kubeconfig context: its server, user and namespace."""
 
     context: str
@@ -165,7 +165,7 @@ class Overrides(Record):
     server: Server = Server()
     user: User = User()
 
-    def applied_to(self, target: Target) -> Target:
+    def apply_to(self, target: ResolvedContext) -> ResolvedContext:
         """Return the target with these overrides set, and conflicting fields cleared."""
         server, user = _set_fields(self.server), _set_fields(self.user)
         for fields in (server, user):
@@ -207,7 +207,7 @@ class Kubeconfig:
         """The names of all contexts, sorted."""
         return sorted(self._contexts)
 
-    def target(self, context: str | None, overrides: Overrides = _NO_OVERRIDES) -> Target:
+    def target(self, context: str | None, overrides: Overrides = _NO_OVERRIDES) -> ResolvedContext:
         """Resolve this context, or the current one. Raises KschedxError if it cannot be used."""
         name = context or self.current
         found = self._context(name, needed=not (overrides.cluster or overrides.server.server))
@@ -217,8 +217,8 @@ class Kubeconfig:
         if user and user not in self._users:
             raise self._unusable(f"there is no user {user!r}", "users", self._users)
         shown = f"cluster {cluster}" if overrides.cluster else f"context {name}"
-        target = overrides.applied_to(
-            Target(
+        target = overrides.apply_to(
+            ResolvedContext(
                 name,
                 found.namespace or "default",
                 self._servers.get(cluster, _NamedServer()).cluster,
@@ -289,7 +289,7 @@ def _read(path: Path) -> _File:
         raise _invalid(path, str(error)) from None
     except (KschedxError, UnicodeDecodeError):
         raise _invalid(path, "not YAML") from None
-    return _resolved(file, path.absolute().parent)
+    return _resolve_paths(file, path.absolute().parent)
 
 
 def _invalid(path: Path, problem: str) -> KschedxError:
@@ -300,7 +300,7 @@ def _invalid(path: Path, problem: str) -> KschedxError:
     )
 
 
-def _resolved(file: _File, folder: Path) -> _File:
+def _resolve_paths(file: _File, folder: Path) -> _File:
     """Return the kubeconfig with its relative paths resolved against `folder`."""
 
     def paths(item: Any, *fields: str) -> Any:

@@ -32,7 +32,7 @@ from kschedx.snapshot.files.old_versions import is_old
 from kschedx.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts
 from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.kinds import Kind
-from kschedx.snapshot.live.client import Answer, Cluster, NoAnswerError
+from kschedx.snapshot.live.client import Cluster, HttpResponse, NoAnswerError
 from kschedx.snapshot.snapshot import Original
 
 ESSENTIAL: Final[tuple[type[Object], ...]] = (Pod, Node)
@@ -84,11 +84,11 @@ class Transport(Protocol):
     shown: str
     """Name of the cluster in messages. It contains no secrets."""
 
-    def get(self, path: str) -> Answer:
+    def get(self, path: str) -> HttpResponse:
         """Send one GET request. Raises NoAnswerError if a retry may succeed, else KschedxError."""
 
 
-class Listed(Record):
+class ListResult(Record):
     """The result of listing one kind: its objects, or the reason why they were not read."""
 
     kind: Kind
@@ -181,7 +181,7 @@ class Lister:
     def version(self) -> tuple[str | None, str]:
         """Return the server's Kubernetes version and its current time."""
 
-        def decode(answer: Answer) -> tuple[str | None, str]:
+        def decode(answer: HttpResponse) -> tuple[str | None, str]:
             info = msgspec.json.decode(answer.body, type=_VersionInfo)
             date = next((v for k, v in answer.headers.items() if k.lower() == "date"), "")
             try:
@@ -195,7 +195,7 @@ class Lister:
         except _UnreadableError:
             return None, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
-    def read(self, kind: Kind, name: str = "", *, namespace: str = "") -> Listed:
+    def read(self, kind: Kind, name: str = "", *, namespace: str = "") -> ListResult:
         """List all objects of a kind, or only those with this name or in this namespace.
 
         Raises KschedxError if the server cannot be used.
@@ -204,7 +204,7 @@ class Lister:
         for version in _VERSIONS.get(kind.groups[0], (kind.version,)):
             try:
                 objects = self._read_list(kind.path(version, namespace), kind, name)
-                return Listed(kind, objects, namespace=namespace)
+                return ListResult(kind, objects, namespace=namespace)
             except _UnreadableError as error:
                 reason = str(error)
                 if reason == FORBIDDEN:
@@ -212,14 +212,14 @@ class Lister:
             except KschedxError as error:
                 if kind.type in ESSENTIAL or error.code not in _FAILURES:
                     raise
-                return Listed(kind, None, _FAILED)
+                return ListResult(kind, None, _FAILED)
         if kind.custom:
             return self._without_list(kind, reason)
         if kind.type is DeviceTaintRule and reason != FORBIDDEN:
-            return Listed(kind, {})  # without the feature there are none
-        return Listed(kind, None, reason)
+            return ListResult(kind, {})  # without the feature there are none
+        return ListResult(kind, None, reason)
 
-    def _without_list(self, kind: Kind, reason: str) -> Listed:
+    def _without_list(self, kind: Kind, reason: str) -> ListResult:
         """Return the result for a custom kind whose list failed: empty if it is not installed.
 
         API discovery decides this, because a server also answers "forbidden" for unknown kinds.
@@ -230,12 +230,12 @@ class Lister:
             )
         except _UnreadableError as error:
             absent = _NOT_SERVED in (reason, str(error))
-            return Listed(kind, {}) if absent else Listed(kind, None, reason)
+            return ListResult(kind, {}) if absent else ListResult(kind, None, reason)
         versions = [each.version for each in group.versions]
         if versions and kind.version not in versions:
             served = ", ".join(versions)[:60]
-            return Listed(kind, None, f"not read, because they are served only as {served}")
-        return Listed(kind, {}) if reason == _NOT_SERVED else Listed(kind, None, reason)
+            return ListResult(kind, None, f"not read, because they are served only as {served}")
+        return ListResult(kind, {}) if reason == _NOT_SERVED else ListResult(kind, None, reason)
 
     def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
         only = {"fieldSelector": f"metadata.name={name}"} if name else {}
@@ -253,7 +253,7 @@ class Lister:
     def _read_pages(self, path: str, query: Mapping[str, Any], kind: Kind) -> Mapping[str, Object]:
         objects: dict[str, Object] = {}
         old = is_old(path.removeprefix("/apis/").rpartition("/")[0])
-        decode = self._whole if "resourceVersion" in query else self._page
+        decode = self._decode_streaming if "resourceVersion" in query else self._page
         tries = MAX_CUSTOM_TRIES if kind.custom else MAX_TRIES
         while True:
             page = f"{path}?{urlencode(query)}" if query else path
@@ -278,12 +278,12 @@ class Lister:
         )
 
     def _page(
-        self, answer: Answer, kind: Kind, *, old: bool
+        self, answer: HttpResponse, kind: Kind, *, old: bool
     ) -> tuple[_ListMeta, Mapping[str, Object]]:
-        return self._decoded(_in_one_piece(answer, self._transport.shown), kind, old=old)
+        return self._decode_page(_in_one_piece(answer, self._transport.shown), kind, old=old)
 
-    def _whole(
-        self, answer: Answer, kind: Kind, *, old: bool
+    def _decode_streaming(
+        self, answer: HttpResponse, kind: Kind, *, old: bool
     ) -> tuple[_ListMeta, Mapping[str, Object]]:
         """Decode a list response of any length, streaming it while it arrives."""
         if len(answer.body) < PART_BYTES:
@@ -291,7 +291,7 @@ class Lister:
         objects: dict[str, Object] = {}
 
         def decode(part: memoryview) -> Mapping[str, Object]:
-            return self._decoded(b"".join((parts.start, part, b"}")), kind, old=old)[1]
+            return self._decode_page(b"".join((parts.start, part, b"}")), kind, old=old)[1]
 
         parts = Parts(chain((answer.body,), answer.more), decode)
         try:
@@ -306,7 +306,7 @@ class Lister:
             raise _ExpiredError from error
         return msgspec.json.decode(parts.outer, type=_Head).metadata, objects
 
-    def _decoded(
+    def _decode_page(
         self, body: bytes, kind: Kind, *, old: bool
     ) -> tuple[_ListMeta, Mapping[str, Object]]:
         """Decode one page into its metadata and its objects by key.
@@ -331,7 +331,7 @@ class Lister:
             self.originals.update(zip([(kind.type, key) for key in keys], texts, strict=True))
         return page.metadata, dict(zip(keys, page.items, strict=True))
 
-    def _get(self, path: str, decode: Callable[[Answer], T], tries: int = MAX_TRIES) -> T:
+    def _get(self, path: str, decode: Callable[[HttpResponse], T], tries: int = MAX_TRIES) -> T:
         """Send a GET request and decode the response, making up to `tries` attempts.
 
         Raises _UnreadableError, _ExpiredError, or KschedxError if the server cannot be used.
@@ -365,12 +365,12 @@ class Lister:
             if attempt == tries or not (
                 answer.status == _TOO_MANY_REQUESTS or answer.status >= _SERVER_ERROR
             ):
-                raise _refused(shown, path, answer)
+                raise _status_error(shown, path, answer)
             self._sleep(_delay(answer.headers, attempt))
         raise AssertionError("the last try returns or raises")
 
 
-def _in_one_piece(answer: Answer, shown: str) -> bytes:
+def _in_one_piece(answer: HttpResponse, shown: str) -> bytes:
     """Read the whole response body. Raises NoAnswerError, or KschedxError if it is too large."""
     blocks, size = [answer.body], len(answer.body)
     for block in answer.more:
@@ -389,7 +389,7 @@ def _decoder(kind: Any) -> Callable[[bytes], _Page[Object]]:
 _raw_page: Final = msgspec.json.Decoder(_Page[msgspec.Raw]).decode
 
 
-def _refused(shown: str, path: str, answer: Answer) -> KschedxError:
+def _status_error(shown: str, path: str, answer: HttpResponse) -> KschedxError:
     try:
         message = msgspec.json.decode(answer.body, type=_Status).message
     except (msgspec.DecodeError, RecursionError):

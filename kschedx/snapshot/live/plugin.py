@@ -24,7 +24,7 @@ import msgspec
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Struct
 from kschedx.snapshot.files.yaml_values import documents
-from kschedx.snapshot.live.kubeconfig import Plugin, Server
+from kschedx.snapshot.live.kubeconfig import ExecConfig, Server
 from kschedx.snapshot.live.plugin_errors import plain_words
 
 PLUGIN_SECONDS: Final = 60.0
@@ -44,7 +44,7 @@ class PluginError(Exception):
         self.hint = hint
 
 
-class Status(Struct, frozen=True):
+class ExecCredentialStatus(Struct, frozen=True):
     """The credentials that an exec plugin returns. Never print them."""
 
     token: str | None = None
@@ -56,13 +56,13 @@ class Status(Struct, frozen=True):
 class _ExecCredential(Struct, frozen=True):
     kind: str = ""
     api_version: str = ""
-    status: Status = Status()
+    status: ExecCredentialStatus = ExecCredentialStatus()
 
 
-def run_plugin(plugin: Plugin, server: Server) -> Status:
+def run_plugin(plugin: ExecConfig, server: Server) -> ExecCredentialStatus:
     """Run a credentials plugin and return its token or certificate. Raises PluginError."""
     try:
-        answer = _decoded(_output(plugin, _request(plugin, server)))
+        answer = _decode_output(_output(plugin, _request(plugin, server)))
     except (OSError, ValueError) as error:  # ValueError: an argument with a null character
         reason = (getattr(error, "strerror", None) or "invalid arguments").lower()
         hint = plugin.install_hint if isinstance(error, FileNotFoundError) else ""
@@ -75,7 +75,7 @@ def run_plugin(plugin: Plugin, server: Server) -> Status:
     return status
 
 
-def _decoded(output: bytes) -> _ExecCredential:
+def _decode_output(output: bytes) -> _ExecCredential:
     """Parse a plugin's output as JSON or YAML. Return an empty ExecCredential on failure."""
     problems = (msgspec.MsgspecError, ValueError, RecursionError, KschedxError, StopIteration)
     with suppress(*problems):
@@ -85,7 +85,7 @@ def _decoded(output: bytes) -> _ExecCredential:
     return _ExecCredential()
 
 
-def _request(plugin: Plugin, server: Server) -> str:
+def _request(plugin: ExecConfig, server: Server) -> str:
     """Return the value of $KUBERNETES_EXEC_INFO for the plugin."""
     spec: dict[str, object] = {"interactive": _interactive(plugin)}
     if plugin.provide_cluster_info:
@@ -101,7 +101,7 @@ def _request(plugin: Plugin, server: Server) -> str:
     return msgspec.json.encode(request).decode()
 
 
-def _interactive(plugin: Plugin) -> bool:
+def _interactive(plugin: ExecConfig) -> bool:
     """Return whether the plugin may read standard input.
 
     Never for a pipe, which may carry manifests.
@@ -118,7 +118,7 @@ def _has_terminal() -> bool:
     return True
 
 
-def _output(plugin: Plugin, request: str) -> bytes:
+def _output(plugin: ExecConfig, request: str) -> bytes:
     """Run the plugin and return its output. Raises PluginError, or OSError if it cannot start."""
     may_ask = _interactive(plugin) or _has_terminal()
     seconds = LOGIN_SECONDS if may_ask else PLUGIN_SECONDS

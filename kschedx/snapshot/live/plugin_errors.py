@@ -11,7 +11,7 @@ import re
 from itertools import groupby, pairwise
 from typing import Final
 
-from kschedx.snapshot.live.kubeconfig import Plugin
+from kschedx.snapshot.live.kubeconfig import ExecConfig
 
 HIDDEN: Final = "..."
 _MAX_LINES: Final = 20
@@ -52,7 +52,7 @@ _ABOUT_A_SECRET: Final = frozenset(
 )
 
 
-def plain_words(errors: bytes, plugin: Plugin) -> str:
+def plain_words(errors: bytes, plugin: ExecConfig) -> str:
     """Return the end of a plugin's error output as one line, with possible secrets hidden."""
     text = errors.decode(errors="replace")
     for secret in sorted(_known_secrets(plugin), key=len, reverse=True):
@@ -75,7 +75,7 @@ def _follows_a_name(word: str, before: list[str]) -> bool:
     return is_named and word.strip(_PUNCTUATION).lower() not in _ABOUT_A_SECRET
 
 
-def _known_secrets(plugin: Plugin) -> set[str]:
+def _known_secrets(plugin: ExecConfig) -> set[str]:
     """Return the values of environment variables and plugin options with secret-like names."""
     named = [
         *os.environ.items(),

@@ -18,13 +18,13 @@ from kschedx.api.volcano import CONFIG_MAP, Queue
 from kschedx.api.words import OnProgress
 from kschedx.snapshot import kinds
 from kschedx.snapshot.live.client import CONNECTIONS
-from kschedx.snapshot.live.lister import ESSENTIAL, FORBIDDEN, Listed, Lister, Transport
+from kschedx.snapshot.live.lister import ESSENTIAL, FORBIDDEN, Lister, ListResult, Transport
 from kschedx.snapshot.snapshot import Snapshot
 
 RIGHTS_HINT: Final = "docs/rbac.yaml grants the necessary rights"
 _LARGEST_FIRST: Final = ("pods", "replicasets", "nodes", "controllerrevisions", "jobs")
 
-_ByType = dict[type[Object], Listed]
+_ByType = dict[type[Object], ListResult]
 
 
 def read_cluster(
@@ -52,8 +52,8 @@ def read_cluster(
     for kind in essential or ([] if any(one.objects for one in listed) else ESSENTIAL):
         if whole[kind].objects is None and kind not in narrowed:
             raise _refusal(cluster.shown, whole[kind], namespaces if kind is Pod else ())
-    snapshot = _filled(snapshot, listed)
-    return _of_namespaces(snapshot, partly) if partly else snapshot
+    snapshot = _add_lists(snapshot, listed)
+    return _mark_partial(snapshot, partly) if partly else snapshot
 
 
 def _read_all(lister: Lister, wanted: Iterable[kinds.Kind], namespace: str = "") -> _ByType:
@@ -72,7 +72,7 @@ def _config_maps(listed: _ByType) -> Iterator[str]:
         yield STATUS_MAP
 
 
-def _read_in(namespaces: Sequence[str], lister: Lister, whole: _ByType) -> Iterator[Listed]:
+def _read_in(namespaces: Sequence[str], lister: Lister, whole: _ByType) -> Iterator[ListResult]:
     """List the forbidden kinds in each of these namespaces whose pods can be read."""
     forbidden = [one.kind for one in whole.values() if one.reason == FORBIDDEN]
     for namespace in namespaces:
@@ -81,7 +81,7 @@ def _read_in(namespaces: Sequence[str], lister: Lister, whole: _ByType) -> Itera
             yield from (one for one in found.values() if one.objects is not None)
 
 
-def _refusal(shown: str, listed: Listed, tried: Sequence[str]) -> KschedxError:
+def _refusal(shown: str, listed: ListResult, tried: Sequence[str]) -> KschedxError:
     """Return the error for a list that was denied cluster-wide and in the namespaces `tried`."""
     plural, reason = listed.kind.plural, listed.reason
     if tried:
@@ -97,7 +97,7 @@ def _refusal(shown: str, listed: Listed, tried: Sequence[str]) -> KschedxError:
     )
 
 
-def _filled(snapshot: Snapshot, listed: Sequence[Listed]) -> Snapshot:
+def _add_lists(snapshot: Snapshot, listed: Sequence[ListResult]) -> Snapshot:
     """Return the snapshot with the listed objects, and notes on kinds that were not read."""
     objects: dict[type[Object], Mapping[str, Object]] = {}
     missing: dict[str, set[str]] = {}
@@ -117,7 +117,7 @@ def _filled(snapshot: Snapshot, listed: Sequence[Listed]) -> Snapshot:
     )
 
 
-def _of_namespaces(snapshot: Snapshot, partly: Sequence[Listed]) -> Snapshot:
+def _mark_partial(snapshot: Snapshot, partly: Sequence[ListResult]) -> Snapshot:
     """Mark the snapshot as partial, for a user who may read some kinds in some namespaces only."""
     known = snapshot.read_in or {}
     asked = {one.namespace for one in partly}

@@ -10,7 +10,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, Protocol
 
-from kschedx.api.label_syntax import key_complaint, value_complaint
+from kschedx.api.label_syntax import label_key_error, label_value_error
 from kschedx.api.node import short_name
 from kschedx.api.numbers import parse_integer
 from kschedx.snapshot.redact import public_words
@@ -111,7 +111,7 @@ class Pseudonyms:
             if text not in self._texts and text not in composed and not _GCE_ZONE.fullmatch(text):
                 plain.setdefault("vol" if text.startswith("vol-") else role, []).append(text)
         for role, texts in plain.items():
-            self._texts |= _numbered(role, texts, taken)
+            self._texts |= _assign_numbers(role, texts, taken)
         for text in collected.texts:
             if (zone := _GCE_ZONE.fullmatch(text)) is not None and text not in composed:
                 self._texts[text] = f"{self._texts[zone[1]]}-{zone[2]}"
@@ -121,7 +121,7 @@ class Pseudonyms:
         self._keys = self._key_pseudonyms(taken)
         self._words = {
             word: pseudonym.replace("-", "_")
-            for word, pseudonym in _numbered(
+            for word, pseudonym in _assign_numbers(
                 "attribute",
                 collected.words - public_words.DEVICE_WORDS,
                 {word.replace("_", "-") for word in taken},
@@ -142,12 +142,12 @@ class Pseudonyms:
 
     def _key_pseudonyms(self, taken: set[str]) -> dict[str, str]:
         wanted = self._collected.keys - public_words.KEYS - self._collected.kept
-        pseudonyms = _numbered("label", wanted, taken)
+        pseudonyms = _assign_numbers("label", wanted, taken)
         for key in wanted:
             domain = key.rpartition("/")[0]
             if domain in public_words.KEY_DOMAINS:
                 pseudonyms[key] = f"{domain}/{pseudonyms[key]}"
-            elif key_complaint(key):
+            elif label_key_error(key):
                 pseudonyms[key] = f"!{pseudonyms[key]}"
         return pseudonyms
 
@@ -176,7 +176,7 @@ class Pseudonyms:
         yield from self._images.values()
 
 
-def _numbered(role: str, texts: Iterable[str], taken: set[str]) -> dict[str, str]:
+def _assign_numbers(role: str, texts: Iterable[str], taken: set[str]) -> dict[str, str]:
     """Map the sorted strings to "role-001", "role-002" and so on, avoiding names in `taken`."""
     ordered = sorted(texts)
     width = len(str(len(ordered)))
@@ -212,7 +212,7 @@ def _numbers(texts: Iterable[str]) -> dict[str, str]:
 
 def _as_invalid(value: str, pseudonym: str) -> str:
     """Make the pseudonym invalid in the same way as the label value, if that is invalid."""
-    complaint = value_complaint(value)
+    complaint = label_value_error(value)
     if not complaint or parse_integer(value) is not None:
         return pseudonym
     if len(value.encode()) > _MAX_VALUE:
@@ -233,8 +233,10 @@ def _image_pseudonyms(images: Iterable[str], taken: set[str]) -> dict[str, str]:
     names = sorted(images)  # a short name comes before the full one that it stands for
     full = {short_name(image): image for image in names}
     parts = {image: split_image(full.get(image, image)) for image in names}
-    repositories = _numbered("image", {repository for repository, _, _ in parts.values()}, taken)
-    tags = _numbered("tag", {tag[1:] for _, tag, _ in parts.values()} - {"", "latest"}, taken)
+    repositories = _assign_numbers(
+        "image", {repository for repository, _, _ in parts.values()}, taken
+    )
+    tags = _assign_numbers("tag", {tag[1:] for _, tag, _ in parts.values()} - {"", "latest"}, taken)
     digests = sorted({digest for _, _, digest in parts.values() if digest})
     numbers = {digest: f"@sha256:{number:064x}" for number, digest in enumerate(digests, 1)}
     return {

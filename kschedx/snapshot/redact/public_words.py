@@ -7,7 +7,7 @@ from typing import Final
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.feature_gates import HISTORIES
-from kschedx.api.karpenter import HEALTHY, NEVER_JOINED, READY
+from kschedx.api.karpenter import READY_CONDITIONS, REGISTRATION_FAILED, REGISTRATION_HEALTHY
 from kschedx.api.quantity import is_quantity
 from kschedx.api.volcano import CONFIG_MAP
 from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPES, INITIALIZED, REGISTERED, well_known
@@ -231,7 +231,7 @@ _WORDS: Final = """
 WORDS: Final = (
     HISTORIES.keys()
     | _WORDS.split()
-    | {*READY, HEALTHY, NEVER_JOINED, *CAPACITY_TYPES}
+    | {*READY_CONDITIONS, REGISTRATION_HEALTHY, REGISTRATION_FAILED, *CAPACITY_TYPES}
     | {value for provider in PROVIDERS.values() for value in provider.fixed_labels.values()}
 )
 """Values of enumerated fields, types and reasons of conditions, and names of feature gates."""

@@ -12,7 +12,7 @@ import msgspec
 
 from kschedx.api.config_map import ConfigMap
 from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
-from kschedx.api.label_syntax import key_complaint
+from kschedx.api.label_syntax import label_key_error
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod, PodSpec
@@ -24,9 +24,9 @@ from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.ecosystem.node_groups import CREATOR_LABEL
 from kschedx.snapshot import kinds
 from kschedx.snapshot.allow_list import ANNOTATIONS, Rewriter, Text, fields_of_types
-from kschedx.snapshot.autoscaler_status import read_status, renamed
-from kschedx.snapshot.files.save import trimmed
-from kschedx.snapshot.group_members import group_creator, group_members, in_group
+from kschedx.snapshot.autoscaler_status import read_status, rename_node_groups
+from kschedx.snapshot.files.save import trim_snapshot
+from kschedx.snapshot.group_members import group_creator, group_members, with_group_label
 from kschedx.snapshot.redact import public_words, selectors
 from kschedx.snapshot.redact.pseudonyms import VALUE, Collector, Names, Pseudonyms
 from kschedx.snapshot.snapshot import (
@@ -70,7 +70,7 @@ def _resource(names: Names, text: str) -> str:
             return prefix + (rest if size else _resource(names, rest))
     domain, slash, _ = text.rpartition("/")
     start = _NATIVE if _NATIVE in text else names.text(domain, "domain") + slash
-    return start + (_INVALID if key_complaint(text) else "") + names.text(text, "resource")
+    return start + (_INVALID if label_key_error(text) else "") + names.text(text, "resource")
 
 
 def _generated_name(names: Names, text: str) -> str:
@@ -129,13 +129,13 @@ def _attribute(names: Names, text: str) -> str:
 
 _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
     Text.ANNOTATIONS: lambda names, values: {
-        key: _changed(names, ANNOTATIONS[key], value) for key, value in values.items()
+        key: _redact_value(names, ANNOTATIONS[key], value) for key, value in values.items()
     },
     Text.ATTRIBUTE: _attribute,
     Text.CAPACITIES: lambda names, quantities: {
         _attribute(names, capacity): quantity for capacity, quantity in quantities.items()
     },
-    Text.CONFIGURATION: lambda names, data: renamed(
+    Text.CONFIGURATION: lambda names, data: rename_node_groups(
         data, lambda name: names.text(name, "nodegroup")
     ),
     Text.COUNTS: lambda names, counts: {
@@ -148,7 +148,7 @@ _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
     Text.DRIVERS: lambda names, text: ",".join(
         names.text(driver, "driver") for driver in text.split(",")
     ),
-    Text.EXPRESSION: lambda names, expression: selectors.redacted(
+    Text.EXPRESSION: lambda names, expression: selectors.redact_expression(
         expression, names.word, lambda text: _literal(names, text)
     ),
     Text.GENERATED_NAME: _generated_name,
@@ -179,14 +179,18 @@ _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
 """The redaction function for each category of string. Other categories are treated as names."""
 
 
-def _changed(names: Names, text: Text, value: Any) -> Any:
+def _redact_value(names: Names, text: Text, value: Any) -> Any:
     change = _CHANGES.get(text)
     return names.text(value, text.value) if change is None else change(names, value)
 
 
 def _rewriter(names: Names) -> Rewriter:
     return Rewriter(
-        {text: partial(_changed, names, text) for text in Text if text is not Text.POD_CONDITION}
+        {
+            text: partial(_redact_value, names, text)
+            for text in Text
+            if text is not Text.POD_CONDITION
+        }
     )
 
 
@@ -195,7 +199,7 @@ class Redaction:
 
     def __init__(self, snapshot: Snapshot, kept: Collection[str] = ()) -> None:
         """Redact the snapshot, except strings in `kept`, such as a scheduler config's labels."""
-        plain = selectors.answered(_with_group_labels(trimmed(snapshot)))
+        plain = selectors.precompute_selectors(_with_group_labels(trim_snapshot(snapshot)))
         roles = {kind.type: _role(kind) for kind in kinds.ALL}
         collected = Collector((*roles.values(), "container", "name", "region", VALUE), kept)
         collect = _rewriter(collected)
@@ -247,7 +251,7 @@ class Redaction:
         """
         return self._pods[key]
 
-    def checked(self, parts: Iterable[bytes], messages: Collection[str]) -> Iterator[bytes]:
+    def check_for_leaks(self, parts: Iterable[bytes], messages: Collection[str]) -> Iterator[bytes]:
         """Yield each chunk of the output file after checking that it leaks no original string.
 
         Raises KschedxError for any string that is not a pseudonym, a public word or one of the
@@ -343,7 +347,7 @@ def _with_group_labels(snapshot: Snapshot) -> Snapshot:
         status = read_status(item.data)
         for group in group_members(nodes.values(), status.node_groups) if status else ():
             for node in group.nodes if group.statuses else ():
-                nodes[node.name] = in_group(node, group.statuses[0])
+                nodes[node.name] = with_group_label(node, group.statuses[0])
     if group_creator(snapshot.all(Node).values()):
         nodes = {name: node.with_label(CREATOR_LABEL, "") for name, node in nodes.items()}
     return snapshot.with_objects(nodes.values())

@@ -24,8 +24,8 @@ from kschedx.api.devices import (
 from kschedx.api.record import replace
 from kschedx.api.release import DEFAULT, parse_release
 from kschedx.cel.errors import CelError
-from kschedx.cel.published import selectable
-from kschedx.cel.selector import Selector, compile_selector
+from kschedx.cel.published import to_selector_device
+from kschedx.cel.selector import CelSelector, compile_selector
 from kschedx.snapshot.allow_list import Rewriter, Text
 from kschedx.snapshot.redact import public_words
 from kschedx.snapshot.snapshot import Snapshot
@@ -41,17 +41,19 @@ _TOKEN: Final = re.compile(
 _CALL: Final = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
 
 
-def redacted(expression: str, name: Callable[[str], str], text: Callable[[str], str]) -> str:
+def redact_expression(
+    expression: str, name: Callable[[str], str], text: Callable[[str], str]
+) -> str:
     """Rewrite a CEL expression's identifiers with `name` and its string literals with `text`."""
     if expression == INVALID:
         return expression
 
-    def changed(token: re.Match[str]) -> str:
+    def redact_token(token: re.Match[str]) -> str:
         if token["text"]:
             return f"'{text(token['text'][1:-1])}'"
         return name(token["name"]) if token["name"] else token[0]
 
-    return _TOKEN.sub(changed, expression)
+    return _TOKEN.sub(redact_token, expression)
 
 
 def names_and_texts(expression: str) -> Iterator[str]:
@@ -63,10 +65,10 @@ def names_and_texts(expression: str) -> Iterator[str]:
             yield token["name"]
 
 
-def answered(snapshot: Snapshot) -> Snapshot:
+def precompute_selectors(snapshot: Snapshot) -> Snapshot:
     """Replace each device selector that inspects strings with a precomputed device attribute."""
     minor = parse_release(snapshot.version or f"1.{DEFAULT}").minor
-    asked: dict[str, Selector] = {}
+    asked: dict[str, CelSelector] = {}
 
     @cache
     def change(expression: str) -> str:
@@ -97,7 +99,7 @@ def _only_compares(expression: str) -> bool:
     return not rest and public_words.COMPARING_FUNCTIONS.issuperset(_CALL.findall(expression))
 
 
-def _with_answers(item: ResourceSlice, asked: Mapping[str, Selector]) -> ResourceSlice:
+def _with_answers(item: ResourceSlice, asked: Mapping[str, CelSelector]) -> ResourceSlice:
     devices = tuple(
         replace(device, attributes={**device.attributes, **dict(_answers(item, device, asked))})
         for device in item.spec.devices
@@ -106,10 +108,10 @@ def _with_answers(item: ResourceSlice, asked: Mapping[str, Selector]) -> Resourc
 
 
 def _answers(
-    item: ResourceSlice, device: Device, asked: Mapping[str, Selector]
+    item: ResourceSlice, device: Device, asked: Mapping[str, CelSelector]
 ) -> Iterator[tuple[str, DeviceAttribute]]:
     """Yield each selector's result for the device as an attribute, skipping those that fail."""
-    seen = selectable(item.spec.driver, device)
+    seen = to_selector_device(item.spec.driver, device)
     for attribute, selector in asked.items():
         with suppress(CelError):
             yield attribute, DeviceAttribute(bool_value=selector.matches(seen))

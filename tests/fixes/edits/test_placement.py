@@ -18,7 +18,7 @@ REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 
 
 def patch(edit: PodEdit, before: Pod) -> tuple[Operation, ...]:
-    return json_patch(before.spec, edit.changed(before).spec)
+    return json_patch(before.spec, edit.apply_to_pod(before).spec)
 
 
 def spread(key: str, action: str) -> dict[str, Any]:
@@ -35,7 +35,7 @@ def test_leave_host_network() -> None:
     own = {"hostNetwork": True, "containers": [{"name": "main", "ports": ports}]}
     edit = LeaveHostNetwork()
     before = pod("p", spec=own)
-    after = edit.changed(before)
+    after = edit.apply_to_pod(before)
 
     assert not after.spec.host_network
     assert [port.host_port for port in after.spec.containers[0].ports] == [0, 0]
@@ -50,7 +50,7 @@ def test_widen_pod_affinity() -> None:
     }
     before = pod(spec={"affinity": sides})
     edit = WidenPodAffinity(HOST, ZONE, "app=db")
-    affinity = edit.changed(before).spec.affinity
+    affinity = edit.apply_to_pod(before).spec.affinity
 
     assert affinity is not None
     assert affinity.pod_affinity is not None
@@ -67,7 +67,7 @@ def test_widen_pod_affinity() -> None:
 def test_nothing_to_widen() -> None:
     edit = WidenPodAffinity(HOST, ZONE, "app=db")
 
-    assert edit.changed(pod()) == pod()
+    assert edit.apply_to_pod(pod()) == pod()
     assert patch(edit, pod()) == ()
 
 
@@ -75,7 +75,7 @@ def test_count_own_revision() -> None:
     constraints = [spread(HOST, "ScheduleAnyway"), spread(HOST, "DoNotSchedule")]
     edit = CountOwnRevision(HOST)
     before = pod("p", spec={"topologySpreadConstraints": constraints})
-    soft, hard = edit.changed(before).spec.topology_spread_constraints
+    soft, hard = edit.apply_to_pod(before).spec.topology_spread_constraints
 
     assert (soft.match_label_keys, hard.match_label_keys) == ((), ("pod-template-hash",))
     path = "/topologySpreadConstraints/1/matchLabelKeys"
@@ -89,7 +89,7 @@ def test_spread_if_possible() -> None:
     ]
     edit = SpreadIfPossible(HOST)
     before = pod("p", spec={"topologySpreadConstraints": constraints})
-    other, changed = edit.changed(before).spec.topology_spread_constraints
+    other, changed = edit.apply_to_pod(before).spec.topology_spread_constraints
 
     assert (other.when_unsatisfiable, changed.when_unsatisfiable) == (
         "DoNotSchedule",
@@ -107,7 +107,7 @@ def test_no_second_soft_constraint_over_the_same_key() -> None:
     constraints = [spread(HOST, "DoNotSchedule"), spread(HOST, "ScheduleAnyway")]
     edit = SpreadIfPossible(HOST)
     before = pod("p", spec={"topologySpreadConstraints": constraints})
-    (left,) = edit.changed(before).spec.topology_spread_constraints
+    (left,) = edit.apply_to_pod(before).spec.topology_spread_constraints
 
     assert left.when_unsatisfiable == "ScheduleAnyway"
     assert patch(edit, before) == ({"op": "remove", "path": "/topologySpreadConstraints/0"},)

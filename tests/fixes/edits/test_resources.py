@@ -27,9 +27,9 @@ def test_lower_pod_request() -> None:
     edit = LowerPodRequest.of(before, "memory", 1024 * MI, cluster())
 
     assert edit is not None
-    assert cluster().view(edit.changed(before)).asked["memory"] == 1024 * MI
+    assert cluster().view(edit.apply_to_pod(before)).spec_requests["memory"] == 1024 * MI
     path = "/resources/requests/memory"
-    assert json_patch(before.spec, edit.changed(before).spec) == (
+    assert json_patch(before.spec, edit.apply_to_pod(before).spec) == (
         {"op": "replace", "path": path, "value": "1000Mi"},
     )
     assert edit.message == "lower the memory request in spec.resources from 2Gi to 1000Mi"
@@ -67,7 +67,7 @@ def test_init_steps_first() -> None:
     ]
     edit = InitStepsFirst(("one", "two"), ("proxy", "log"))
     before = pod("p", spec={"initContainers": own})
-    after = edit.changed(before)
+    after = edit.apply_to_pod(before)
 
     assert [c.name for c in after.spec.init_containers] == ["one", "two", "proxy", "log"]
     assert json_patch(before.spec, after.spec) == (

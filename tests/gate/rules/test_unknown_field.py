@@ -5,7 +5,7 @@ import pytest
 from kschedx.answers.check import check
 from kschedx.answers.setup import set_up
 from kschedx.gate.delivery import ManifestChange
-from kschedx.schedulers.factory import Request
+from kschedx.schedulers.factory import SchedulerChoice
 from tests.gate.rules.cases import TWO, Case
 from tests.gate.sets import (
     manifests,
@@ -26,6 +26,6 @@ def test_findings(name: str) -> None:
     snapshot, parts, expected = CASES[name]
     change = ManifestChange(manifests(*parts))
 
-    findings = check(snapshot, change, set_up(Request("legacy"), snapshot.version)).findings
+    findings = check(snapshot, change, set_up(SchedulerChoice("legacy"), snapshot.version)).findings
 
     assert [(f.rule, str(f.object), f.message) for f in findings] == expected

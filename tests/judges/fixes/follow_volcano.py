@@ -12,7 +12,7 @@ from kschedx.api.release import Release
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.batch import Batch
 from kschedx.fixes.fix import Fix
-from kschedx.schedulers.factory import Request
+from kschedx.schedulers.factory import SchedulerChoice
 from tests.judges.fixes.follow import CannotFollowError, Object, World
 from tests.loading import snapshot_from_objects
 
@@ -81,7 +81,7 @@ def _owner(item: Object) -> str:
 def session_of(objects: Sequence[Object]) -> Batch:
     """What Volcano does with these objects."""
     held = snapshot_from_objects(map(msgspec.json.encode, objects), Release(35))
-    setup = set_up(Request(volcano_settings=next(iter(held.all(ConfigMap).values()))))
+    setup = set_up(SchedulerChoice(volcano_settings=next(iter(held.all(ConfigMap).values()))))
     return setup.batch_scheduler.batch(ClusterView.of(held, setup.batch_scheduler.accounting))
 
 

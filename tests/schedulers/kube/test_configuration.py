@@ -6,7 +6,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.schedulers.kube.configuration import (
     API_VERSION,
     KIND,
-    Configuration,
+    KubeConfiguration,
     PluginSet,
     ProfileSpec,
     parse_configuration,
@@ -20,7 +20,7 @@ def configuration(**fields: Any) -> dict[str, Any]:
 
 
 def test_empty_configuration_has_one_default_profile() -> None:
-    assert parse_configuration(configuration()) == Configuration((ProfileSpec(),), ())
+    assert parse_configuration(configuration()) == KubeConfiguration((ProfileSpec(),), ())
 
 
 def test_a_profile_keeps_its_points_args_and_weights() -> None:
@@ -53,7 +53,7 @@ def test_a_profile_keeps_its_points_args_and_weights() -> None:
         )
     )
 
-    assert parsed == Configuration(
+    assert parsed == KubeConfiguration(
         (
             ProfileSpec(
                 "batch",

@@ -146,7 +146,7 @@ def test_custom_queue_sort_plugin_matters_only_in_simulations() -> None:
     built = profile(queueSort=sort)
 
     assert built.not_modelled == ()
-    assert built.not_modelled_in_play == ("Own",)
+    assert built.not_modelled_in_simulation == ("Own",)
 
 
 def test_custom_bind_plugins_are_ignored() -> None:

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from kschedx.api.errors import KschedxError
-from kschedx.schedulers.legacy.policy import Policy, parse_policy
+from kschedx.schedulers.legacy.policy import ResolvedPolicy, parse_policy
 from kschedx.schedulers.legacy.predicates.node_label_presence import NodeLabelPresence
 from kschedx.schedulers.legacy.predicates.service_affinity import ServiceAffinity
 from kschedx.schedulers.legacy.priorities.inter_pod_affinity import InterPodAffinity
@@ -28,8 +28,10 @@ def predicates(*entries: dict[str, Any]) -> list[str]:
 
 
 def test_omitted_policy_fields_have_defaults() -> None:
-    assert parse_policy(policy()) == Policy()
-    assert parse_policy(policy(predicates=None, priorities=None, extenders=None)) == Policy()
+    assert parse_policy(policy()) == ResolvedPolicy()
+    assert (
+        parse_policy(policy(predicates=None, priorities=None, extenders=None)) == ResolvedPolicy()
+    )
 
 
 def test_predicates_keep_upstreams_order_and_the_mandatory_one_is_added() -> None:

@@ -26,7 +26,7 @@ from kschedx.schedulers.legacy.priorities.node_prefer_avoid_pods import (
     ANNOTATION,
     NodePreferAvoidPods,
 )
-from kschedx.schedulers.legacy.priorities.priority import Priority
+from kschedx.schedulers.legacy.priorities.priority import PriorityFunction
 from kschedx.schedulers.legacy.priorities.requested_to_capacity_ratio import (
     RequestedToCapacityRatio,
 )
@@ -40,7 +40,7 @@ ZONE = "failure-domain.beta.kubernetes.io/zone"
 MB = 1024 * 1024
 
 
-def rated(rule: Priority, waiting: Pod, *objects: Object) -> dict[str, int]:
+def rated(rule: PriorityFunction, waiting: Pod, *objects: Object) -> dict[str, int]:
     return scores(rule, waiting, cluster(*objects, accounting=LegacyScheduler.accounting))
 
 
@@ -79,7 +79,7 @@ HALF = {"cpu": "2", "memory": "4Gi"}
     ],
 )
 def test_resource_priorities_include_the_requests_of_the_pod(
-    rule: Priority, expected: dict[str, int]
+    rule: PriorityFunction, expected: dict[str, int]
 ) -> None:
     nodes = node("free"), node("full"), node("none", allocatable={"cpu": "0", "memory": "0"})
 

@@ -98,7 +98,7 @@ def test_after_a_minute_a_pod_is_tried_without_an_event() -> None:
 def test_a_lost_nomination_is_no_reason_to_try_a_pod() -> None:
     queue = LegacyQueue()
     _failed(queue, pod_view("a"), 0)
-    queue.wake_one("default/a", 1)
+    queue.requeue("default/a", 1)
 
     assert _popped(queue, 1) == []
 

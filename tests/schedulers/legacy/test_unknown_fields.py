@@ -16,7 +16,7 @@ from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
 from kschedx.schedulers.legacy.cycle import LegacyScheduler
 from kschedx.schedulers.legacy.unknown_fields import unknown_fields
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from tests.builders import node, pod, snapshot
 from tests.gate.sets import manifests, workload
 from tests.simulate.clusters import cluster, stateful_set
@@ -97,7 +97,7 @@ def test_every_answer_names_the_ignored_fields() -> None:
 def test_rollout_names_the_ignored_fields() -> None:
     own = stateful_set("web", "1", "n1", topologySpreadConstraints=SPREAD)
     held = cluster(simulated_node("n1"), *own)
-    report = simulate_upgrade(held, [touched(workload_in(held, "web"))], SETUP)
+    report = simulate_upgrade(held, [with_restart_annotation(workload_in(held, "web"))], SETUP)
 
     assert "kube-scheduler 1.11 ignores spec.topologySpreadConstraints" in report.assumptions
 

@@ -13,8 +13,8 @@ from kschedx.api.quantity import PODS
 from kschedx.schedulers.volcano.configuration import parse_text
 from kschedx.schedulers.volcano.cycle import run
 from kschedx.schedulers.volcano.jobs import HOLDING
-from kschedx.schedulers.volcano.memory import Memory
-from kschedx.schedulers.volcano.nodes import Node
+from kschedx.schedulers.volcano.node_cache import SessionCache
+from kschedx.schedulers.volcano.nodes import NodeInfo
 from kschedx.schedulers.volcano.resources import Resources
 from kschedx.schedulers.volcano.session import Session
 from tests.conformance.volcano import Object, cluster_of
@@ -127,10 +127,10 @@ def test_no_queue_exceeds_its_capability(objects: list[Object], shares: str) -> 
         assert held <= Resources.of(limit).cpu
 
 
-class Forgetful(Memory):
+class Forgetful(SessionCache):
     """Asks about every node each time."""
 
-    def of_each_node(self, question: Hashable, ask: Callable[[Node], Any]) -> Mapping[str, Any]:
+    def of_each_node(self, question: Hashable, ask: Callable[[NodeInfo], Any]) -> Mapping[str, Any]:
         return {name: ask(node) for name, node in self._nodes.items()}
 
 
@@ -139,7 +139,7 @@ class Forgetful(Memory):
 def test_cache_does_not_change_the_decisions(objects: list[Object], shares: str) -> None:
     session = played(objects, shares)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("kschedx.schedulers.volcano.world.Memory", Forgetful)
+        patch.setattr("kschedx.schedulers.volcano.world.SessionCache", Forgetful)
         asked_anew = played(objects, shares)
 
     assert _decided(session) == _decided(asked_anew)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kschedx.schedulers.volcano.configuration import Configuration
+from kschedx.schedulers.volcano.configuration import VolcanoConfiguration
 from kschedx.schedulers.volcano.scheduler import VolcanoScheduler
 from tests.conformance.volcano import cluster_of
 from tests.schedulers.volcano.objects import gang, node, queue
@@ -12,7 +12,7 @@ TWO_GANGS = [queue("q"), *gang("one", "1"), *gang("two", "1")]
 
 def test_session_reports_its_progress() -> None:
     told: list[tuple[str, int, int]] = []
-    VolcanoScheduler(Configuration()).batch(
+    VolcanoScheduler(VolcanoConfiguration()).batch(
         cluster_of([node("n1"), *TWO_GANGS]), lambda *progress: told.append(progress)
     )
 
@@ -21,7 +21,7 @@ def test_session_reports_its_progress() -> None:
 
 
 def test_choice_among_equal_nodes_is_marked_as_random() -> None:
-    scheduler = VolcanoScheduler(Configuration())
+    scheduler = VolcanoScheduler(VolcanoConfiguration())
 
     assert scheduler.batch(cluster_of([node("n1"), node("n2"), *TWO_GANGS])).by_chance
     assert not scheduler.batch(cluster_of([node("n1"), *TWO_GANGS])).by_chance

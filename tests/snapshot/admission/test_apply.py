@@ -13,7 +13,7 @@ from kschedx.api.release import Release
 from kschedx.snapshot.admission.apply import CHANGED_FIELDS, Applier
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.decode import read_document
-from kschedx.snapshot.files.load import settled
+from kschedx.snapshot.files.load import apply_server_defaults
 from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -53,8 +53,11 @@ def test_apply_gives_the_same_object_as_kubectl(how: str) -> None:
     for case in CASES:
         if case["how"] != how:
             continue
-        today, manifest = settled(snapshot_of(case["live"]), release), snapshot_of(case["new"])
-        before, real = only(today), only(settled(snapshot_of(case["after"]), release))
+        today, manifest = (
+            apply_server_defaults(snapshot_of(case["live"]), release),
+            snapshot_of(case["new"]),
+        )
+        before, real = only(today), only(apply_server_defaults(snapshot_of(case["after"]), release))
 
         after = Applier(today, manifest, release).update(before, only(manifest)).item
 

@@ -11,7 +11,7 @@ from kschedx.api.policy import LimitRange
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.storage import CSIDriver, PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.snapshot.admission.defaults import defaulted, with_defaults
+from kschedx.snapshot.admission.defaults import apply_defaults, with_defaults
 from kschedx.snapshot.snapshot import Snapshot
 
 RELEASE = Release(35)
@@ -215,7 +215,7 @@ CASES: dict[str, tuple[type[Object], Any, Any]] = {
 
 @pytest.mark.parametrize(("kind", "raw", "expected"), CASES.values(), ids=CASES.keys())
 def test_object_gets_the_server_defaults(kind: type[Object], raw: Any, expected: Any) -> None:
-    assert defaulted(msgspec.convert(raw, kind), RELEASE) == msgspec.convert(expected, kind)
+    assert apply_defaults(msgspec.convert(raw, kind), RELEASE) == msgspec.convert(expected, kind)
 
 
 @pytest.mark.parametrize(("kind", "raw", "expected"), CASES.values(), ids=CASES.keys())
@@ -224,7 +224,7 @@ def test_setting_defaults_twice_changes_nothing(
 ) -> None:
     full = msgspec.convert(expected, kind)
 
-    assert defaulted(full, RELEASE) == full
+    assert apply_defaults(full, RELEASE) == full
 
 
 def test_a_complete_pod_is_not_copied() -> None:
@@ -239,14 +239,14 @@ def test_a_complete_pod_is_not_copied() -> None:
         Pod,
     )
 
-    assert defaulted(pod, RELEASE) is pod
+    assert apply_defaults(pod, RELEASE) is pod
 
 
 @pytest.mark.parametrize(("minor", "derived"), {33: False, 34: True, 36: True, 37: False}.items())
 def test_pod_level_requests_are_derived_by_version(minor: int, derived: bool) -> None:
     """1.37 derives them when a pod is created, not whenever it is read."""
     pod = msgspec.convert({"spec": {"resources": {"limits": {"cpu": "2"}}}}, Pod)
-    resources = defaulted(pod, Release(minor)).spec.resources
+    resources = apply_defaults(pod, Release(minor)).spec.resources
 
     assert resources is not None
     assert bool(resources.requests) is derived

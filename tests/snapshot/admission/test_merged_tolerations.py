@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from kschedx.api.pod import Toleration
-from kschedx.snapshot.admission.admit import merged_tolerations
+from kschedx.snapshot.admission.admit import merge_tolerations
 
 ALL = {"operator": "Exists"}
 A = {"key": "a", "operator": "Exists"}
@@ -48,4 +48,4 @@ def test_tolerations_are_merged_without_redundant_ones(
         tuple(msgspec.convert(t, Toleration) for t in side) for side in (first, second, expected)
     )
 
-    assert merged_tolerations(one, two) == three
+    assert merge_tolerations(one, two) == three

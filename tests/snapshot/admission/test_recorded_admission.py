@@ -17,7 +17,7 @@ from kschedx.api.quantity import QuantityError, milli
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import PodView
-from kschedx.snapshot.files.load import settled
+from kschedx.snapshot.files.load import apply_server_defaults
 from kschedx.snapshot.snapshot import Snapshot
 from tests.loading import read_text
 
@@ -28,7 +28,7 @@ QUANTITIES = {"requests", "limits", "overhead", "capacity", "max", "min", "defau
 
 def read(objects: list[dict[str, Any]]) -> Snapshot:
     """A complete snapshot of these objects, with defaults and admission."""
-    return settled(read_text(json.dumps(objects).encode(), complete=True), RELEASE)
+    return apply_server_defaults(read_text(json.dumps(objects).encode(), complete=True), RELEASE)
 
 
 def cases() -> list[Any]:
@@ -95,7 +95,9 @@ def test_a_stored_object_is_unchanged(
 ) -> None:
     undefaulted = read_text(json.dumps(stored).encode())
 
-    assert the_one(settled(undefaulted, RELEASE), stored) == the_one(undefaulted, stored)
+    assert the_one(apply_server_defaults(undefaulted, RELEASE), stored) == the_one(
+        undefaulted, stored
+    )
 
 
 @pytest.mark.parametrize(("cluster", "raw", "stored"), cases())
@@ -111,7 +113,7 @@ def test_manifest_and_stored_object_give_the_same_scheduling_inputs(
     ]
     first, second = views
 
-    assert first.asked == second.asked
+    assert first.spec_requests == second.spec_requests
     assert first.requests == second.requests
     assert first.host_ports == second.host_ports
     assert first.priority == second.priority

@@ -11,7 +11,7 @@ from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.replicationcontroller import ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
-from kschedx.snapshot.admission.defaults import defaulted
+from kschedx.snapshot.admission.defaults import apply_defaults
 
 TEMPLATE = {
     "spec": {
@@ -153,15 +153,15 @@ CASES: dict[str, tuple[type[Object], Any, Any]] = {
 
 @pytest.mark.parametrize(("kind", "raw", "expected"), CASES.values(), ids=CASES.keys())
 def test_workload_gets_the_server_defaults(kind: type[Object], raw: Any, expected: Any) -> None:
-    full = defaulted(msgspec.convert({"spec": raw}, kind), Release(35))
+    full = apply_defaults(msgspec.convert({"spec": raw}, kind), Release(35))
 
     assert full == msgspec.convert({"spec": expected}, kind)
-    assert defaulted(full, Release(35)) == full
+    assert apply_defaults(full, Release(35)) == full
 
 
 def test_replication_controller_selects_its_template() -> None:
     raw = {"spec": {"template": {"metadata": {"labels": {"app": "a"}}}}}
-    full = defaulted(msgspec.convert(raw, ReplicationController), Release(35))
+    full = apply_defaults(msgspec.convert(raw, ReplicationController), Release(35))
 
     assert full.spec.selector == {"app": "a"}
     assert full.metadata.labels == {"app": "a"}
@@ -169,7 +169,7 @@ def test_replication_controller_selects_its_template() -> None:
 
 
 def test_stateful_set_gets_a_default_max_unavailable_if_its_gate_is_on() -> None:
-    full = defaulted(StatefulSet(), Release(37))
+    full = apply_defaults(StatefulSet(), Release(37))
 
     assert full.spec.update_strategy.rolling_update is not None
     assert full.spec.update_strategy.rolling_update.max_unavailable == 1

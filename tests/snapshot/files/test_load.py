@@ -13,7 +13,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release, parse_release
 from kschedx.api.scheduling import PriorityClass
-from kschedx.snapshot.files.load import changed, read_files
+from kschedx.snapshot.files.load import apply_what_if, read_files
 from kschedx.snapshot.files.sources import example_names
 from kschedx.snapshot.snapshot import Source
 from tests.loading import load
@@ -113,7 +113,7 @@ def test_removing_an_unknown_object_is_an_error_with_a_hint(tmp_path: Path) -> N
     snapshot = read_files([written(tmp_path / "a.json", pod("api-7"))])
 
     with pytest.raises(KschedxError) as refused:
-        changed(snapshot, without=[(Pod, "default/api-6")])
+        apply_what_if(snapshot, without=[(Pod, "default/api-6")])
 
     assert refused.value.code == "no-such-object"
     assert refused.value.message == "cannot remove Pod default/api-6: not found"

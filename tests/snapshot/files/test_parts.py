@@ -16,9 +16,9 @@ from kschedx.api.pod import Pod
 from kschedx.snapshot import kinds
 from kschedx.snapshot.files import decode, parts
 from kschedx.snapshot.files.builder import SnapshotBuilder
-from kschedx.snapshot.files.bundles import Place
+from kschedx.snapshot.files.bundles import BundleEntry
 from kschedx.snapshot.files.load import read_files
-from kschedx.snapshot.files.save import encoded
+from kschedx.snapshot.files.save import encode_snapshot
 from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -52,7 +52,7 @@ KUBECTL = {"apiVersion": "v1", "items": ITEMS, "kind": "List", "metadata": {"res
 IN_PARTS = {
     "kubectl get -o json": json.dumps(KUBECTL, indent=4),
     "without spaces": json.dumps(KUBECTL, separators=(",", ":")),
-    "one object per line, as kschedx writes it": b"".join(encoded(Snapshot(complete=True)))
+    "one object per line, as kschedx writes it": b"".join(encode_snapshot(Snapshot(complete=True)))
     .decode()
     .replace("\n]}", ",\n".join(map(json.dumps, ITEMS)) + "\n]}"),
 }
@@ -68,7 +68,7 @@ IN_ONE_PIECE = {
 @pytest.fixture(autouse=True)
 def _small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(parts, "PART_BYTES", 400)
-    monkeypatch.setattr(parts, "_LONGEST", 4000)
+    monkeypatch.setattr(parts, "_MAX_ITEM_BYTES", 4000)
     monkeypatch.setattr(decode, "PART_BYTES", 250)
     monkeypatch.setattr(decode, "_LONG_LIST_BYTES", 0)
 
@@ -185,7 +185,7 @@ def test_items_without_a_kind_get_it_from_the_support_bundle() -> None:
     pods = [{"metadata": {"name": f"p{number}"}} for number in range(20)]
     text = json.dumps({"kind": "List", "items": pods}).encode()
     builder = SnapshotBuilder()
-    place = Place(kinds.BY_TYPE[Pod], "default")
+    place = BundleEntry(kinds.BY_TYPE[Pod], "default")
     decode.read_document(Document("pods/default.json", text, place=place), builder)
     assert len(builder.snapshot().all(Pod)) == 20
 

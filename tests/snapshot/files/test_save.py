@@ -15,7 +15,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.snapshot.files.load import read_files
-from kschedx.snapshot.files.save import encoded, trimmed, write
+from kschedx.snapshot.files.save import encode_snapshot, trim_snapshot, write
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import budget, node, pod, snapshot
 
@@ -31,13 +31,13 @@ def taken() -> Snapshot:
 
 def test_a_saved_snapshot_is_read_back_unchanged(tmp_path: Path) -> None:
     path = tmp_path / "s.json"
-    write(encoded(taken()), path)
+    write(encode_snapshot(taken()), path)
 
     assert replace(read_files([str(path)]), sources={}) == taken()
 
 
 def test_the_file_is_a_list(tmp_path: Path) -> None:
-    written = json.loads(b"".join(encoded(taken())))
+    written = json.loads(b"".join(encode_snapshot(taken())))
 
     assert (written["apiVersion"], written["kind"]) == ("v1", "List")
     assert written["metadata"]["annotations"] == {
@@ -54,7 +54,7 @@ def test_the_file_is_a_list(tmp_path: Path) -> None:
 
 
 def test_an_empty_snapshot_is_a_list_too() -> None:
-    assert json.loads(b"".join(encoded(Snapshot())))["items"] == []
+    assert json.loads(b"".join(encode_snapshot(Snapshot())))["items"] == []
 
 
 def test_only_relevant_annotations_are_kept() -> None:
@@ -63,25 +63,25 @@ def test_only_relevant_annotations_are_kept() -> None:
     volumes = [{"name": "v", "ephemeral": {"volumeClaimTemplate": claim}}]
     seen = pod(metadata={"annotations": {**kept, "secret": "x"}}, spec={"volumes": volumes})
 
-    (left,) = trimmed(snapshot(seen)).all(Pod).values()
+    (left,) = trim_snapshot(snapshot(seen)).all(Pod).values()
 
     assert left.metadata.annotations == kept
-    assert b"secret" not in b"".join(encoded(trimmed(snapshot(seen))))
+    assert b"secret" not in b"".join(encode_snapshot(trim_snapshot(snapshot(seen))))
 
 
 def test_gz_suffix_gives_a_reproducible_gzip_file(tmp_path: Path) -> None:
     one, two = tmp_path / "a.json.gz", tmp_path / "b.json.gz"
-    write(encoded(taken()), one)
-    write(encoded(taken()), two)
+    write(encode_snapshot(taken()), one)
+    write(encode_snapshot(taken()), two)
 
     assert one.read_bytes() == two.read_bytes()
-    assert gzip.decompress(one.read_bytes()) == b"".join(encoded(taken()))
+    assert gzip.decompress(one.read_bytes()) == b"".join(encode_snapshot(taken()))
 
 
 def test_write_returns_the_compressed_size(tmp_path: Path) -> None:
     path = tmp_path / "s.json.gz"
 
-    assert write(encoded(taken()), path) == path.stat().st_size
+    assert write(encode_snapshot(taken()), path) == path.stat().st_size
 
 
 def breaking() -> Iterator[bytes]:

@@ -13,7 +13,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.cli.main import run
 from kschedx.snapshot.files.load import read_files
-from kschedx.snapshot.files.save import encoded, with_short_digests, write
+from kschedx.snapshot.files.save import encode_snapshot, with_short_digests, write
 from kschedx.snapshot.snapshot import Snapshot
 from tests import every_field
 from tests.builders import node, pod, snapshot
@@ -34,7 +34,7 @@ def read(text: str, max_bytes: int = 1 << 30) -> Snapshot:
 
 
 def with_tables(cluster: Snapshot) -> str:
-    return b"".join(encoded(cluster, with_tables=True)).decode()
+    return b"".join(encode_snapshot(cluster, with_tables=True)).decode()
 
 
 def output(command: str, capsys: Captured) -> str:
@@ -156,10 +156,10 @@ def test_a_new_pod_finds_an_image_with_a_short_digest(option: str, capsys: Captu
     policy = {"apiVersion": "v1", "kind": "Policy", "priorities": priorities}
     Path("policy.json").write_text(json.dumps(policy))
     cluster = snapshot(holder(IMAGE), node("n2"))
-    write(encoded(snapshot(user(IMAGE))), Path("new.json"))
+    write(encode_snapshot(snapshot(user(IMAGE))), Path("new.json"))
 
     def scores(saved: Snapshot) -> str:
-        write(encoded(saved), Path("s.json"))
+        write(encode_snapshot(saved), Path("s.json"))
         return output(f"score new -f s.json --with new.json -o json {option}", capsys)
 
     assert scores(with_short_digests(cluster)) == scores(cluster)
@@ -168,6 +168,6 @@ def test_a_new_pod_finds_an_image_with_a_short_digest(option: str, capsys: Captu
 
 def test_redaction_keeps_a_short_digest_and_the_full_one_together() -> None:
     cluster = with_short_digests(snapshot(holder(IMAGE), node("n2")))
-    write(encoded(cluster.with_objects([user(IMAGE)])), Path("s.json"))
+    write(encode_snapshot(cluster.with_objects([user(IMAGE)])), Path("s.json"))
 
     assert run(["snapshot", "public.json", "--redact", "-f", "s.json"]) == 0

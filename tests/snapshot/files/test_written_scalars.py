@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.deployment import Deployment
-from kschedx.snapshot.files.load import changed, read_files
+from kschedx.snapshot.files.load import apply_what_if, read_files
 from kschedx.snapshot.files.manifests import read_manifests
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -44,7 +44,7 @@ def test_number_in_a_text_field_of_a_manifest_is_an_error(tmp_path: Path) -> Non
     with pytest.raises(KschedxError, match="expected a string, found a number"):
         read_manifests([str(file)])
     with pytest.raises(KschedxError, match="expected a string, found a number"):
-        changed(Snapshot(), [str(file)])
+        apply_what_if(Snapshot(), [str(file)])
     file.write_text(file.read_text().replace("uid: a, ", ""))
     with pytest.raises(KschedxError, match="expected a string, found a number"):
         read_files([str(file)])

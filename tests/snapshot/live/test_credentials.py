@@ -11,13 +11,21 @@ import pytest
 
 from kschedx.api.errors import KschedxError
 from kschedx.snapshot.live.credentials import Login
-from kschedx.snapshot.live.kubeconfig import EnvironmentVariable, Plugin, Server, Target, User
+from kschedx.snapshot.live.kubeconfig import (
+    EnvironmentVariable,
+    ExecConfig,
+    ResolvedContext,
+    Server,
+    User,
+)
 
 API = "client.authentication.k8s.io/v1"
 
 
 def login(user: User) -> Login:
-    return Login(Target("prod", "default", Server(server="https://a"), user, "context prod"))
+    return Login(
+        ResolvedContext("prod", "default", Server(server="https://a"), user, "context prod")
+    )
 
 
 def refused(user: User) -> str:
@@ -58,7 +66,7 @@ def test_empty_token_file_is_an_error(tmp_path: Path) -> None:
 
 
 def plugin(script: str, **fields: Any) -> User:
-    return User(exec=Plugin(command="sh", args=("-c", script), api_version=API, **fields))
+    return User(exec=ExecConfig(command="sh", args=("-c", script), api_version=API, **fields))
 
 
 def answer(**status: str) -> str:
@@ -120,9 +128,9 @@ def test_failing_plugin_is_an_error(
 
 
 def test_missing_plugin_is_an_error() -> None:
-    assert refused(User(exec=Plugin(command="no-such-plugin"))) == (
+    assert refused(User(exec=ExecConfig(command="no-such-plugin"))) == (
         "the credentials plugin no-such-plugin cannot be started: no such file or directory"
     )
-    assert refused(User(exec=Plugin(command="sh", args=("\0",)))) == (
+    assert refused(User(exec=ExecConfig(command="sh", args=("\0",)))) == (
         "the credentials plugin sh cannot be started: invalid arguments"
     )

@@ -2,10 +2,10 @@
 
 import pytest
 
-from kschedx.snapshot.live.kubeconfig import EnvironmentVariable, Plugin
+from kschedx.snapshot.live.kubeconfig import EnvironmentVariable, ExecConfig
 from kschedx.snapshot.live.plugin_errors import plain_words
 
-PLUGIN = Plugin(
+PLUGIN = ExecConfig(
     command="login",
     args=(
         "get-token",

@@ -19,14 +19,14 @@ from kschedx.api.words import OnProgress
 from kschedx.snapshot.files import parts
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.live import lister
-from kschedx.snapshot.live.client import Answer, NoAnswerError
-from kschedx.snapshot.live.lister import Listed, Lister, read_names
+from kschedx.snapshot.live.client import HttpResponse, NoAnswerError
+from kschedx.snapshot.live.lister import Lister, ListResult, read_names
 from kschedx.snapshot.live.read import read_cluster
 
 NODES = BY_TYPE[Node]
 BUDGETS = BY_TYPE[PodDisruptionBudget]
 QUEUES = BY_TYPE[Queue]
-Scripted = Answer | NoAnswerError
+Scripted = HttpResponse | NoAnswerError
 
 
 class Script:
@@ -38,7 +38,7 @@ class Script:
         self._answers = list(answers)
         self.asked: list[str] = []
 
-    def get(self, path: str, **options: object) -> Answer:
+    def get(self, path: str, **options: object) -> HttpResponse:
         self.asked.append(path)
         answer = self._answers.pop(0)
         if isinstance(answer, NoAnswerError):
@@ -46,15 +46,17 @@ class Script:
         return answer
 
 
-def page(*names: str, token: str = "", left: int = 0) -> Answer:
+def page(*names: str, token: str = "", left: int = 0) -> HttpResponse:
     metadata = {"continue": token, "remainingItemCount": left} if token else {}
     items = [{"metadata": {"name": name}} for name in names]
     body = {"kind": "NodeList", "apiVersion": "v1", "metadata": metadata, "items": items}
-    return Answer(200, {}, json.dumps(body).encode())
+    return HttpResponse(200, {}, json.dumps(body).encode())
 
 
-def status(status: int, message: str = "", headers: Mapping[str, str] | None = None) -> Answer:
-    return Answer(status, headers or {}, json.dumps({"message": message}).encode())
+def status(
+    status: int, message: str = "", headers: Mapping[str, str] | None = None
+) -> HttpResponse:
+    return HttpResponse(status, headers or {}, json.dumps({"message": message}).encode())
 
 
 def lost(*, timed_out: bool = False) -> NoAnswerError:
@@ -103,7 +105,7 @@ READ: dict[str, tuple[Sequence[Scripted], Sequence[str], Sequence[str], Sequence
     ),
     "a connection that breaks": ([lost(), page("a")], ["a"], [ONE, ONE], [0.25]),
     "half a page": (
-        [Answer(200, {}, b'{"kind":"NodeList","items":[{"meta'), page("a")],
+        [HttpResponse(200, {}, b'{"kind":"NodeList","items":[{"meta'), page("a")],
         ["a"],
         [ONE, ONE],
         [0.25],
@@ -143,20 +145,24 @@ def test_a_long_list_is_read_while_it_arrives(monkeypatch: pytest.MonkeyPatch) -
         listed = Lister(script, lambda _: None, progress).read(NODES)
         return list(listed.objects or ()), script.asked
 
-    assert read_nodes(Answer(200, {}, first, more)) == (names, [ONE])
+    assert read_nodes(HttpResponse(200, {}, first, more)) == (names, [ONE])
     assert len(counts) > len(more) / 2
     for broken in (broken_off(*more[:3]), more[:-1]):
-        assert read_nodes(Answer(200, {}, first, broken), page("a")) == (["a"], [ONE, AGAIN])
-    pages = page("a", token="t"), Answer(200, {}, first, broken_off()), Answer(200, {}, first, more)
+        assert read_nodes(HttpResponse(200, {}, first, broken), page("a")) == (["a"], [ONE, AGAIN])
+    pages = (
+        page("a", token="t"),
+        HttpResponse(200, {}, first, broken_off()),
+        HttpResponse(200, {}, first, more),
+    )
     assert read_nodes(*pages) == (["a", *names], [ONE, TWO, TWO])
 
     monkeypatch.setattr(lister, "MAX_OBJECTS", 20)
     with pytest.raises(KschedxError, match="the list of nodes never ends"):
-        read_nodes(Answer(200, {}, first, more))
+        read_nodes(HttpResponse(200, {}, first, more))
 
 
 def test_an_endless_page_does_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    endless = Answer(200, {}, b" " * 1000, itertools.repeat(b" " * 1000))
+    endless = HttpResponse(200, {}, b" " * 1000, itertools.repeat(b" " * 1000))
     monkeypatch.setattr(lister, "MAX_PAGE_BYTES", 100_000)
     monkeypatch.setattr(lister, "PART_BYTES", 1000)
 
@@ -168,7 +174,7 @@ def test_an_endless_page_does_not_fill_the_memory(monkeypatch: pytest.MonkeyPatc
 
 def test_names_are_read_from_a_long_page() -> None:
     body = page("a", "b").body
-    cluster: Any = Script(Answer(200, {}, body[:30], iter((body[30:50], body[50:]))))
+    cluster: Any = Script(HttpResponse(200, {}, body[:30], iter((body[30:50], body[50:]))))
 
     assert read_names(cluster, NODES, 1) == [("", "a"), ("", "b")]
 
@@ -190,37 +196,39 @@ UNREAD = {
 
 
 @pytest.mark.parametrize(("answers", "why"), UNREAD.values(), ids=UNREAD.keys())
-def test_unreadable_kind_has_no_objects_and_a_reason(answers: Sequence[Answer], why: str) -> None:
+def test_unreadable_kind_has_no_objects_and_a_reason(
+    answers: Sequence[HttpResponse], why: str
+) -> None:
     listed = Lister(Script(*answers)).read(NODES)
 
     assert (listed.objects, listed.reason) == (None, why)
 
 
 QUEUES_PATH = "/apis/scheduling.volcano.sh/v1beta1/queues?limit=500&resourceVersion=0"
-QUEUES_READ: dict[str, tuple[Sequence[Answer], Listed, Sequence[str]]] = {
+QUEUES_READ: dict[str, tuple[Sequence[HttpResponse], ListResult, Sequence[str]]] = {
     "without Volcano": (
         [status(404), status(404)],
-        Listed(QUEUES, {}),
+        ListResult(QUEUES, {}),
         [QUEUES_PATH, "/apis/scheduling.volcano.sh"],
     ),
     "in another version": (
-        [status(404), Answer(200, {}, b'{"versions": [{"version": "v2"}]}')],
-        Listed(QUEUES, None, "not read, because they are served only as v2"),
+        [status(404), HttpResponse(200, {}, b'{"versions": [{"version": "v2"}]}')],
+        ListResult(QUEUES, None, "not read, because they are served only as v2"),
         [QUEUES_PATH, "/apis/scheduling.volcano.sh"],
     ),
     "failing": (
         [status(500)] * 3,
-        Listed(QUEUES, None, "not read, because the server failed to list them"),
+        ListResult(QUEUES, None, "not read, because the server failed to list them"),
         [QUEUES_PATH] * 3,
     ),
     "forbidden, without Volcano": (
         [status(403), status(404)],
-        Listed(QUEUES, {}),
+        ListResult(QUEUES, {}),
         [QUEUES_PATH, "/apis/scheduling.volcano.sh"],
     ),
     "forbidden, with Volcano": (
         [status(403), status(200)],
-        Listed(QUEUES, None, "forbidden"),
+        ListResult(QUEUES, None, "forbidden"),
         [QUEUES_PATH, "/apis/scheduling.volcano.sh"],
     ),
 }
@@ -230,7 +238,7 @@ QUEUES_READ: dict[str, tuple[Sequence[Answer], Listed, Sequence[str]]] = {
     ("answers", "expected", "asked"), QUEUES_READ.values(), ids=QUEUES_READ.keys()
 )
 def test_optional_kind_is_read_only_if_the_cluster_has_it(
-    answers: Sequence[Answer], expected: Listed, asked: Sequence[str]
+    answers: Sequence[HttpResponse], expected: ListResult, asked: Sequence[str]
 ) -> None:
     script = Script(*answers)
 
@@ -243,11 +251,11 @@ class Server:
 
     shown = "context test"
 
-    def __init__(self, answers: Mapping[str, Answer]) -> None:
+    def __init__(self, answers: Mapping[str, HttpResponse]) -> None:
         self._answers = answers
         self.asked: set[str] = set()
 
-    def get(self, path: str) -> Answer:
+    def get(self, path: str) -> HttpResponse:
         self.asked.add(path)
         return self._answers.get(path, status(404))
 
@@ -303,7 +311,7 @@ def test_objects_of_an_older_api_version_are_converted() -> None:
     request = {"name": "gpu", "deviceClassName": "gpu"}
     item = {"metadata": {"name": "c"}, "spec": {"devices": {"requests": [request]}}}
     claims = {"kind": "ResourceClaimList", "apiVersion": "resource.k8s.io/v1beta1", "items": [item]}
-    script = Script(*[status(404)] * 2, Answer(200, {}, json.dumps(claims).encode()))
+    script = Script(*[status(404)] * 2, HttpResponse(200, {}, json.dumps(claims).encode()))
 
     objects = Lister(script).read(BY_TYPE[ResourceClaim]).objects
 
@@ -341,7 +349,7 @@ REFUSED: dict[str, tuple[Sequence[Scripted], str, str]] = {
     "not there at all": ([lost()] * 3, "api-unreachable", "gone"),
     "broken for ever": ([status(500), *[lost()] * 7], "api-unreachable", "gone"),
     "no API server": (
-        [Answer(200, {}, b"<html>")] * 8,
+        [HttpResponse(200, {}, b"<html>")] * 8,
         "api-unusable",
         "context test: the answer to /api/v1/nodes?limit=500&resourceVersion=0 is not JSON",
     ),

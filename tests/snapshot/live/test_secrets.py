@@ -15,7 +15,7 @@ from kschedx.api.workloads.deployment import Deployment
 from kschedx.cli.main import run
 from kschedx.snapshot.live import lister
 from kschedx.snapshot.live.credentials import Credentials
-from kschedx.snapshot.live.kubeconfig import Server, Target, User
+from kschedx.snapshot.live.kubeconfig import ResolvedContext, Server, User
 from kschedx.snapshot.snapshot import Snapshot
 from tests.snapshot.live.tls_server import CERTIFICATE, Handler, tls_server, write_kubeconfig
 
@@ -162,7 +162,7 @@ def test_a_repr_holds_no_secret() -> None:
     server = Server(server=f"https://me:{SECRET}@host", proxy_url=f"http://me:{SECRET}@proxy")
     workload = (Deployment, "default/web")
     for value in (
-        Target("prod", "default", server, user, "context prod"),
+        ResolvedContext("prod", "default", server, user, "context prod"),
         Credentials(f"Bearer {SECRET}", SECRET.encode()),
         Snapshot(originals={workload: SECRET.encode()}),
     ):

@@ -8,14 +8,14 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from kschedx.api.label_syntax import value_complaint
+from kschedx.api.label_syntax import label_value_error
 from kschedx.api.node import Node
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cli.main import run
-from kschedx.snapshot.files.save import encoded
+from kschedx.snapshot.files.save import encode_snapshot
 from kschedx.snapshot.redact.pseudonyms import Collector, Pseudonyms, split_image
 from kschedx.snapshot.redact.redact import Redaction
 from kschedx.snapshot.snapshot import Snapshot
@@ -61,7 +61,7 @@ def test_no_pseudonym_is_an_original() -> None:
 def test_invalid_label_value_stays_invalid(value: str) -> None:
     made = pseudonyms(value)
 
-    assert value_complaint(made.text(value, "value")) == value_complaint(value)
+    assert label_value_error(made.text(value, "value")) == label_value_error(value)
 
 
 IMAGES = {
@@ -142,7 +142,7 @@ def test_redacted_snapshot_contains_no_secret() -> None:
         spec={"containers": [container], "volumes": volumes},
         status={"message": secret},
     )
-    plain = b"".join(encoded(Redaction(snapshot(seen)).snapshot, redacted=True))
+    plain = b"".join(encode_snapshot(Redaction(snapshot(seen)).snapshot, redacted=True))
 
     assert secret.encode() not in plain
 

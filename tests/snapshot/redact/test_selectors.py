@@ -9,7 +9,7 @@ import pytest
 
 from kschedx.api.devices import DeviceClass, ResourceSlice
 from kschedx.cel.errors import CelError
-from kschedx.cel.published import selectable
+from kschedx.cel.published import to_selector_device
 from kschedx.cel.selector import compile_selector
 from kschedx.snapshot.redact.redact import Redaction
 from kschedx.snapshot.snapshot import Snapshot
@@ -64,7 +64,7 @@ def answers(taken: Snapshot) -> list[object]:
 
 def answer(expression: str, item: ResourceSlice, number: int) -> object:
     try:
-        device = selectable(item.spec.driver, item.spec.devices[number])
+        device = to_selector_device(item.spec.driver, item.spec.devices[number])
         return compile_selector(expression, 35).matches(device)
     except CelError as error:
         return type(error)

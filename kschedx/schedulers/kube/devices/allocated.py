@@ -32,7 +32,7 @@ class Allocated(Record, eq=False):
         return self.shares.get(device, ()) if whole is None else (whole,)
 
 
-def allocated_by(claims: Iterable[ResourceClaim], *, shares: bool) -> Allocated:
+def collect_allocated(claims: Iterable[ResourceClaim], *, shares: bool) -> Allocated:
     """Collect the devices allocated to these claims.
 
     `shares` says whether several claims can share a device.

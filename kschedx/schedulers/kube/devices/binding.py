@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kschedx.api.change import replaced
 from kschedx.api.devices import (
     EXTENDED_RESOURCE_CLAIM,
     AllocationResult,
@@ -19,6 +18,7 @@ from kschedx.api.devices import (
 )
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod
+from kschedx.api.record import replace
 from kschedx.api.selectors import (
     IN,
     NodeSelector,
@@ -26,7 +26,7 @@ from kschedx.api.selectors import (
     NodeSelectorTerm,
 )
 from kschedx.cluster.views import NodeView
-from kschedx.schedulers.kube.devices.holdings import Chosen
+from kschedx.schedulers.kube.devices.holdings import ChosenDevice
 from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 
 
@@ -37,11 +37,11 @@ def claims_once_bound(pod: Pod, devices: PodDevices, node: NodeView) -> Iterator
     """
     user = ResourceClaimConsumerReference("", "pods", pod.name, pod.metadata.uid)
     for placed in devices.placed:
-        yield _reserved(placed.claim, user)
+        yield _reserve(placed.claim, user)
     allocated = devices.allocation(node)
     claims = {f"{claim.namespace}/{claim.name}": claim for claim in devices.claims}
     for wanted, chosen in zip(devices.wanted, allocated, strict=False):
-        yield _reserved(_allocated(claims[wanted.key], chosen, node), user)
+        yield _reserve(_allocate(claims[wanted.key], chosen, node), user)
     for chosen in allocated[len(devices.wanted) :]:
         owner = OwnerReference("Pod", pod.name, pod.metadata.uid, "v1", controller=True)
         metadata = ObjectMeta(
@@ -51,15 +51,17 @@ def claims_once_bound(pod: Pod, devices: PodDevices, node: NodeView) -> Iterator
             annotations={EXTENDED_RESOURCE_CLAIM: "true"},
             owner_references=(owner,),
         )
-        yield _reserved(_allocated(ResourceClaim(metadata=metadata), chosen, node), user)
+        yield _reserve(_allocate(ResourceClaim(metadata=metadata), chosen, node), user)
 
 
-def _reserved(claim: ResourceClaim, user: ResourceClaimConsumerReference) -> ResourceClaim:
+def _reserve(claim: ResourceClaim, user: ResourceClaimConsumerReference) -> ResourceClaim:
     users = (*(each for each in claim.status.reserved_for if each != user), user)
-    return replaced(claim, status=replaced(claim.status, reserved_for=users))
+    return replace(claim, status=replace(claim.status, reserved_for=users))
 
 
-def _allocated(claim: ResourceClaim, chosen: Sequence[Chosen], node: NodeView) -> ResourceClaim:
+def _allocate(
+    claim: ResourceClaim, chosen: Sequence[ChosenDevice], node: NodeView
+) -> ResourceClaim:
     results = tuple(
         DeviceRequestAllocationResult(
             request=each.request.full_name,
@@ -72,11 +74,11 @@ def _allocated(claim: ResourceClaim, chosen: Sequence[Chosen], node: NodeView) -
         )
         for each in chosen
     )
-    allocation = AllocationResult(DeviceAllocationResult(results), _access(chosen, node))
-    return replaced(claim, status=replaced(claim.status, allocation=allocation))
+    allocation = AllocationResult(DeviceAllocationResult(results), _node_selector(chosen, node))
+    return replace(claim, status=replace(claim.status, allocation=allocation))
 
 
-def _access(chosen: Sequence[Chosen], node: NodeView) -> NodeSelector | None:
+def _node_selector(chosen: Sequence[ChosenDevice], node: NodeView) -> NodeSelector | None:
     """Return a selector for the nodes that can use all the devices, or None for every node."""
     for each in chosen:
         spec = each.device.slice.spec

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from kschedx.api.devices import CapacityRequestPolicy, CapacityRequestPolicyRange, DeviceCapacity
-from kschedx.api.quantity import STORAGE, Quantity, canonical, exact, nano, whole, wrapped
+from kschedx.api.quantity import STORAGE, Quantity, canonical, exact, nano, whole, wrap_int64
 from kschedx.api.record import Record
 from kschedx.schedulers.kube.devices.features import Features
 
@@ -65,24 +65,24 @@ def _share(
     taken: tuple[int, str]
     if request is None:
         default = policy.default if policy is not None else None
-        taken = _as_it_is(capacity.value if default is None else default)
+        taken = _amount_and_text(capacity.value if default is None else default)
     elif policy is None:
-        taken = _as_it_is(request)
+        taken = _amount_and_text(request)
     elif policy.valid_range is not None and policy.valid_range.min is not None:
-        taken = _in_range(name, request, policy.valid_range, features)
+        taken = _round_into_range(name, request, policy.valid_range, features)
     else:
         enough = (value for value in policy.valid_values if nano(value) >= nano(request))
-        taken = _as_it_is(next(enough, request))
+        taken = _amount_and_text(next(enough, request))
     if taken[0] < 0 and features.counts_strictly:
         raise NotCountableError(name, "capacity value is negative")
     return Share(*taken, allowed=policy is None or _allows(policy, taken[0], features))
 
 
-def _as_it_is(quantity: Quantity) -> tuple[int, str]:
+def _amount_and_text(quantity: Quantity) -> tuple[int, str]:
     return nano(quantity), canonical(quantity)
 
 
-def _in_range(
+def _round_into_range(
     name: str, request: Quantity, valid: CapacityRequestPolicyRange, features: Features
 ) -> tuple[int, str]:
     """Round a request up to the policy's minimum or next step.
@@ -91,15 +91,17 @@ def _in_range(
     """
     least = valid.min or 0
     if nano(request) < nano(least):
-        return _as_it_is(least)
+        return _amount_and_text(least)
     if valid.step is None:
-        return _as_it_is(request)
+        return _amount_and_text(request)
     if features.thousandths and _in_thousandths(valid):
         if nano(request) % _MILLI:
             raise NotCountableError(
                 name, f"{_BEYOND}: request {canonical(request)} is not a representable milli value"
             )
-        value = _stepped(nano(request) // _MILLI, nano(least) // _MILLI, nano(valid.step) // _MILLI)
+        value = _round_up_to_step(
+            nano(request) // _MILLI, nano(least) // _MILLI, nano(valid.step) // _MILLI
+        )
         if value > _MAX_INT64:
             raise NotCountableError(
                 name,
@@ -109,18 +111,20 @@ def _in_range(
         return value * _MILLI, canonical(f"{value}m")
     if features.counts_strictly and nano(request) > _MAX_INT64 * NANO:
         raise NotCountableError(name, f"{_BEYOND}: request {canonical(request)} exceeds MaxInt64")
-    value = _stepped(*(wrapped(whole(amount)) for amount in (request, least, valid.step)))
+    value = _round_up_to_step(
+        *(wrap_int64(whole(amount)) for amount in (request, least, valid.step))
+    )
     if features.counts_strictly and value > _MAX_INT64:
         raise NotCountableError(
             name,
             f"{_BEYOND}: rounding request {canonical(request)} up to the next step passes MaxInt64",
         )
-    value = wrapped(value)
+    value = wrap_int64(value)
     binary = not features.counts_strictly or str(valid.step).endswith("i")
     return value * NANO, _whole_text(value, binary=binary)
 
 
-def _stepped(request: int, least: int, step: int) -> int:
+def _round_up_to_step(request: int, least: int, step: int) -> int:
     """Return the smallest `least + n * step` that is at least `request`."""
     return least + -(-(request - least) // max(step, 1)) * step
 

@@ -46,7 +46,7 @@ class Constraint:
         """Remove the device that was last added for the request."""
         raise NotImplementedError
 
-    def chosen(self) -> Iterator[Attribute]:
+    def chosen_values(self) -> Iterator[Attribute]:
         """Yield the attribute values of the devices added so far."""
         raise NotImplementedError
 
@@ -80,7 +80,7 @@ class MatchAttribute(Constraint):
         if _concerns(self._requests, request):
             self._devices -= 1
 
-    def chosen(self) -> Iterator[Attribute]:
+    def chosen_values(self) -> Iterator[Attribute]:
         if self._devices:
             yield self._value
 
@@ -123,5 +123,5 @@ class DistinctAttribute(Constraint):
         self._devices -= 1
         self._values.pop(self._devices if self._remembers else request[0], None)
 
-    def chosen(self) -> Iterator[Attribute]:
+    def chosen_values(self) -> Iterator[Attribute]:
         yield from self._values.values()

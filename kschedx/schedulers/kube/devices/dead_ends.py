@@ -14,7 +14,7 @@ from kschedx.schedulers.kube.devices.published import PublishedDevice
 from kschedx.schedulers.kube.devices.requests import AbortedError, WantedClaim
 from kschedx.schedulers.kube.devices.taints import untolerated
 
-_WORTH_IT: Final = 100
+_MIN_STEPS_TO_CACHE: Final = 100
 """Minimum number of steps of a dead end worth caching. A lookup costs about ten steps."""
 
 
@@ -38,7 +38,7 @@ class DeadEnds:
         features = holdings.features
         distinct = any(spec.distinct_attribute is not None for spec in specs)
         self._comparable = features.returns_counters or not features.partitions
-        if distinct and not features.remembers_values:
+        if distinct and not features.distinct_compares_all:
             self._comparable = False  # the order in which devices were chosen matters, too
 
     def steps(self, where: tuple[int, ...], start: int) -> int:
@@ -47,14 +47,14 @@ class DeadEnds:
         `where` identifies the next request. `start` is the index of the first candidate device that
         the request may still get.
         """
-        return self._steps.get(self._situation(where, start), 0) if self._steps else 0
+        return self._steps.get(self._state_key(where, start), 0) if self._steps else 0
 
-    def remember(self, where: tuple[int, ...], start: int, steps: int) -> None:
+    def record(self, where: tuple[int, ...], start: int, steps: int) -> None:
         """Record that the search found no solution from this state after `steps` steps."""
-        if self._comparable and steps >= _WORTH_IT:
-            self._steps[self._situation(where, start)] = steps
+        if self._comparable and steps >= _MIN_STEPS_TO_CACHE:
+            self._steps[self._state_key(where, start)] = steps
 
-    def _situation(self, where: tuple[int, ...], start: int) -> Hashable:
+    def _state_key(self, where: tuple[int, ...], start: int) -> Hashable:
         """Return the cache key of a search state.
 
         It covers the remaining candidates and the properties of the devices chosen so far.
@@ -70,10 +70,10 @@ class DeadEnds:
         if start and self._places[device] >= start:
             return device
         if device not in self._kinds:
-            self._kinds[device] = self._compare(device)
+            self._kinds[device] = self._equivalence_key(device)
         return self._kinds[device]
 
-    def _compare(self, device: PublishedDevice) -> Hashable:
+    def _equivalence_key(self, device: PublishedDevice) -> Hashable:
         """Return a key that is equal for devices that are interchangeable in this search."""
         holdings = self._holdings
         if device.counters or device.shared or any(each.takes_all for each in self._requests):

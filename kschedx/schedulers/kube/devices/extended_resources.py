@@ -67,8 +67,8 @@ class ExtendedResources(Record, eq=False):
 
     def claim(self, resources: tuple[str, ...]) -> WantedClaim:
         """Return the claim that the scheduler would create for these extended resources."""
-        known = self._claims.get(resources)
-        if known is None:
+        cached = self._claims.get(resources)
+        if cached is None:
             served = {
                 request.name: (resource, request)
                 for resource in resources
@@ -80,14 +80,14 @@ class ExtendedResources(Record, eq=False):
                 spec=ResourceClaimSpec(devices=DeviceClaim(requests=requests)),
             )
             classes = {each.name: each for each in self.classes.values()}
-            known = wanted_claim(
+            cached = wanted_claim(
                 claim,
                 classes,
                 self.minor,
                 {name: resource for name, (resource, _) in served.items()},
             )
-            self._claims[resources] = known
-        return known
+            self._claims[resources] = cached
+        return cached
 
 
 def _requests(pod: Pod, resource: str, device_class: str) -> Iterator[DeviceRequest]:

@@ -53,13 +53,13 @@ class Features(Record):
     """Whether the allocator skips pools that are incomplete or invalid."""
     separate_counters: bool
     """Whether a ResourceSlice holds either devices or shared counters, but never both."""
-    counters_reach: bool
+    counters_apply_to_all_nodes: bool
     """Whether slices with shared counters apply to every node, whatever nodes they select."""
     ignores_groups: bool
     """Whether slices that use compatibility groups are ignored, leaving their pools incomplete."""
-    admin_apart: bool
+    admin_access_not_exclusive: bool
     """Whether a device allocated with admin access stays free for the pod's other claims."""
-    remembers_values: bool
+    distinct_compares_all: bool
     """Whether distinctAttribute compares with all devices of a request, not only the last."""
     limit_by_request: bool
     """Whether the error about too many devices names the request."""
@@ -91,10 +91,11 @@ def features_of(release: Release) -> Features:
         combinations=minor >= 36,
         only_complete=minor >= 35,
         separate_counters=minor >= 35,
-        counters_reach=minor in (35, 36),
+        counters_apply_to_all_nodes=minor in (35, 36),
         ignores_groups=minor >= 37,
-        admin_apart=minor in (35, 36) and release.since(minor, {35: 12, 36: 8}[minor]),
-        remembers_values=minor >= 37,
+        admin_access_not_exclusive=minor in (35, 36)
+        and release.since(minor, {35: 12, 36: 8}[minor]),
+        distinct_compares_all=minor >= 37,
         limit_by_request=release.since(35, 12) and (minor != 36 or release.since(36, 8)),
         whole_capacity=minor >= 37,
     )

@@ -21,11 +21,11 @@ from kschedx.engine.causes.device_findings import (
     ConstraintViolated,
     CounterShort,
     DeviceGroup,
-    DeviceRequest,
     FeatureOff,
     InUse,
     NotSelected,
     Obstacle,
+    RequestFindings,
     Tainted,
     TakenByThisPod,
     UnusablePool,
@@ -37,13 +37,13 @@ from kschedx.schedulers.kube.devices.holdings import shares_of
 from kschedx.schedulers.kube.devices.placed_claims import users
 from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 from kschedx.schedulers.kube.devices.published import PublishedDevice
-from kschedx.schedulers.kube.devices.requests import AbortedError, Wanted, WantedClaim
-from kschedx.schedulers.kube.devices.search import Search, TooLongError
+from kschedx.schedulers.kube.devices.requests import AbortedError, WantedClaim, WantedRequest
+from kschedx.schedulers.kube.devices.search import DeviceSearch, TooLongError
 from kschedx.schedulers.kube.devices.taints import untolerated
 
 C = TypeVar("C", bound=TooFewDevices)
 PARTITIONS: Final = "DRAPartitionableDevices"
-_MOST_STEPS: Final = 10_000
+_MAX_SEARCH_STEPS: Final = 10_000
 """Maximum steps of the search for the request at which the allocation gets stuck."""
 
 
@@ -52,7 +52,7 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
     wanted = state.wanted
     if state.extended is not None and cause.resources:
         wanted = (*wanted, state.extended.claim(cause.resources))
-    alone = _Findings(state.search(wanted, node, _MOST_STEPS))
+    alone = _Findings(state.search(wanted, node, _MAX_SEARCH_STEPS))
     alone.search.prepare()
     requests = tuple(
         alone.of(place, request)
@@ -65,21 +65,21 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
         for pool in alone.search.pools
         if not pool.usable or not pool.devices
     ]
-    ignored = [UnusablePool(*pool, gate=PARTITIONS) for pool in state.inventory.ignored(node)]
+    ignored = [UnusablePool(*pool, gate=PARTITIONS) for pool in state.inventory.ignored_pools(node)]
     cause = replace(cause, requests=requests, pools=(*unusable, *ignored))
     if cause.missing:
         return cause
-    return replace(cause, stopped_at=_Deepest(state, node, wanted).found)
+    return replace(cause, stopped_at=_DeepestDeadEnd(state, node, wanted).found)
 
 
 class _Findings:
     """A helper that finds why each device is unavailable at one point of a search."""
 
-    def __init__(self, search: Search) -> None:
+    def __init__(self, search: DeviceSearch) -> None:
         self.search = search
         self.holdings = search.holdings
 
-    def of(self, place: int, request: Wanted) -> DeviceRequest:
+    def of(self, place: int, request: WantedRequest) -> RequestFindings:
         """Group the node's devices by why the request cannot use them.
 
         `place` is the index of the request's claim.
@@ -89,7 +89,7 @@ class _Findings:
             if self.search.reaches(device):
                 key = (*device.pool, self._obstacle(place, request, device))
                 groups.setdefault(key, []).append(device.spec.name)
-        return DeviceRequest(
+        return RequestFindings(
             request.claim,
             request.full_name,
             request.spec.device_class_name,
@@ -101,7 +101,9 @@ class _Findings:
             ),
         )
 
-    def _obstacle(self, place: int, request: Wanted, device: PublishedDevice) -> Obstacle | None:
+    def _obstacle(
+        self, place: int, request: WantedRequest, device: PublishedDevice
+    ) -> Obstacle | None:
         features = self.holdings.features
         if device.counters and not features.partitions:
             return FeatureOff(PARTITIONS)
@@ -122,7 +124,9 @@ class _Findings:
             or self._constraint(place, request, device)
         )
 
-    def _in_use(self, place: int, request: Wanted, device: PublishedDevice) -> Obstacle | None:
+    def _in_use(
+        self, place: int, request: WantedRequest, device: PublishedDevice
+    ) -> Obstacle | None:
         if not self.holdings.busy(place, request, device):
             return None
         for claim, devices in zip(self.search.claims, self.holdings.chosen, strict=True):
@@ -132,7 +136,7 @@ class _Findings:
         holder = self.holdings.allocated.whole[device.id]
         return InUse(f"{holder.namespace}/{holder.name}", users(holder))
 
-    def _capacity(self, request: Wanted, device: PublishedDevice) -> Obstacle | None:
+    def _capacity(self, request: WantedRequest, device: PublishedDevice) -> Obstacle | None:
         needed = shares_of(request, device, self.holdings.features)
         if needed is None:
             name = next(name for name in request.capacity if name not in device.capacities)
@@ -144,7 +148,7 @@ class _Findings:
                 return CapacityShort(
                     name,
                     share.text,
-                    _amount(left, total),
+                    _format_amount(left, total),
                     canonical(total),
                     self._holders([device]),
                     refused=not share.allowed,
@@ -163,9 +167,9 @@ class _Findings:
                 total = pool.counters[counter]
                 return CounterShort(
                     *counter,
-                    _amount(needed),
-                    _amount(max(left[counter], 0)),
-                    _amount(total),
+                    _format_amount(needed),
+                    _format_amount(max(left[counter], 0)),
+                    _format_amount(total),
                     self._holders(sharing),
                 )
         return None
@@ -176,14 +180,16 @@ class _Findings:
         claims = (claim for device in devices for claim in holders(device.id))
         return tuple(sorted({f"{claim.namespace}/{claim.name}" for claim in claims}))
 
-    def _constraint(self, place: int, request: Wanted, device: PublishedDevice) -> Obstacle | None:
+    def _constraint(
+        self, place: int, request: WantedRequest, device: PublishedDevice
+    ) -> Obstacle | None:
         for index, constraint in enumerate(self.holdings.constraints[place]):
-            others = tuple(map(_shown, constraint.chosen()))
+            others = tuple(map(_format_attribute, constraint.chosen_values()))
             if constraint.add(request.names, device):
                 constraint.remove(request.names)
                 continue
             try:
-                value = _shown(device.attribute(constraint.attribute))
+                value = _format_attribute(device.attribute(constraint.attribute))
             except KeyError:
                 value = None
             return ConstraintViolated(
@@ -192,25 +198,25 @@ class _Findings:
         return None
 
 
-class _Deepest:
+class _DeepestDeadEnd:
     """A search for the request that failed when the most devices had been allocated to the pod."""
 
     def __init__(self, state: PodDevices, node: NodeView, wanted: Sequence[WantedClaim]) -> None:
-        self.found: DeviceRequest | None = None
+        self.found: RequestFindings | None = None
         self._most = -1
-        search = state.search(wanted, node, _MOST_STEPS, self._look)
+        search = state.search(wanted, node, _MAX_SEARCH_STEPS, self._look)
         self._findings = _Findings(search)
         with suppress(AbortedError, TooLongError):
             search.run()
 
-    def _look(self, place: int, request: Wanted) -> None:
+    def _look(self, place: int, request: WantedRequest) -> None:
         devices = sum(map(len, self._findings.holdings.chosen))
         if devices > self._most:
             self._most = devices
             self.found = self._findings.of(place, request)
 
 
-def _not_selected(request: Wanted, device: PublishedDevice) -> NotSelected:
+def _not_selected(request: WantedRequest, device: PublishedDevice) -> NotSelected:
     """Describe the first selector of the request that does not match the device."""
     for owner, index, selector in request.selectors():
         expression = selector.cel.expression if selector.cel is not None else ""
@@ -226,13 +232,13 @@ def _tainted(taint: DeviceTaint, rule: str) -> Tainted:
     return Tainted(taint.key, taint.value, taint.effect, rule)
 
 
-def _shown(value: Attribute) -> str:
+def _format_attribute(value: Attribute) -> str:
     if isinstance(value, bool):
         return str(value).lower()
     return value.text if isinstance(value, Version) else str(value)
 
 
-def _amount(value: int, like: Quantity = "1Gi") -> str:
+def _format_amount(value: int, like: Quantity = "1Gi") -> str:
     """Format an amount in units of 10^-9, with a binary or decimal suffix as in `like`."""
     if value % NANO:
         return canonical(f"{value}n")

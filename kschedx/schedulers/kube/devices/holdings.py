@@ -25,14 +25,14 @@ from kschedx.schedulers.kube.devices.published import (
     PoolId,
     PublishedDevice,
 )
-from kschedx.schedulers.kube.devices.requests import AbortedError, Wanted
+from kschedx.schedulers.kube.devices.requests import AbortedError, WantedRequest
 from kschedx.schedulers.kube.devices.taints import untolerated
 
 
-class Chosen(Record):
+class ChosenDevice(Record):
     """A device that the search has chosen for a request."""
 
-    request: Wanted
+    request: WantedRequest
     device: PublishedDevice
     consumed: Mapping[str, Share] = field(default_factory=dict)
     """The amount of each capacity that the request consumes, if the device is shared."""
@@ -62,27 +62,29 @@ class Holdings:
         features = supply.features
         self.allocated = supply.allocated
         self.features = features
-        self.chosen: list[list[Chosen]] = [[] for _ in range(claims)]
+        self.chosen: list[list[ChosenDevice]] = [[] for _ in range(claims)]
         """The devices chosen for each claim, by the index of the claim."""
         self.constraints: list[list[Constraint]] = [[] for _ in range(claims)]
         self._pools = {pool.id: pool for pool in supply.pools}
         self._taken: dict[DeviceId, list[int]] = defaultdict(list)
         """Indexes of the pod's claims that hold each device, except for shared devices."""
-        self._inspected = defaultdict(list) if features.admin_apart else self._taken
+        self._taken_as_admin = (
+            defaultdict(list) if features.admin_access_not_exclusive else self._taken
+        )
         """Indexes of the pod's claims that hold each device with admin access."""
         self._shares: dict[DeviceId, list[Mapping[str, Share]]] = defaultdict(list)
         self._counters: dict[PoolId, dict[Counter, int]] = {}
 
-    def busy(self, place: int, request: Wanted, device: PublishedDevice) -> bool:
+    def busy(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether another claim or an earlier request already holds the device."""
         taken = self._taken.get(device.id, ())
         if not request.admin_access and (taken or device.id in self.allocated.whole):
             return True
-        return (request.admin_access or self.features.admin_apart) and (
-            place in taken or place in self._inspected.get(device.id, ())
+        return (request.admin_access or self.features.admin_access_not_exclusive) and (
+            place in taken or place in self._taken_as_admin.get(device.id, ())
         )
 
-    def fits(self, request: Wanted, device: PublishedDevice) -> bool:
+    def fits(self, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether the device has enough capacity left for the request.
 
         Raises AbortedError.
@@ -126,7 +128,7 @@ class Holdings:
             used = used or device.id in self.allocated.shares
         return not (device.shared and used)
 
-    def take(self, place: int, request: Wanted, device: PublishedDevice) -> bool:
+    def take(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
         """Try to allocate a device that is not busy to the request, and return whether it worked.
 
         Raises AbortedError if the request needs all devices and a constraint excludes this one.
@@ -144,19 +146,19 @@ class Holdings:
             fits = False
         if not fits:
             if reserved and features.returns_counters:
-                self._return(device)
+                self._release_counters(device)
             return False
-        chosen = Chosen(request, device, reserved=reserved)
+        chosen = ChosenDevice(request, device, reserved=reserved)
         if device.shared:
             consumed = shares_of(request, device, features) or {}
-            chosen = Chosen(request, device, consumed, reserved)
+            chosen = ChosenDevice(request, device, consumed, reserved)
         if request.takes_all and features.shares and not self.fits(request, device):
             self._release(place, chosen)
             return False
         if device.shared:
             self._shares[device.id].append(chosen.consumed)
         else:
-            (self._inspected if request.admin_access else self._taken)[device.id].append(place)
+            (self._taken_as_admin if request.admin_access else self._taken)[device.id].append(place)
         self.chosen[place].append(chosen)
         return True
 
@@ -167,16 +169,16 @@ class Holdings:
         if device.shared:
             self._shares[device.id].pop()
         else:
-            (self._inspected if last.request.admin_access else self._taken)[device.id].pop()
+            (self._taken_as_admin if last.request.admin_access else self._taken)[device.id].pop()
         self._release(place, last)
 
-    def _release(self, place: int, chosen: Chosen) -> None:
+    def _release(self, place: int, chosen: ChosenDevice) -> None:
         for constraint in self.constraints[place]:
             constraint.remove(chosen.request.names)
         if chosen.reserved:
-            self._return(chosen.device)
+            self._release_counters(chosen.device)
 
-    def _constrain(self, place: int, request: Wanted, device: PublishedDevice) -> bool:
+    def _constrain(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
         constraints = self.constraints[place]
         for index, constraint in enumerate(constraints):
             if not constraint.add(request.names, device):
@@ -193,17 +195,17 @@ class Holdings:
             left[counter] -= amount
         if all(left[counter] >= 0 for counter, _ in device.counters):
             return True
-        self._return(device)
+        self._release_counters(device)
         return False
 
-    def _return(self, device: PublishedDevice) -> None:
+    def _release_counters(self, device: PublishedDevice) -> None:
         left = self._counters[device.pool]
         for counter, amount in device.counters:
             left[counter] += amount
 
 
 def shares_of(
-    request: Wanted, device: PublishedDevice, features: Features, name: str = ""
+    request: WantedRequest, device: PublishedDevice, features: Features, name: str = ""
 ) -> Mapping[str, Share] | None:
     """Return how much of each capacity the request consumes, or None if the device lacks one.
 

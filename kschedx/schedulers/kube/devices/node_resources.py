@@ -10,10 +10,10 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.change import replaced
 from kschedx.api.devices import Device, DeviceRequestAllocationResult, ResourceClaim
 from kschedx.api.pod import Container, Pod, ResourceList, ResourceRequirements
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, nano
+from kschedx.api.record import replace
 from kschedx.cluster.accounting import (
     Accounting,
     in_units,
@@ -37,11 +37,11 @@ Amounts = Counter[str]
 """Amounts by resource name, in thousandths of a unit."""
 
 
-def lacks_room(
+def check_node_resources(
     pod: Pod, devices: PodDevices, node: NodeView, accounting: Accounting
 ) -> Iterator[Cause]:
     """Yield the reasons why the node's resources do not suffice for the pod plus its devices."""
-    taken = _Taken(pod, devices, node)
+    taken = _DeviceUsage(pod, devices, node)
     for placed in devices.placed:
         users = placed.claim.status.reserved_for
         own = any(user.uid == pod.metadata.uid for user in users)
@@ -68,7 +68,7 @@ def lacks_room(
                 yield InsufficientResource(name, amount, used, total, amount <= total)
 
 
-class _Taken:
+class _DeviceUsage:
     """The node resources that a pod's devices consume."""
 
     def __init__(self, pod: Pod, devices: PodDevices, node: NodeView) -> None:
@@ -133,17 +133,17 @@ class _Taken:
         return self.pod.with_spec(
             resources=None,
             overhead={},
-            containers=tuple(map(self._charged, spec.containers)),
-            init_containers=tuple(map(self._charged, spec.init_containers)),
+            containers=tuple(map(self._add_overhead, spec.containers)),
+            init_containers=tuple(map(self._add_overhead, spec.init_containers)),
         )
 
-    def _charged(self, container: Container) -> Container:
+    def _add_overhead(self, container: Container) -> Container:
         more = self.by_container.get(container.name)
         if not more:
             return container
         own = container.resources
-        charged = replaced(own, requests=_sum(own.requests, more), limits=_sum(own.limits, more))
-        return replaced(container, resources=charged)
+        charged = replace(own, requests=_sum(own.requests, more), limits=_sum(own.limits, more))
+        return replace(container, resources=charged)
 
 
 def _sum(own: ResourceList, more: Amounts) -> ResourceList:
@@ -151,7 +151,7 @@ def _sum(own: ResourceList, more: Amounts) -> ResourceList:
 
 
 def _too_small(
-    whole_pod: ResourceRequirements, requests: Amounts, limits: Amounts, taken: _Taken
+    whole_pod: ResourceRequirements, requests: Amounts, limits: Amounts, taken: _DeviceUsage
 ) -> Iterator[PodLevelTooSmall]:
     """Yield the pod-level requests and limits that do not cover the containers and devices."""
     for name, amount in thousandths(whole_pod.requests).items():

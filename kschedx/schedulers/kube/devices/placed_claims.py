@@ -30,7 +30,7 @@ from kschedx.schedulers.kube.devices.features import Features
 OPTIONAL_OPERATIONS: Final = "DRAOptionalNodeOperations"
 
 
-class PlacedClaim(Record, eq=False):
+class AllocatedClaim(Record, eq=False):
     """A ResourceClaim that is already allocated."""
 
     claim: ResourceClaim
@@ -61,7 +61,7 @@ def placed_claim(
     features: Features,
     binding_seconds: float,
     taken_at: str | None,
-) -> PlacedClaim:
+) -> AllocatedClaim:
     """Prepare an allocated claim for checks against nodes.
 
     `binding_seconds` is how long its devices may take to become ready.
@@ -71,7 +71,7 @@ def placed_claim(
     waiting = (_not_ready(claim, each) for each in allocation.devices.results)
     not_ready = next((each for each in waiting if each is not None), None)
     counts = features.binding_conditions and not_ready is not None and (not_ready.failed or late)
-    return PlacedClaim(
+    return AllocatedClaim(
         claim,
         None if selector is None else node_terms(selector),
         not_ready if counts else None,

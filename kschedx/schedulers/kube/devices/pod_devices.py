@@ -25,13 +25,13 @@ from kschedx.engine.verdict import NodeTrace
 from kschedx.schedulers.kube.devices.allocated import Allocated
 from kschedx.schedulers.kube.devices.extended_resources import ExtendedResources
 from kschedx.schedulers.kube.devices.features import Features
-from kschedx.schedulers.kube.devices.holdings import Chosen, Supply
-from kschedx.schedulers.kube.devices.placed_claims import PlacedClaim
+from kschedx.schedulers.kube.devices.holdings import ChosenDevice, Supply
+from kschedx.schedulers.kube.devices.placed_claims import AllocatedClaim
 from kschedx.schedulers.kube.devices.published import Inventory
 from kschedx.schedulers.kube.devices.requests import WantedClaim
-from kschedx.schedulers.kube.devices.search import OnDeadEnd, Search
+from kschedx.schedulers.kube.devices.search import DeviceSearch, OnDeadEnd
 
-Allocation = tuple[tuple[Chosen, ...], ...]
+Allocation = tuple[tuple[ChosenDevice, ...], ...]
 """The devices chosen for each unallocated claim, in the order of the pod's claims."""
 Result = tuple[tuple[Cause, ...], Allocation]
 """The result for one node: the causes that reject it, or else the devices chosen on it."""
@@ -47,7 +47,7 @@ class PodDevices(Record, eq=False, dict=True):
     """All ResourceClaims that the pod references."""
     wanted: tuple[WantedClaim, ...]
     """The pod's claims that are not allocated yet."""
-    placed: tuple[PlacedClaim, ...]
+    placed: tuple[AllocatedClaim, ...]
     """The pod's claims that are already allocated."""
     extended: ExtendedResources | None
     features: Features
@@ -75,13 +75,13 @@ class PodDevices(Record, eq=False, dict=True):
         node: NodeView,
         most_steps: int,
         on_dead_end: OnDeadEnd = lambda place, request: None,
-    ) -> Search:
+    ) -> DeviceSearch:
         """Create a search for devices for these claims on one node."""
         pools = self.inventory.pools(node)
         supply = Supply(node, pools, self.allocated, self.features)
-        return Search(wanted, supply, most_steps, on_dead_end)
+        return DeviceSearch(wanted, supply, most_steps, on_dead_end)
 
-    def held(self, node: NodeView) -> tuple[object, ...]:
+    def holders_on(self, node: NodeView) -> tuple[object, ...]:
         """Return the claims that hold each device in the node's pools, for use as a cache key."""
         whole, shares = self.allocated.whole, self.allocated.shares
         return tuple(
@@ -95,7 +95,7 @@ class PodDevices(Record, eq=False, dict=True):
         known = self.results.get(node.name)
         return known[1][1] if known is not None and known[0] is node.node else ()
 
-    def given_back(self, pod: PodView, traces: Iterable[NodeTrace]) -> tuple[str, ...]:
+    def claims_to_free(self, pod: PodView, traces: Iterable[NodeTrace]) -> tuple[str, ...]:
         """Return the sorted keys of the claims that the scheduler may free after a failed attempt.
 
         It frees one of them. A claim qualifies if its devices are unavailable on some node and no
@@ -119,7 +119,9 @@ class PodDevices(Record, eq=False, dict=True):
         return tuple(sorted(unavailable & unused)) or left_over
 
 
-def after_failure(devices: PodDevices | None, given_back: Sequence[str], release: Release) -> str:
+def post_filter_text(
+    devices: PodDevices | None, given_back: Sequence[str], release: Release
+) -> str:
     """Return the message that the PostFilter of DynamicResources gives for the pod's claims."""
     if devices is not None and given_back:
         kept = {placed.key for placed in devices.placed}

@@ -23,8 +23,8 @@ from kschedx.api.quantity import nano
 from kschedx.api.record import Record, field
 from kschedx.api.selectors import any_term, node_terms
 from kschedx.cel.errors import EvaluationError
-from kschedx.cel.selector import Device as SelectableDevice
-from kschedx.cel.selector import Selector, Version
+from kschedx.cel.selector import CelDevice as SelectableDevice
+from kschedx.cel.selector import CelSelector, Version
 from kschedx.cluster.views import NodeView
 from kschedx.schedulers.kube.devices.features import Features
 
@@ -56,12 +56,12 @@ class PublishedDevice:
         """Whether several claims can each hold a share of the device."""
         self.taints = taints
         """The device's taints, each with its DeviceTaintRule's name, or "" if set by the driver."""
-        self._answers: dict[Selector, bool | EvaluationError] = {}
+        self._answers: dict[CelSelector, bool | EvaluationError] = {}
 
     def __str__(self) -> str:
         return "/".join(self.id)
 
-    def matches(self, selector: Selector) -> bool:
+    def matches(self, selector: CelSelector) -> bool:
         """Return whether a selector matches. Raises EvaluationError or NotEvaluatedError."""
         answer = self._answers.get(selector)
         if answer is None:
@@ -201,7 +201,7 @@ class Inventory:
             known = _Slice(item, devices)
             self._by_pool[item.spec.driver, item.spec.pool.name].append(known)
             node_name = item.spec.node_name
-            counts_everywhere = known.has_counters and features.counters_reach
+            counts_everywhere = known.has_counters and features.counters_apply_to_all_nodes
             if node_name and not counts_everywhere:
                 self._by_node[node_name].append(known)
             else:
@@ -214,7 +214,7 @@ class Inventory:
             held = self._pools[node.name] = node.node, tuple(self._gather(node))
         return held[1]
 
-    def ignored(self, node: NodeView) -> Iterator[PoolId]:
+    def ignored_pools(self, node: NodeView) -> Iterator[PoolId]:
         """Yield the node's pools that are ignored because DRAPartitionableDevices is off."""
         if self.features.partitions:
             return
@@ -253,7 +253,11 @@ class Inventory:
 
     def _concerns(self, known: _Slice, node: NodeView) -> bool:
         spec = known.item.spec
-        if known.has_counters and self.features.counters_reach and self.features.partitions:
+        if (
+            known.has_counters
+            and self.features.counters_apply_to_all_nodes
+            and self.features.partitions
+        ):
             return True
         if spec.node_name or spec.all_nodes or spec.node_selector is not None:
             return _reaches(spec, node)
@@ -261,12 +265,12 @@ class Inventory:
             device.reaches(node) for device in known.devices
         )
 
-    def _pool(self, pool: PoolId, own: Sequence[_Slice]) -> Pool | None:
+    def _pool(self, pool: PoolId, node_slices: Sequence[_Slice]) -> Pool | None:
         """Build a pool from the node's slices, or return None if a newer generation exists."""
-        expected = own[0].item.spec.pool.resource_slice_count
-        every: Sequence[_Slice] = own
-        if len(own) != expected and self.features.only_complete:
-            generation = own[0].generation
+        expected = node_slices[0].item.spec.pool.resource_slice_count
+        every: Sequence[_Slice] = node_slices
+        if len(node_slices) != expected and self.features.only_complete:
+            generation = node_slices[0].generation
             if any(known.generation > generation for known in self._by_pool[pool]):
                 return None
             every = [
@@ -278,7 +282,7 @@ class Inventory:
             if len(every) != expected:
                 return Pool(pool, slices=len(every), expected=expected)
         if not self.features.partitions:
-            devices = tuple(device for known in own for device in known.devices)
+            devices = tuple(device for known in node_slices for device in known.devices)
             return Pool(
                 pool,
                 devices,
@@ -286,9 +290,9 @@ class Inventory:
                 expected=expected,
                 problem=_repeated_device(devices),
             )
-        names = {known.item.name for known in own}
+        names = {known.item.name for known in node_slices}
         separate = self.features.separate_counters
-        devices = _devices(known for known in own if not (separate and known.has_counters))
+        devices = _devices(known for known in node_slices if not (separate and known.has_counters))
         elsewhere = _devices(
             known for known in every if not known.has_counters and known.item.name not in names
         )

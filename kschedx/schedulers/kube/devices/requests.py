@@ -40,7 +40,7 @@ class AbortedError(Exception):
         self.cause = cause
 
 
-class Wanted(Record, eq=False, dict=True):
+class WantedRequest(Record, eq=False, dict=True):
     """A device request or one of its subrequests, with a cache of the devices that match."""
 
     claim: str
@@ -166,7 +166,7 @@ class WantedClaim(Record, eq=False):
 
     key: str
     """The claim's key, "namespace/name"."""
-    requests: tuple[tuple[Wanted, ...], ...]
+    requests: tuple[tuple[WantedRequest, ...], ...]
     """The alternatives of each request, most preferred first. A plain request has only one."""
     constraints: tuple[DeviceConstraint, ...] = ()
 
@@ -184,7 +184,7 @@ def wanted_claim(
     key = f"{claim.namespace}/{claim.name}"
     requests = tuple(
         tuple(
-            Wanted(
+            WantedRequest(
                 key,
                 name,
                 parent,

@@ -27,12 +27,12 @@ from kschedx.schedulers.kube.devices.constraints import (
 from kschedx.schedulers.kube.devices.dead_ends import DeadEnds
 from kschedx.schedulers.kube.devices.holdings import Holdings, Supply, shares_of
 from kschedx.schedulers.kube.devices.published import PublishedDevice
-from kschedx.schedulers.kube.devices.requests import AbortedError, Wanted, WantedClaim
+from kschedx.schedulers.kube.devices.requests import AbortedError, WantedClaim, WantedRequest
 
-MOST_DEVICES: Final = 32
+MAX_DEVICES_PER_CLAIM: Final = 32
 """Maximum number of devices in one claim. Upstream: AllocationResultsMaxSize."""
 
-MOST_WORK: Final = 1_000_000
+MAX_SEARCH_WORK: Final = 1_000_000
 """Maximum number of search steps really executed, which take about 5 seconds."""
 
 
@@ -52,10 +52,10 @@ class _End(enum.Enum):
 
 _Steps = Generator["_Steps", _End, _End]
 
-OnDeadEnd = Callable[[int, Wanted], None]
+OnDeadEnd = Callable[[int, WantedRequest], None]
 
 
-class Search:
+class DeviceSearch:
     """A search for devices that satisfy a pod's claims on one node."""
 
     def __init__(
@@ -86,7 +86,7 @@ class Search:
         ]
         self._dead_ends = DeadEnds(claims, self.candidates, self.holdings)
         self._work = 0
-        self._every: dict[Wanted, list[PublishedDevice]] = {}
+        self._every: dict[WantedRequest, list[PublishedDevice]] = {}
         """The devices needed by each request with allocationMode All."""
 
     def prepare(self) -> None:
@@ -118,13 +118,15 @@ class Search:
         """Count the claim's devices and read its constraints. Raises AbortedError."""
         total = 0
         for alternatives in claim.requests:
-            number = min(self._numbers(alternatives))
-            if self.features.limit_by_request and total + number > MOST_DEVICES:
+            number = min(self._device_counts(alternatives))
+            if self.features.limit_by_request and total + number > MAX_DEVICES_PER_CLAIM:
                 name = alternatives[0].parent or alternatives[0].name
-                raise AbortedError(TooManyDevices(claim.key, name, number, total, MOST_DEVICES))
+                raise AbortedError(
+                    TooManyDevices(claim.key, name, number, total, MAX_DEVICES_PER_CLAIM)
+                )
             total += number
-        if total > MOST_DEVICES:
-            raise AbortedError(TooManyDevices(claim.key, "", total, 0, MOST_DEVICES))
+        if total > MAX_DEVICES_PER_CLAIM:
+            raise AbortedError(TooManyDevices(claim.key, "", total, 0, MAX_DEVICES_PER_CLAIM))
         self.holdings.constraints[place] = [
             self._constraint(claim.key, index, spec) for index, spec in enumerate(claim.constraints)
         ]
@@ -134,11 +136,11 @@ class Search:
         if spec.match_attribute is not None:
             return MatchAttribute(spec.match_attribute, requests)
         if spec.distinct_attribute is not None and self.features.distinct:
-            remembers = self.features.remembers_values
+            remembers = self.features.distinct_compares_all
             return DistinctAttribute(spec.distinct_attribute, requests, remembers_values=remembers)
         raise AbortedError(ConstraintNotSupported(claim, index))
 
-    def _numbers(self, alternatives: Sequence[Wanted]) -> list[int]:
+    def _device_counts(self, alternatives: Sequence[WantedRequest]) -> list[int]:
         """Return the number of devices that each alternative of a request needs."""
         numbers = []
         matches: list[dict[PublishedDevice, bool]] = [{} for _ in alternatives]
@@ -150,13 +152,15 @@ class Search:
             if request.takes_all:
                 # In 1.35 the second alternative sees the results of the first.
                 known = matches[index if self.features.combinations else max(index - 1, 0)]
-                self._every[request] = self._all(request, known)
+                self._every[request] = self._all_matching_devices(request, known)
                 numbers.append(len(self._every[request]))
             else:
                 numbers.append(request.count)
         return numbers
 
-    def _all(self, request: Wanted, known: dict[PublishedDevice, bool]) -> list[PublishedDevice]:
+    def _all_matching_devices(
+        self, request: WantedRequest, known: dict[PublishedDevice, bool]
+    ) -> list[PublishedDevice]:
         """Return the devices that a request with allocationMode All needs.
 
         `known` caches which devices match.
@@ -173,7 +177,7 @@ class Search:
                     found.append(device)
         return found
 
-    def _counts(self, request: Wanted, device: PublishedDevice) -> bool:
+    def _counts(self, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether the device has enough capacity to count for a request for all devices."""
         if not self.features.shares:
             return True
@@ -189,7 +193,7 @@ class Search:
         """Return whether the node can access the device."""
         return device.reaches(self._node)
 
-    def selects(self, request: Wanted, device: PublishedDevice) -> bool:
+    def selects(self, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether the device matches the request and the node can access it.
 
         Raises AbortedError.
@@ -237,7 +241,7 @@ class Search:
             return _End.NOTHING
         if had >= number:
             return (yield self._request(place, index + 1))
-        if number - had > MOST_DEVICES - len(self.holdings.chosen[place]):
+        if number - had > MAX_DEVICES_PER_CLAIM - len(self.holdings.chosen[place]):
             return _End.TOO_MANY
         again = choice
         first = start
@@ -258,10 +262,10 @@ class Search:
             if end is _End.TOO_MANY or every is not None:
                 return end
         self._on_dead_end(place, request)
-        self._dead_ends.remember(where, start, self.steps - before)
+        self._dead_ends.record(where, start, self.steps - before)
         return _End.NOTHING
 
-    def _take(self, place: int, request: Wanted, device: PublishedDevice) -> bool:
+    def _take(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
         self._step()
         if self.holdings.busy(place, request, device):
             return False
@@ -275,5 +279,5 @@ class Search:
     def _step(self, steps: int = 1) -> None:
         self.steps += steps
         self._work += 1
-        if self.steps > self._most_steps or self._work > MOST_WORK:
+        if self.steps > self._most_steps or self._work > MAX_SEARCH_WORK:
             raise TooLongError

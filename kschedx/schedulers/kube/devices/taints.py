@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.api.devices import DeviceTaint, DeviceToleration
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE
 from kschedx.schedulers.kube.devices.published import PublishedDevice
-from kschedx.schedulers.kube.devices.requests import Wanted
+from kschedx.schedulers.kube.devices.requests import WantedRequest
 
 _BLOCKING: Final = (NO_SCHEDULE, NO_EXECUTE)
 EXISTS: Final = "Exists"
@@ -30,7 +30,7 @@ def tolerates(toleration: DeviceToleration, taint: DeviceTaint) -> bool:
     )
 
 
-def untolerated(device: PublishedDevice, request: Wanted) -> tuple[DeviceTaint, str] | None:
+def untolerated(device: PublishedDevice, request: WantedRequest) -> tuple[DeviceTaint, str] | None:
     """Return the first blocking taint that the request does not tolerate, or None.
 
     The taint comes with the name of the DeviceTaintRule that adds it.

@@ -36,12 +36,12 @@ from kschedx.engine.plugin import (
     default_normalize,
 )
 from kschedx.schedulers.kube.device_resources import is_served, serving_classes
-from kschedx.schedulers.kube.devices.allocated import allocated_by
+from kschedx.schedulers.kube.devices.allocated import collect_allocated
 from kschedx.schedulers.kube.devices.extended_resources import ExtendedResources, earlier_claim
 from kschedx.schedulers.kube.devices.features import features_of
 from kschedx.schedulers.kube.devices.findings import with_findings
-from kschedx.schedulers.kube.devices.node_resources import lacks_room
-from kschedx.schedulers.kube.devices.placed_claims import PlacedClaim, placed_claim
+from kschedx.schedulers.kube.devices.node_resources import check_node_resources
+from kschedx.schedulers.kube.devices.placed_claims import AllocatedClaim, placed_claim
 from kschedx.schedulers.kube.devices.pod_claims import UnusableError, claims_of, problems
 from kschedx.schedulers.kube.devices.pod_devices import EarlierResults, PodDevices, Result
 from kschedx.schedulers.kube.devices.published import Inventory
@@ -52,11 +52,11 @@ from kschedx.schedulers.kube.wording import text_of
 
 STEPS_PER_SECOND: Final = 1_000_000
 """The number of devices that the real scheduler tries per second."""
-_MOST_ALTERNATIVES: Final = 8
+_MAX_ALTERNATIVES: Final = 8
 """Maximum number of subrequests in a request. Upstream: FirstAvailableDeviceRequestMaxSize."""
 
 
-class _Latest(Record, eq=False):
+class _AttemptCache(Record, eq=False):
     """Cached results of the latest attempt, which stay valid while the devices are unchanged."""
 
     inventory: Inventory
@@ -76,7 +76,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
     """Timeout of the device search on one node, in seconds; 0 for no timeout."""
     binding_seconds: float = 600
     """Seconds that allocated devices may take to become ready."""
-    _latest: list[_Latest] = field(default_factory=list)
+    _latest: list[_AttemptCache] = field(default_factory=list)
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
@@ -92,7 +92,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
     def reads(self, pod: PodView) -> Reads:
         return Reads.NAME if pod.pod.spec.resource_claims else Reads.SPEC
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         return bool(pod.pod.spec.resource_claims)
 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterator[Cause]:
@@ -119,7 +119,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
             return Prepared(rejects=(unread,))
         classes = snapshot.all(DeviceClass)
         wanted: list[WantedClaim] = []
-        placed: list[PlacedClaim] = []
+        placed: list[AllocatedClaim] = []
         for claim in claims:
             allocation = claim.status.allocation
             if allocation is not None:
@@ -131,7 +131,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
                 return Prepared(rejects=(wrong,))
             wanted.append(wanted_claim(claim, classes, self.release.minor))
         asks = claims, classes, pod.pod if extended is not None else None, snapshot.taken_at
-        latest = self._remember(cluster, asks)
+        latest = self._update_cache(cluster, asks)
         return Prepared(
             PodDevices(
                 pod.pod,
@@ -141,18 +141,18 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
                 extended,
                 features,
                 latest.inventory,
-                allocated_by(snapshot.all(ResourceClaim).values(), shares=features.shares),
+                collect_allocated(snapshot.all(ResourceClaim).values(), shares=features.shares),
                 latest.results,
             )
         )
 
-    def _remember(self, cluster: ClusterView, wanted: object) -> _Latest:
+    def _update_cache(self, cluster: ClusterView, wanted: object) -> _AttemptCache:
         source = cluster.snapshot.all(ResourceSlice), cluster.snapshot.all(DeviceTaintRule)
         latest = self._latest[0] if self._latest else None
         if latest is None or latest.inventory.source != source:
-            latest = _Latest(Inventory(*source, features_of(self.release)), wanted, {})
+            latest = _AttemptCache(Inventory(*source, features_of(self.release)), wanted, {})
         elif latest.wanted != wanted:
-            latest = _Latest(latest.inventory, wanted, {})
+            latest = _AttemptCache(latest.inventory, wanted, {})
         self._latest[:] = [latest]
         return latest
 
@@ -160,7 +160,9 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
         """Return the pod's extended resources, or None if no DeviceClass provides any of them."""
         if not self.release.enabled("DRAExtendedResource"):
             return None
-        amounts = {n: amount for n, amount in pod.asked.items() if amount > 0 and is_served(n)}
+        amounts = {
+            n: amount for n, amount in pod.spec_requests.items() if amount > 0 and is_served(n)
+        }
         if not amounts:
             return None
         serving = serving_classes(cluster)
@@ -173,10 +175,10 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
     def filter(self, state: PodDevices, node: NodeView) -> Sequence[Cause]:
         causes = self._result(state, node)[0]
         if state.features.node_resources and not causes:
-            return tuple(lacks_room(state.pod, state, node, Accounting.of(self.release)))
+            return tuple(check_node_resources(state.pod, state, node, Accounting.of(self.release)))
         return causes
 
-    def detailed(
+    def add_details(
         self, state: PodDevices, node: NodeView, causes: Sequence[Cause]
     ) -> Sequence[Cause]:
         return [
@@ -188,7 +190,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
         known = state.results.get(node.name)
         if known is not None and known[0] is node.node:
             return known[1]
-        held = state.held(node)
+        held = state.holders_on(node)
         earlier = state.earlier.get(node.name)
         if earlier is None or earlier[0] is not node.node or earlier[1] != held:
             earlier = state.earlier[node.name] = node.node, held, self._search(state, node)
@@ -218,7 +220,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
         node: NodeView,
     ) -> Result:
         names = tuple(claim.key for claim in state.wanted)
-        search = state.search(wanted, node, self._most_steps)
+        search = state.search(wanted, node, self._max_steps)
         try:
             if search.run():
                 return (), tuple(tuple(devices) for devices in search.holdings.chosen)
@@ -238,7 +240,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
         return (NoDevices(names, resources, state.classes, invalid_pools=invalid),), ()
 
     @property
-    def _most_steps(self) -> int:
+    def _max_steps(self) -> int:
         limited = self.filter_seconds and self.release.enabled("DRASchedulerFilterTimeout")
         return math.ceil(self.filter_seconds * STEPS_PER_SECOND) if limited else sys.maxsize
 
@@ -277,7 +279,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
             for device in allocation.devices.results if allocation is not None else ():
                 taken.add((placed.key, device.request))
         return sum(
-            _MOST_ALTERNATIVES - place
+            _MAX_ALTERNATIVES - place
             for claim in state.claims
             for request in claim.spec.devices.requests
             for place, alternative in enumerate(request.first_available)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, ClassVar, NamedTuple
 
-from kschedx.api.label_syntax import joined, wording
+from kschedx.api.label_syntax import join_errors, reword_for_version
 from kschedx.api.plugin_args import NodeAffinityArgs, read_args, unusable_args
 from kschedx.api.pod import NodeAffinity as NodeAffinityRules
 from kschedx.api.release import Release
@@ -20,7 +20,7 @@ from kschedx.api.selectors import (
     SelectorError,
     any_term,
     node_terms,
-    term_complaints,
+    term_errors,
 )
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.views import ClusterView, NodeView, PodView
@@ -54,7 +54,7 @@ class WeightedTerm(NamedTuple):
     term: NodeTerm
 
 
-def _weighted(terms: Sequence[PreferredSchedulingTerm]) -> tuple[WeightedTerm, ...]:
+def _parse_preferred(terms: Sequence[PreferredSchedulingTerm]) -> tuple[WeightedTerm, ...]:
     """Parse preferred terms, ignoring empty ones and those with weight 0.
 
     Raises SelectorError for an invalid term.
@@ -67,9 +67,9 @@ def _weighted(terms: Sequence[PreferredSchedulingTerm]) -> tuple[WeightedTerm, .
         if term.valid:
             weighted.append(WeightedTerm(each.weight, term))
         else:
-            complaints += [f"[{index}].{text}" for text in term_complaints(each.preference)]
+            complaints += [f"[{index}].{text}" for text in term_errors(each.preference)]
     if complaints:
-        raise SelectorError(joined(complaints))
+        raise SelectorError(join_errors(complaints))
     return tuple(weighted)
 
 
@@ -91,7 +91,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
             if not term.valid and (term.term.match_expressions or term.term.match_fields):
                 raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed")
         try:
-            return cls(release, required, _weighted(added.preferred))
+            return cls(release, required, _parse_preferred(added.preferred))
         except SelectorError:
             raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed") from None
 
@@ -123,9 +123,9 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         affinity = pod.pod.spec.affinity
         rules = affinity.node_affinity if affinity is not None else None
         try:
-            own = _weighted(rules.preferred) if rules is not None else ()
+            own = _parse_preferred(rules.preferred) if rules is not None else ()
         except SelectorError as error:
-            problem = wording(str(error), self.release.minor)
+            problem = reword_for_version(str(error), self.release.minor)
             raise CycleError(f'running PreScore plugin "{self.name}": {problem}') from None
         return (*self.added_preferred, *own) or None
 

@@ -49,7 +49,7 @@ class NodeResourcesBalancedAllocation(KubePlugin, ScorePlugin):
 
     name: ClassVar[str] = "NodeResourcesBalancedAllocation"
     has_prescore: ClassVar[bool] = True
-    scores_alone: ClassVar[bool] = True
+    score_is_cacheable: ClassVar[bool] = True
     resources: tuple[ScoredResource, ...] = CPU_AND_MEMORY
 
     @classmethod

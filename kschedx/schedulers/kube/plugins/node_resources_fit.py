@@ -12,7 +12,7 @@ from typing import Any, ClassVar
 
 from kschedx.api.devices import DeviceClass
 from kschedx.api.plugin_args import NodeResourcesFitArgs, read_args
-from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, wrapped
+from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, wrap_int64
 from kschedx.api.record import Record, field
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import is_extended, is_scalar
@@ -45,7 +45,7 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
     has_prefilter: ClassVar[bool] = True
     needs_prefilter: ClassVar[bool] = True
     has_prescore: ClassVar[bool] = True
-    scores_alone: ClassVar[bool] = True
+    score_is_cacheable: ClassVar[bool] = True
     ignored_resources: frozenset[str] = frozenset()
     ignored_resource_groups: frozenset[str] = frozenset()
     """Groups of extended resources to ignore. A group is the part of a name before the slash."""
@@ -66,7 +66,7 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
             container.restartable for container in pod.pod.spec.init_containers
         ):
             return Prepared(rejects=(SidecarsDisabled(),))
-        asked = pod.asked
+        asked = pod.spec_requests
         names = [name for name in (CPU, MEMORY, EPHEMERAL_STORAGE) if name in asked]
         names += sorted(name for name in asked if is_scalar(name) and not self._ignored(name))
         amounts = tuple((name, asked[name]) for name in names if asked[name] > 0)
@@ -90,7 +90,7 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
             taken = used.get(name, 0)
             free = total - taken
             if free < 0 and not self.release.since(38):
-                free = wrapped(free)  # until 1.37, sums overflow at 64 bits
+                free = wrap_int64(free)  # until 1.37, sums overflow at 64 bits
             if amount <= free or (total <= 0 and name in state.devices.backed):
                 continue  # devices behind the resource's name provide it
             if total <= 0 and name in state.devices.unknown:

@@ -59,7 +59,7 @@ class Attachable(Record):
     plugin: InTreePlugin | None = None
 
 
-class Failing(Record):
+class FailingVolume(Record):
     """A volume that makes upstream's filter fail.
 
     An in-tree volume does so only on migrated nodes.
@@ -75,7 +75,7 @@ class ClaimMissing(Record):
     claim: str
 
 
-PodVolume = Attachable | Failing | ClaimMissing | SnapshotLacks
+PodVolume = Attachable | FailingVolume | ClaimMissing | SnapshotLacks
 """The result of looking up a pod's volume; SnapshotLacks if the snapshot lacks its objects."""
 
 
@@ -100,21 +100,21 @@ class AttachableVolumes:
     def _look_up(self, pod: Pod) -> Iterator[PodVolume]:
         for volume in pod.spec.volumes:
             name = claim_name(pod, volume)
-            attached = _inline(volume) if name is None else self._claimed(pod, volume, name)
+            attached = _inline(volume) if name is None else self._volume_of_claim(pod, volume, name)
             if attached is not None:
                 yield attached
 
-    def _claimed(self, pod: Pod, volume: Volume, name: str) -> PodVolume | None:
+    def _volume_of_claim(self, pod: Pod, volume: Volume, name: str) -> PodVolume | None:
         key = f"{pod.namespace}/{name}"
         if not name:
-            return Failing("PersistentVolumeClaim had no name")
+            return FailingVolume("PersistentVolumeClaim had no name")
         claim = self._snapshot.get(PersistentVolumeClaim, key)
         if claim is None:
             if not self._snapshot.read(PersistentVolumeClaim, pod.namespace):
                 return SnapshotLacks.named("PersistentVolumeClaim", key)
             return ClaimMissing(key)
         if volume.persistent_volume_claim is None and not made_for(claim, pod):
-            return Failing(text_of(ClaimOfAnotherPod(key, pod.key), self._release))
+            return FailingVolume(text_of(ClaimOfAnotherPod(key, pod.key), self._release))
         bound_to = claim.spec.volume_name
         if bound_to and not self._snapshot.read(PersistentVolume):
             return SnapshotLacks.named("PersistentVolume", bound_to)
@@ -143,7 +143,9 @@ def _inline(volume: Volume) -> PodVolume | None:
     try:
         return Attachable((plugin.driver, handle_of(volume, {})), plugin)
     except TranslationError as error:
-        return Failing(f"converting volume({volume.name}) from inline to csi: {error}", plugin)
+        return FailingVolume(
+            f"converting volume({volume.name}) from inline to csi: {error}", plugin
+        )
 
 
 def _persistent(volume: PersistentVolume) -> Attachable | None:
@@ -226,7 +228,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
     _latest: list[tuple[Snapshot, Mapping[str, set[Handle]]]] = []  # noqa: RUF012 - one for each record
     """Cached attachments of the latest snapshot, because `verify` needs them for every pod."""
 
-    def _attached(self, snapshot: Snapshot) -> Mapping[str, set[Handle]]:
+    def _cached_attachments(self, snapshot: Snapshot) -> Mapping[str, set[Handle]]:
         latest = self._latest[0] if self._latest else None
         if latest is None or latest[0] is not snapshot:
             latest = snapshot, _attachments(snapshot)
@@ -243,7 +245,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         anywhere: frozenset[Handle] | None = frozenset()
         if self.release.minor >= 32 and snapshot.read(CSINode):
             if snapshot.read(VolumeAttachment):
-                attached = self._attached(snapshot)
+                attached = self._cached_attachments(snapshot)
             elif snapshot.read(PersistentVolume):
                 anywhere = _attachable_anywhere(cluster, volumes)
             else:
@@ -289,7 +291,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             volume.plugin is not None and not counts_as_csi(volume.plugin, csi_node, self.release)
         ):
             return
-        elif isinstance(volume, Failing):
+        elif isinstance(volume, FailingVolume):
             raise CycleError(f'running "{self.name}" filter plugin: {volume.error}')
         else:
             tally.known.add(volume.handle)

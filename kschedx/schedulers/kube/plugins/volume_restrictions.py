@@ -96,7 +96,7 @@ class VolumeRestrictions(KubePlugin, ClaimFilter):
         in_use = [ClaimInUse(claim, pods) for claim, pods in left.items() if pods]
         return in_use or [ClaimInUse(claim, ()) for claim in left]
 
-    def after(
+    def update_state(
         self,
         state: ExclusiveVolumes,
         node: NodeView,

@@ -17,7 +17,14 @@ from kschedx.api.storage import (
     StorageClass,
 )
 from kschedx.cluster.claims import class_of
-from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, CURRENT, REGION, SEVERAL, ZONE
+from kschedx.cluster.placement import (
+    BETA_REGION,
+    BETA_ZONE,
+    REGION,
+    REPLACEMENT_LABELS,
+    ZONE,
+    ZONE_SEPARATOR,
+)
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import (
@@ -60,7 +67,7 @@ def _places(claim: str, volume: PersistentVolume) -> Iterator[VolumePlace]:
     for label in LABELS:
         value = volume.labels.get(label)
         if value is not None:
-            parts = {part.strip() for part in value.split(SEVERAL)}
+            parts = {part.strip() for part in value.split(ZONE_SEPARATOR)}
             if "" not in parts:
                 yield VolumePlace(claim, volume.name, label, tuple(sorted(parts)))
 
@@ -93,7 +100,7 @@ class VolumeZone(KubePlugin, ClaimFilter):
             return state.rejects
         causes = []
         for place in state.places:
-            current = CURRENT.get(place.label, place.label)
+            current = REPLACEMENT_LABELS.get(place.label, place.label)
             has = labels.get(place.label, labels.get(current))
             if has not in place.values:
                 causes.append(

@@ -92,7 +92,7 @@ class CheckVolumeBinding(ClaimFilter):
                 yield VolumeOutOfReach.from_node(key, volume, terms, node.labels)
         taken: set[str] = set()
         for claim, matches in state.waiting:
-            match = matches.on(node.labels, taken)
+            match = matches.volume_for_node(node.labels, taken)
             if match is None:
                 yield _nothing_to_bind(claim, matches)
             else:

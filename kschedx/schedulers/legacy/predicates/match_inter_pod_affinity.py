@@ -30,7 +30,7 @@ Keys = tuple[str, ...]
 Labels = Mapping[str, str]
 
 
-class Companions(Record):
+class MatchingPods(Record):
     """The pods that match all required affinity terms, or all anti-affinity terms, of a pod."""
 
     pod: PodView
@@ -41,7 +41,9 @@ class Companions(Record):
     """Whether a matching pod runs anywhere, or did before a dry run removed it."""
 
     @classmethod
-    def of(cls, pod: PodView, terms: tuple[AffinityTerm, ...], cluster: ClusterView) -> Companions:
+    def of(
+        cls, pod: PodView, terms: tuple[AffinityTerm, ...], cluster: ClusterView
+    ) -> MatchingPods:
         group = cls(pod, terms, PairCounts({}, ()), any=False)
         if not terms:
             return group
@@ -52,14 +54,14 @@ class Companions(Record):
             for other in pods
             if group.match(other)
         ]
-        counts = PairCounts.of(m for other, node in found for m in group.counted((other,), node))
+        counts = PairCounts.of(m for other, node in found for m in group.matches_on((other,), node))
         return replace(group, counts=counts, any=bool(found))
 
     def match(self, other: PodView) -> bool:
         """Return whether `other` matches all the terms, regardless of its node."""
         return all(selects(term, self.pod.namespace, other) for term in self.terms)
 
-    def counted(self, pods: Iterable[PodView], node: NodeView) -> list[Match[Keys]]:
+    def matches_on(self, pods: Iterable[PodView], node: NodeView) -> list[Match[Keys]]:
         """Return a match for each matching pod, or none if the node lacks a topology key."""
         pair = self.domain(node.labels)
         found = [pod for pod in pods if self.match(pod)] if self.terms and pair else []
@@ -72,9 +74,9 @@ class Companions(Record):
             return None
         return keys, tuple(labels[key] for key in keys)
 
-    def changed(
+    def with_changes(
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
-    ) -> Companions:
+    ) -> MatchingPods:
         """Return a copy after adding pods to the node and removing pods from it.
 
         Nominated pods are not counted, because they have no node name.
@@ -82,7 +84,9 @@ class Companions(Record):
         came = [pod for pod in added if not pod.is_nominated]
         if not self.terms or not (came or removed):
             return self
-        counts = self.counts.changed(self.counted(came, node), self.counted(removed, node))
+        counts = self.counts.with_changes(
+            self.matches_on(came, node), self.matches_on(removed, node)
+        )
         return replace(self, counts=counts, any=self.any or any(map(self.match, came)))
 
     def on(self, labels: Labels) -> Match[Keys] | None:
@@ -94,9 +98,9 @@ class Companions(Record):
 class Neighbours(Record):
     """The pods whose location affects a pod's inter-pod affinity and anti-affinity."""
 
-    near: Companions
+    near: MatchingPods
     """The pods that match the pod's required affinity."""
-    apart: Companions
+    apart: MatchingPods
     """The pods that match the pod's required anti-affinity."""
     repelling: PairCounts[str]
     """Counts of the pods whose required anti-affinity matches the pod."""
@@ -110,7 +114,7 @@ class MatchInterPodAffinity(FilterPlugin):
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         """Return whether the pod has affinity terms or others' anti-affinity may select it."""
         return pod.has_affinity or any(
             (not term.namespaces or pod.namespace in term.namespaces)
@@ -140,8 +144,8 @@ class MatchInterPodAffinity(FilterPlugin):
             return SKIP
         return Prepared(
             Neighbours(
-                Companions.of(pod, affinity.required, cluster),
-                Companions.of(pod, affinity.required_anti, cluster),
+                MatchingPods.of(pod, affinity.required, cluster),
+                MatchingPods.of(pod, affinity.required_anti, cluster),
                 PairCounts.of(repelling),
             )
         )
@@ -154,7 +158,7 @@ class MatchInterPodAffinity(FilterPlugin):
                 yield from causes
                 return
 
-    def after(
+    def update_state(
         self,
         state: Neighbours,
         node: NodeView,
@@ -166,9 +170,9 @@ class MatchInterPodAffinity(FilterPlugin):
             for pods, pod in ((added, state.near.pod), (removed, state.near.pod))
         )
         return Neighbours(
-            state.near.changed(node, added, removed),
-            state.apart.changed(node, added, removed),
-            state.repelling.changed(came, gone),
+            state.near.with_changes(node, added, removed),
+            state.apart.with_changes(node, added, removed),
+            state.repelling.with_changes(came, gone),
         )
 
 
@@ -192,7 +196,7 @@ def _repelling(
                 yield Match((key, node.labels[key]), owner.key, term)
 
 
-def _not_near(near: Companions, node: NodeView) -> Iterator[Cause]:
+def _not_near(near: MatchingPods, node: NodeView) -> Iterator[Cause]:
     if not near.terms or near.on(node.labels) is not None:
         return
     if not near.any and near.match(near.pod):
@@ -208,7 +212,7 @@ def _not_near(near: Companions, node: NodeView) -> Iterator[Cause]:
             yield NoPodToBeNear(term.topology_key, domain, selector, where, count, near.any)
 
 
-def _not_apart(apart: Companions, node: NodeView) -> Iterator[Cause]:
+def _not_apart(apart: MatchingPods, node: NodeView) -> Iterator[Cause]:
     match = apart.on(node.labels) if apart.terms else None
     if match is not None:
         count = apart.counts.count(match.pair)

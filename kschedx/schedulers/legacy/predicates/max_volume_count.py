@@ -19,7 +19,7 @@ from kschedx.engine.plugin import ClaimFilter, Prepared
 from kschedx.snapshot.snapshot import Snapshot
 
 
-class Attached(NamedTuple):
+class CountedVolume(NamedTuple):
     """A volume that may count towards a node's attachment limit."""
 
     name: str
@@ -32,7 +32,7 @@ class Attached(NamedTuple):
 class NewVolumes(Record):
     """The volumes of the pod being scheduled that count towards the attachment limit."""
 
-    volumes: frozenset[Attached]
+    volumes: frozenset[CountedVolume]
     snapshot: Snapshot
 
 
@@ -52,11 +52,11 @@ class MaxVolumeCount(ClaimFilter):
         self.disk = disk
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        volumes = frozenset(self._counted((pod,), cluster.snapshot))
+        volumes = frozenset(self._volumes_of((pod,), cluster.snapshot))
         return Prepared(NewVolumes(volumes, cluster.snapshot), skip=not volumes)
 
     def filter(self, state: NewVolumes, node: NodeView) -> Iterator[Cause]:
-        there = frozenset(self._counted(node.pods, state.snapshot))
+        there = frozenset(self._volumes_of(node.pods, state.snapshot))
         new = state.volumes - there
         if len(there) + len(new) <= self.limit:
             return
@@ -66,17 +66,17 @@ class MaxVolumeCount(ClaimFilter):
         else:
             yield VolumeLimitReached(self.kind, len(there), 0, len(new), self.limit)
 
-    def _counted(self, pods: Iterable[PodView], snapshot: Snapshot) -> Iterator[Attached]:
+    def _volumes_of(self, pods: Iterable[PodView], snapshot: Snapshot) -> Iterator[CountedVolume]:
         for pod in pods:
             for volume in pod.pod.spec.volumes:
                 disk = self.disk(volume)
                 if disk is not None:
-                    yield Attached(disk, by_claim=False)
+                    yield CountedVolume(disk, by_claim=False)
                 elif volume.persistent_volume_claim is not None:
                     name = volume.persistent_volume_claim.claim_name
-                    yield from self._behind(f"{pod.namespace}/{name}", snapshot)
+                    yield from self._volume_of_claim(f"{pod.namespace}/{name}", snapshot)
 
-    def _behind(self, key: str, snapshot: Snapshot) -> Iterator[Attached]:
+    def _volume_of_claim(self, key: str, snapshot: Snapshot) -> Iterator[CountedVolume]:
         """Yield the disk behind a claim. A claim with an unknown volume counts for every kind."""
         claim = snapshot.get(PersistentVolumeClaim, key)
         name = claim.spec.volume_name if claim is not None else ""
@@ -84,14 +84,14 @@ class MaxVolumeCount(ClaimFilter):
         if volume is not None:
             disk = self.disk(volume.spec)
             if disk is not None:
-                yield Attached(disk, by_claim=False)
+                yield CountedVolume(disk, by_claim=False)
             return
         unread = ""
         if claim is None and not snapshot.read(PersistentVolumeClaim, key.partition("/")[0]):
             unread = PersistentVolumeClaim.__name__
         elif name and not snapshot.read(PersistentVolume):
             unread = PersistentVolume.__name__
-        yield Attached(key, by_claim=True, unread=unread)
+        yield CountedVolume(key, by_claim=True, unread=unread)
 
 
 def _ebs(volume: Volume | PersistentVolumeSpec) -> str | None:

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final
 
 from kschedx.api.storage import PersistentVolume
-from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, SEVERAL
+from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, ZONE_SEPARATOR
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.claims import VolumeInOtherZone
@@ -38,7 +38,9 @@ class NoVolumeZoneConflict(ClaimFilter):
             if volume is None:
                 continue
             for label in LABELS:
-                zones = {zone.strip() for zone in volume.labels.get(label, "").split(SEVERAL)}
+                zones = {
+                    zone.strip() for zone in volume.labels.get(label, "").split(ZONE_SEPARATOR)
+                }
                 if "" not in zones:
                     places.append((key, volume.name, label, tuple(sorted(zones))))
         return Prepared(places, skip=not places)

@@ -30,7 +30,7 @@ class PodFitsResources(NodeFilter):
         self.ignored = frozenset(ignored)
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        asked = pod.asked
+        asked = pod.spec_requests
         scalars = sorted(name for name in asked if name not in ALWAYS)
         if not scalars and not any(asked.values()):
             return Prepared({})

@@ -10,8 +10,8 @@ from typing import ClassVar
 
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY
 from kschedx.schedulers.legacy.priorities.resource_allocation import (
+    ResourceAllocation,
     ResourceAllocationPriority,
-    Usage,
 )
 
 
@@ -20,7 +20,7 @@ class BalancedResourceAllocation(ResourceAllocationPriority):
 
     name: ClassVar[str] = "BalancedResourceAllocation"
 
-    def rate(self, cpu: Usage, memory: Usage) -> int:
+    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
         parts = [u.requested / u.capacity if u.capacity else 1.0 for u in (cpu, memory)]
         if max(parts) >= 1:
             return 0

@@ -9,10 +9,10 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from kschedx.cluster.views import NodeView
-from kschedx.schedulers.legacy.priorities.priority import Priority
+from kschedx.schedulers.legacy.priorities.priority import PriorityFunction
 
 
-class Equal(Priority):
+class Equal(PriorityFunction):
     """The priority that gives every node the same score."""
 
     name: ClassVar[str] = "EqualPriority"

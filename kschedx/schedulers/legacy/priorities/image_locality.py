@@ -11,13 +11,13 @@ from typing import ClassVar, Final
 
 from kschedx.api.node import reported_name, short_name
 from kschedx.cluster.views import ClusterView, NodeView, PodView
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
-_LEAST_BYTES: Final = 23 * 1024 * 1024
-_MOST_BYTES: Final = 1000 * 1024 * 1024
+_MIN_IMAGE_BYTES: Final = 23 * 1024 * 1024
+_MAX_IMAGE_BYTES: Final = 1000 * 1024 * 1024
 
 
-class ImageLocality(Priority):
+class ImageLocality(PriorityFunction):
     """The priority that prefers nodes which already have the pod's images."""
 
     name: ClassVar[str] = "ImageLocalityPriority"
@@ -32,8 +32,10 @@ class ImageLocality(Priority):
             name: image.size_bytes for image in node.node.status.images for name in image.names
         }
         there = sum(sizes.get(name, sizes.get(short_name(name), 0)) for name in state)
-        if there < _LEAST_BYTES:
+        if there < _MIN_IMAGE_BYTES:
             return 0
-        if there >= _MOST_BYTES:
+        if there >= _MAX_IMAGE_BYTES:
             return MAX_PRIORITY
-        return MAX_PRIORITY * (there - _LEAST_BYTES) // (_MOST_BYTES - _LEAST_BYTES) + 1
+        return (
+            MAX_PRIORITY * (there - _MIN_IMAGE_BYTES) // (_MAX_IMAGE_BYTES - _MIN_IMAGE_BYTES) + 1
+        )

@@ -13,7 +13,7 @@ from kschedx.api.record import Record
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.schedulers.legacy.affinity import namespaces_of
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 Domains = Mapping[str, Mapping[str, int]]
 """The summed weights of the matching terms, by topology key and then by domain."""
@@ -21,7 +21,7 @@ Domains = Mapping[str, Mapping[str, int]]
 DEFAULT_HARD_WEIGHT: Final = 1
 
 
-class InterPodAffinity(Record, Priority):
+class InterPodAffinity(Record, PriorityFunction):
     """The priority that scores nodes by pod affinity and anti-affinity."""
 
     name: ClassVar[str] = "InterPodAffinityPriority"

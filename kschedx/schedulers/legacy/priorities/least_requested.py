@@ -10,8 +10,8 @@ from typing import ClassVar
 
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY
 from kschedx.schedulers.legacy.priorities.resource_allocation import (
+    ResourceAllocation,
     ResourceAllocationPriority,
-    Usage,
 )
 
 
@@ -20,11 +20,11 @@ class LeastRequested(ResourceAllocationPriority):
 
     name: ClassVar[str] = "LeastRequestedPriority"
 
-    def rate(self, cpu: Usage, memory: Usage) -> int:
+    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
         return (_free(cpu) + _free(memory)) // 2
 
 
-def _free(usage: Usage) -> int:
+def _free(usage: ResourceAllocation) -> int:
     if usage.over:
         return 0
     return (usage.capacity - usage.requested) * MAX_PRIORITY // usage.capacity

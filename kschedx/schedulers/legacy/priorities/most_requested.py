@@ -10,8 +10,8 @@ from typing import ClassVar
 
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY
 from kschedx.schedulers.legacy.priorities.resource_allocation import (
+    ResourceAllocation,
     ResourceAllocationPriority,
-    Usage,
 )
 
 
@@ -20,9 +20,9 @@ class MostRequested(ResourceAllocationPriority):
 
     name: ClassVar[str] = "MostRequestedPriority"
 
-    def rate(self, cpu: Usage, memory: Usage) -> int:
+    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
         return (_taken(cpu) + _taken(memory)) // 2
 
 
-def _taken(usage: Usage) -> int:
+def _taken(usage: ResourceAllocation) -> int:
     return 0 if usage.over else usage.requested * MAX_PRIORITY // usage.capacity

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
-from kschedx.api.label_syntax import quoted, value_complaint, wording
+from kschedx.api.label_syntax import go_quote, label_value_error, reword_for_version
 from kschedx.api.numbers import parse_integer
 from kschedx.api.selectors import (
     GREATER_THAN,
@@ -21,12 +21,12 @@ from kschedx.api.selectors import (
 )
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.plugin import CycleError, default_normalize
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 WeightedTerms = Sequence[tuple[int, NodeTerm]]
 
 
-class NodeAffinity(Priority):
+class NodeAffinity(PriorityFunction):
     """The priority that scores nodes by the pod's preferred node affinity."""
 
     name: ClassVar[str] = "NodeAffinityPriority"
@@ -64,6 +64,6 @@ def _error_in(expressions: Sequence[NodeSelectorRequirement]) -> str:
         for value in expression.values:
             if expression.operator in (GREATER_THAN, LESS_THAN) and parse_integer(value) is None:
                 return "for 'Gt', 'Lt' operators, the value must be an integer"
-            if complaint := value_complaint(value):
-                return f"invalid label value: {quoted(value)}: {wording(complaint, minor=11)}"
+            if complaint := label_value_error(value):
+                return f"invalid label value: {go_quote(value)}: {reword_for_version(complaint, minor=11)}"
     return "a preferred node affinity term cannot be parsed"

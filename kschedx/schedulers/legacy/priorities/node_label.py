@@ -10,10 +10,10 @@ from typing import Any, ClassVar
 
 from kschedx.api.record import Record
 from kschedx.cluster.views import NodeView
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 
-class NodeLabel(Record, Priority):
+class NodeLabel(Record, PriorityFunction):
     """The priority for a policy's labelPreference, which prefers nodes with or without a label."""
 
     name: ClassVar[str] = "NodeLabelPriority"

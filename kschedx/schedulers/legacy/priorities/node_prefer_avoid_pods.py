@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Any, ClassVar, Final
 
 from kschedx.cluster.views import ClusterView, NodeView, PodView
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 ANNOTATION: Final = "scheduler.alpha.kubernetes.io/preferAvoidPods"
 Signature = tuple[str, str] | tuple[()]
@@ -20,7 +20,7 @@ Signature = tuple[str, str] | tuple[()]
 _KINDS: Final = ("ReplicationController", "ReplicaSet")
 
 
-class NodePreferAvoidPods(Priority):
+class NodePreferAvoidPods(PriorityFunction):
     """The priority that avoids nodes whose preferAvoidPods annotation names the pod's owner."""
 
     name: ClassVar[str] = "NodePreferAvoidPodsPriority"
@@ -33,10 +33,10 @@ class NodePreferAvoidPods(Priority):
 
     def score(self, state: Signature, node: NodeView) -> int:
         written = node.node.metadata.annotations.get(ANNOTATION)
-        return 0 if state and written and state in _avoided(written) else MAX_PRIORITY
+        return 0 if state and written and state in _avoided_controllers(written) else MAX_PRIORITY
 
 
-def _avoided(annotation: str) -> list[tuple[str, str]]:
+def _avoided_controllers(annotation: str) -> list[tuple[str, str]]:
     """Return (kind, UID) of each controller in a preferAvoidPods annotation; [] if invalid."""
     try:
         entries: Any = json.loads(annotation)["preferAvoidPods"]

@@ -14,7 +14,7 @@ from kschedx.engine.plugin import Reads, ScorePlugin
 MAX_PRIORITY: Final = 10
 
 
-class Priority(ScorePlugin):
+class PriorityFunction(ScorePlugin):
     """A priority function, which scores nodes from 0 to 10 and never depends on the pod's name."""
 
     def reads(self, pod: PodView) -> Reads:

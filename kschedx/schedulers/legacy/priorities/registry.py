@@ -18,7 +18,7 @@ from kschedx.schedulers.legacy.priorities.least_requested import LeastRequested
 from kschedx.schedulers.legacy.priorities.most_requested import MostRequested
 from kschedx.schedulers.legacy.priorities.node_affinity import NodeAffinity
 from kschedx.schedulers.legacy.priorities.node_prefer_avoid_pods import NodePreferAvoidPods
-from kschedx.schedulers.legacy.priorities.priority import Priority
+from kschedx.schedulers.legacy.priorities.priority import PriorityFunction
 from kschedx.schedulers.legacy.priorities.requested_to_capacity_ratio import (
     RequestedToCapacityRatio,
 )
@@ -32,29 +32,29 @@ class WeightedPriority(NamedTuple):
 
     name: str
     """The priority's name. For a priority with arguments, the policy chooses it."""
-    priority: Priority
+    priority: PriorityFunction
     weight: int = 1
 
 
 Priorities = tuple[WeightedPriority, ...]
 
 
-def _registered(*priorities: Priority) -> Priorities:
+def _with_default_weight(*priorities: PriorityFunction) -> Priorities:
     return tuple(WeightedPriority(priority.name, priority) for priority in priorities)
 
 
 _AVOID: Final = NodePreferAvoidPods()
 
 DEFAULT_PRIORITIES: Final[Priorities] = (
-    *_registered(
+    *_with_default_weight(
         SelectorSpread(), InterPodAffinity(), LeastRequested(), BalancedResourceAllocation()
     ),
     WeightedPriority(_AVOID.name, _AVOID, 10000),
-    *_registered(NodeAffinity(), TaintToleration()),
+    *_with_default_weight(NodeAffinity(), TaintToleration()),
 )
 """The priorities that the DefaultProvider enables."""
 
-OFF: Final[Priorities] = _registered(
+OPTIONAL_PRIORITIES: Final[Priorities] = _with_default_weight(
     ServiceSpreading(), Equal(), ImageLocality(), MostRequested(), RequestedToCapacityRatio()
 )
 """The priorities that a policy can enable, but that are off by default."""

@@ -11,8 +11,8 @@ from typing import ClassVar, Final
 from kschedx.api.record import Record
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY
 from kschedx.schedulers.legacy.priorities.resource_allocation import (
+    ResourceAllocation,
     ResourceAllocationPriority,
-    Usage,
 )
 from kschedx.schedulers.shared.utilization import MAX_UTILIZATION, UtilizationShape
 
@@ -28,10 +28,10 @@ class RequestedToCapacityRatio(Record, ResourceAllocationPriority):
     name: ClassVar[str] = "RequestedToCapacityRatioPriority"
     shape: UtilizationShape = _FREE_IS_BEST
 
-    def rate(self, cpu: Usage, memory: Usage) -> int:
-        return (self._rated(cpu) + self._rated(memory)) // 2
+    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
+        return (self._rate_resource(cpu) + self._rate_resource(memory)) // 2
 
-    def _rated(self, usage: Usage) -> int:
+    def _rate_resource(self, usage: ResourceAllocation) -> int:
         if usage.over:
             return self.shape.at(MAX_UTILIZATION)
         free = (usage.capacity - usage.requested) * MAX_UTILIZATION // usage.capacity

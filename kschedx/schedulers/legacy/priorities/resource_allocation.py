@@ -11,10 +11,10 @@ from typing import NamedTuple
 
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.cluster.views import ClusterView, NodeView, PodView
-from kschedx.schedulers.legacy.priorities.priority import Priority
+from kschedx.schedulers.legacy.priorities.priority import PriorityFunction
 
 
-class Usage(NamedTuple):
+class ResourceAllocation(NamedTuple):
     """The usage of one resource on a node, including the pod being scheduled.
 
     Containers without a request count with a default amount.
@@ -29,7 +29,7 @@ class Usage(NamedTuple):
         return self.capacity == 0 or self.requested > self.capacity
 
 
-class ResourceAllocationPriority(Priority):
+class ResourceAllocationPriority(PriorityFunction):
     """A priority that scores a node only by its cpu and memory usage."""
 
     def prepare_score(
@@ -40,11 +40,11 @@ class ResourceAllocationPriority(Priority):
     def score(self, state: tuple[int, int], node: NodeView) -> int:
         used = node.nonzero_requested
         cpu, memory = (
-            Usage(used[place] + state[place], node.allocatable.get(resource, 0))
+            ResourceAllocation(used[place] + state[place], node.allocatable.get(resource, 0))
             for place, resource in enumerate((CPU, MEMORY))
         )
         return self.rate(cpu, memory)
 
-    def rate(self, cpu: Usage, memory: Usage) -> int:
+    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
         """Return the node's score, from 0 to 10, for this cpu and memory usage."""
         raise NotImplementedError

@@ -18,7 +18,7 @@ from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE
 from kschedx.cluster.services import services_of
 from kschedx.cluster.views import ClusterView, NodeView, PodView
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 _ZONE_SHARE: Final = 2 / 3
 """The fraction of a node's score that depends on its zone."""
@@ -27,7 +27,7 @@ _Controller = ReplicationController | ReplicaSet | StatefulSet
 _CONTROLLERS: Final[Sequence[type[_Controller]]] = (ReplicationController, ReplicaSet, StatefulSet)
 
 
-class Spread(Record):
+class SelectorSpreadState(Record):
     """The selectors of the pods to spread, and the zones of the feasible nodes."""
 
     namespace: str
@@ -36,22 +36,22 @@ class Spread(Record):
     """The (region, zone) of each node, by name. Nodes with neither label are left out."""
 
 
-class SelectorSpread(Priority):
+class SelectorSpread(PriorityFunction):
     """The priority that spreads the pods of a Service or controller over nodes and zones."""
 
     name: ClassVar[str] = "SelectorSpreadPriority"
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
-    ) -> Spread:
+    ) -> SelectorSpreadState:
         places = {
             node.name: (node.labels.get(BETA_REGION, ""), node.labels.get(BETA_ZONE, ""))
             for node in nodes
         }
         zones = {name: place for name, place in places.items() if any(place)}
-        return Spread(pod.namespace, tuple(_selectors(pod, cluster)), zones)
+        return SelectorSpreadState(pod.namespace, tuple(_selectors(pod, cluster)), zones)
 
-    def score(self, state: Spread, node: NodeView) -> int:
+    def score(self, state: SelectorSpreadState, node: NodeView) -> int:
         """Count the node's pods that belong to the same Services or controllers as the new pod."""
         if not state.selectors:
             return 0
@@ -62,7 +62,7 @@ class SelectorSpread(Priority):
             for pod in node.pods
         )
 
-    def normalize(self, state: Spread, scores: Mapping[str, int]) -> Mapping[str, int]:
+    def normalize(self, state: SelectorSpreadState, scores: Mapping[str, int]) -> Mapping[str, int]:
         in_zone: dict[tuple[str, str], int] = {}
         for name, zone in state.zones.items():
             in_zone[zone] = in_zone.get(zone, 0) + scores[name]

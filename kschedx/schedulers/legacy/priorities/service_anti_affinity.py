@@ -14,7 +14,7 @@ from kschedx.api.record import Record
 from kschedx.api.selectors import NOTHING, Selector, from_labels
 from kschedx.cluster.services import services_of
 from kschedx.cluster.views import ClusterView, NodeView, PodView
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 
 class Groups(Record):
@@ -26,7 +26,7 @@ class Groups(Record):
     """The value of the policy's label on each node. Nodes without the label are left out."""
 
 
-class ServiceAntiAffinity(Record, Priority):
+class ServiceAntiAffinity(Record, PriorityFunction):
     """The serviceAntiAffinity priority, which spreads a Service's pods by a node label."""
 
     name: ClassVar[str] = "ServiceAntiAffinityPriority"

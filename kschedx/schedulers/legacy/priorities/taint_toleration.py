@@ -14,10 +14,10 @@ from kschedx.api.pod import Toleration
 from kschedx.cluster.placement import untolerated
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.plugin import default_normalize
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 
-class TaintToleration(Priority):
+class TaintToleration(PriorityFunction):
     """The priority that prefers nodes with few untolerated PreferNoSchedule taints."""
 
     name: ClassVar[str] = "TaintTolerationPriority"

@@ -9,12 +9,17 @@ from __future__ import annotations
 from kschedx.schedulers.volcano.agenda import Agenda
 from kschedx.schedulers.volcano.fit_errors import FitErrors
 from kschedx.schedulers.volcano.heap import Heap
-from kschedx.schedulers.volcano.jobs import HOLDING, Job, Status, Task
-from kschedx.schedulers.volcano.nodes import Node
-from kschedx.schedulers.volcano.placing import Search, best, with_resources, with_room_now
+from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
+from kschedx.schedulers.volcano.nodes import NodeInfo
+from kschedx.schedulers.volcano.placing import (
+    NodeSearch,
+    best_node,
+    filter_with_resources,
+    nodes_with_idle_resources,
+)
 from kschedx.schedulers.volcano.session import Session
 from kschedx.schedulers.volcano.statement import Statement
-from kschedx.schedulers.volcano.wording import pre_predicate_failed
+from kschedx.schedulers.volcano.wording import pre_predicate_message
 
 
 def allocate(session: Session) -> None:
@@ -54,7 +59,7 @@ def _agenda(session: Session) -> Agenda:
     return agenda
 
 
-def _allocate_tasks(session: Session, job: Job, tasks: Heap[Task]) -> Statement | None:
+def _allocate_tasks(session: Session, job: JobInfo, tasks: Heap[Task]) -> Statement | None:
     """Place a job's tasks until it is ready, and return the uncommitted statement.
 
     If the job cannot start, undo the placements and return None.
@@ -62,7 +67,7 @@ def _allocate_tasks(session: Session, job: Job, tasks: Heap[Task]) -> Statement 
     if not session.nodes:
         return None
     statement = Statement(session)
-    search = Search(session, with_resources)
+    search = NodeSearch(session, filter_with_resources)
     errors = session.fit_errors.setdefault(job.key, {})
     queue = session.queues[job.queue]
     while tasks:
@@ -95,33 +100,33 @@ def _allocate_tasks(session: Session, job: Job, tasks: Heap[Task]) -> Statement 
 
 
 def _find_nodes(
-    session: Session, task: Task, search: Search, errors: dict[str, FitErrors]
-) -> list[Node]:
+    session: Session, task: Task, search: NodeSearch, errors: dict[str, FitErrors]
+) -> list[NodeInfo]:
     rejection = session.pre_predicate(task)
     if rejection is not None:
         errors[task.uid] = FitErrors.everywhere(
-            session.nodes, rejection, pre_predicate_failed(rejection)
+            session.nodes, rejection, pre_predicate_message(rejection)
         )
         return []
     nominated = session.nodes.get(task.view.pod.status.nominated_node_name)
     if nominated is not None and not nominated.lacks(task.request):
-        found, _ = search.fitting(task, [nominated])
+        found, _ = search.find_nodes(task, [nominated])
         if found:
             return found
-    found, traces = search.fitting(task, list(session.nodes.values()))
+    found, traces = search.find_nodes(task, list(session.nodes.values()))
     if not found:
         errors[task.uid] = FitErrors(traces)
     return found
 
 
-def _place(session: Session, statement: Statement, task: Task, nodes: list[Node]) -> None:
+def _place(session: Session, statement: Statement, task: Task, nodes: list[NodeInfo]) -> None:
     """Place the task on the best of the nodes.
 
     Nodes with idle resources are preferred. Otherwise the task is pipelined to a node whose pods
     are terminating.
     """
-    free = with_room_now(session, task, nodes)
-    node = best(session, task, free or nodes)
+    free = nodes_with_idle_resources(session, task, nodes)
+    node = best_node(session, task, free or nodes)
     if node is None:
         return
     if free:
@@ -130,7 +135,7 @@ def _place(session: Session, statement: Statement, task: Task, nodes: list[Node]
         statement.pipeline(task, node, evicted=False)
 
 
-def _need_continue(job: Job, errors: dict[str, FitErrors]) -> bool:
+def _need_continue(job: JobInfo, errors: dict[str, FitErrors]) -> bool:
     """Return whether the job can still start without the tasks that fit no node."""
     if job.min_available >= len(job.tasks):
         return False
@@ -144,8 +149,8 @@ def _need_continue(job: Job, errors: dict[str, FitErrors]) -> bool:
             task.role == role
             and (
                 task.status in HOLDING
-                or task.status is Status.SUCCEEDED
-                or (task.status is Status.PENDING and task.best_effort)
+                or task.status is TaskStatus.SUCCEEDED
+                or (task.status is TaskStatus.PENDING and task.best_effort)
             )
             for task in job.tasks.values()
         )

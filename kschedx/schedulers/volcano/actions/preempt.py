@@ -12,14 +12,14 @@ from typing import Final
 from kschedx.schedulers.volcano.actions.preempt_dry_run import ENABLED, preempt_by_dry_run
 from kschedx.schedulers.volcano.agenda import Agenda
 from kschedx.schedulers.volcano.heap import Heap
-from kschedx.schedulers.volcano.jobs import EVICTABLE, Job, Status, Task
-from kschedx.schedulers.volcano.nodes import Node
+from kschedx.schedulers.volcano.jobs import EVICTABLE, JobInfo, Task, TaskStatus
+from kschedx.schedulers.volcano.nodes import NodeInfo
 from kschedx.schedulers.volcano.placing import (
-    Search,
+    NodeSearch,
     by_score,
-    room_later,
+    filter_for_eviction,
+    fits_future_idle,
     unresolvable,
-    where_evictions_help,
 )
 from kschedx.schedulers.volcano.session import Session
 from kschedx.schedulers.volcano.statement import Statement
@@ -33,7 +33,7 @@ def preempt(session: Session) -> None:
     Preemptors are only pipelined, and are bound after their victims have terminated.
     """
     agenda = Agenda(session)
-    starving: dict[str, list[Job]] = {}
+    starving: dict[str, list[JobInfo]] = {}
     for job in session.jobs.values():
         if session.skips(job):
             continue
@@ -41,17 +41,17 @@ def preempt(session: Session) -> None:
         if session.job_starving(job):
             agenda.add_tasks(job, _waiting(job))
             starving.setdefault(job.queue, []).append(job)
-    search = Search(session, where_evictions_help)
+    search = NodeSearch(session, filter_for_eviction)
     while agenda.queues:
         queue = agenda.queues.pop()
         while agenda.jobs[queue.name]:
             job = agenda.next_job(queue.name)
             _preempt_others(session, search, job, agenda.tasks[job.key])
         for job in starving.get(queue.name, ()):
-            _preempt_own(session, search, job)
+            _preempt_within_job(session, search, job)
 
 
-def _preempt_others(session: Session, search: Search, job: Job, tasks: Heap[Task]) -> None:
+def _preempt_others(session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Task]) -> None:
     statement = Statement(session)
     while session.job_starving(job) and tasks:
         _preempt(session, search, statement, tasks.pop(), within_job=False)
@@ -61,7 +61,7 @@ def _preempt_others(session: Session, search: Search, job: Job, tasks: Heap[Task
         statement.discard()
 
 
-def _preempt_own(session: Session, search: Search, job: Job) -> None:
+def _preempt_within_job(session: Session, search: NodeSearch, job: JobInfo) -> None:
     tasks = Heap(session.task_before, _waiting(job))
     while tasks:
         statement = Statement(session)
@@ -71,30 +71,39 @@ def _preempt_own(session: Session, search: Search, job: Job) -> None:
         statement.commit()
 
 
-def _waiting(job: Job) -> list[Task]:
+def _waiting(job: JobInfo) -> list[Task]:
     return [task for task in job.pending() if not task.gated]
 
 
 def may_evict(preemptor: Task, victim: Task, *, within_job: bool) -> bool:
     """Return whether `victim` is eligible for preemption, before any plugin is consulted."""
-    job, own = victim.job, preemptor.job
-    if job is None or own is None or victim.status not in EVICTABLE or not victim.preemptable:
+    job, preemptor_job = victim.job, preemptor.job
+    if (
+        job is None
+        or preemptor_job is None
+        or victim.status not in EVICTABLE
+        or not victim.preemptable
+    ):
         return False
     if preemptor.best_effort and not victim.best_effort:
         return False
-    return job is own if within_job else job is not own and job.queue == own.queue
+    return (
+        job is preemptor_job
+        if within_job
+        else job is not preemptor_job and job.queue == preemptor_job.queue
+    )
 
 
 def _preempt(
-    session: Session, search: Search, statement: Statement, task: Task, *, within_job: bool
+    session: Session, search: NodeSearch, statement: Statement, task: Task, *, within_job: bool
 ) -> bool:
     if task.never_preempts or _waits_for_nominated(session, task):
         return False
     if session.pre_predicate(task) is not None:
         return False
-    nodes, _ = search.fitting(task, session.resolvable_nodes(task))
+    nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
 
-    def candidates(node: Node) -> list[Task]:
+    def candidates(node: NodeInfo) -> list[Task]:
         pool = [own for own in node.tasks.values() if may_evict(task, own, within_job=within_job)]
         return session.victims("preemptable", task, pool)
 
@@ -102,25 +111,25 @@ def _preempt(
         return preempt_by_dry_run(statement, task, nodes, candidates, REASON)
     return any(
         _preempt_on(session, statement, task, node, candidates(node))
-        for node in by_score(session, task, nodes, _worth_a_look(session, task))
+        for node in by_score(session, task, nodes, _candidate_node_test(session, task))
     )
 
 
-def _worth_a_look(session: Session, task: Task) -> Callable[[Node], bool]:
+def _candidate_node_test(session: Session, task: Task) -> Callable[[NodeInfo], bool]:
     """Return a test for the nodes on which preemption could place the task.
 
     A node passes if it has evictable pods of the task's queue, or if the task will fit there and
     its queue can allocate it.
     """
     own = task.job.queue if task.job is not None else ""
-    queues = session.memory.of_each_node(_queues_on, _queues_on)
+    queues = session.cache.of_each_node(_queues_on, _queues_on)
     if session.allocatable(session.queues[own], task) is not None:
         return lambda node: own in queues[node.name]
-    room = room_later(session, task)
+    room = fits_future_idle(session, task)
     return lambda node: room[node.name] or own in queues[node.name]
 
 
-def _queues_on(node: Node) -> frozenset[str]:
+def _queues_on(node: NodeInfo) -> frozenset[str]:
     """Return the queues that have bound or running pods on the node."""
     tasks = node.tasks.values()
     return frozenset(
@@ -129,7 +138,7 @@ def _queues_on(node: Node) -> frozenset[str]:
 
 
 def _preempt_on(
-    session: Session, statement: Statement, task: Task, node: Node, victims: list[Task]
+    session: Session, statement: Statement, task: Task, node: NodeInfo, victims: list[Task]
 ) -> bool:
     if not victims and node.lacks(task.request):
         return False
@@ -181,7 +190,7 @@ def _waits_for_nominated(session: Session, task: Task) -> bool:
 
 
 def _leaves_for(task: Task, other: Task) -> bool:
-    if other.status is not Status.RELEASING or other.view.priority >= task.view.priority:
+    if other.status is not TaskStatus.RELEASING or other.view.priority >= task.view.priority:
         return False
     target = other.view.pod.condition("DisruptionTarget")
     return (

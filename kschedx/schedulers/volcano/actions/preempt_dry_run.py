@@ -12,11 +12,11 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from kschedx.engine.attempt import Candidate
-from kschedx.engine.candidates import ranked
+from kschedx.engine.candidates import with_rank
 from kschedx.schedulers.kube.preemption import CRITERIA
 from kschedx.schedulers.volcano.configuration import Arguments
 from kschedx.schedulers.volcano.jobs import Task
-from kschedx.schedulers.volcano.nodes import Node
+from kschedx.schedulers.volcano.nodes import NodeInfo
 from kschedx.schedulers.volcano.session import Session
 from kschedx.schedulers.volcano.statement import Statement
 
@@ -26,8 +26,8 @@ ENABLED: Final = "enableTopologyAwarePreemption"
 def preempt_by_dry_run(
     statement: Statement,
     task: Task,
-    nodes: Sequence[Node],
-    candidates: Callable[[Node], list[Task]],
+    nodes: Sequence[NodeInfo],
+    candidates: Callable[[NodeInfo], list[Task]],
     reason: str,
 ) -> bool:
     """Evict pods on the node where that is least disruptive, and pipeline the task there.
@@ -35,8 +35,8 @@ def preempt_by_dry_run(
     `candidates` returns the tasks that may be evicted from a node. Returns whether it succeeded.
     """
     session = statement.session
-    wanted = _wanted(len(nodes), session.configuration.arguments_of("preempt"))
-    found: list[tuple[Node, list[Task]]] = []
+    wanted = _candidates_sought(len(nodes), session.configuration.arguments_of("preempt"))
+    found: list[tuple[NodeInfo, list[Task]]] = []
     for node in nodes:
         victims = _victims_on(session, task, node, candidates(node), reason)
         if victims:
@@ -52,14 +52,14 @@ def preempt_by_dry_run(
     return statement.pipeline(task, node, evicted=evicted)
 
 
-def _wanted(nodes: int, arguments: Arguments) -> int:
+def _candidates_sought(nodes: int, arguments: Arguments) -> int:
     share = nodes * arguments.integer("minCandidateNodesPercentage", 10) // 100
     least = arguments.integer("minCandidateNodesAbsolute", 1)
     return min(max(share, least), arguments.integer("maxCandidateNodesAbsolute", 100))
 
 
 def _victims_on(
-    session: Session, task: Task, node: Node, victims: Sequence[Task], reason: str
+    session: Session, task: Task, node: NodeInfo, victims: Sequence[Task], reason: str
 ) -> list[Task]:
     """Return the victims that must be evicted, most important first.
 
@@ -98,7 +98,7 @@ def _victims_on(
     return needed
 
 
-def _fits(session: Session, task: Task, node: Node) -> bool:
+def _fits(session: Session, task: Task, node: NodeInfo) -> bool:
     return (
         task.job is not None
         and session.allocatable(session.queues[task.job.queue], task) is None
@@ -108,10 +108,10 @@ def _fits(session: Session, task: Task, node: Node) -> bool:
     )
 
 
-def _rank(node: Node, victims: Sequence[Task]) -> tuple[float, ...]:
+def _rank(node: NodeInfo, victims: Sequence[Task]) -> tuple[float, ...]:
     """Return a sort key that is highest for the least disruptive victims.
 
     Upstream has a copy of kube-scheduler's pickOneNodeForPreemption, without disruption budgets.
     """
     views = tuple(victim.view for victim in victims)
-    return ranked(Candidate(node.name, views, violations=0), CRITERIA).rank
+    return with_rank(Candidate(node.name, views, violations=0), CRITERIA).rank

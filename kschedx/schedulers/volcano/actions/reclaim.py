@@ -10,9 +10,9 @@ from typing import Final
 
 from kschedx.schedulers.volcano.agenda import Agenda
 from kschedx.schedulers.volcano.heap import Heap
-from kschedx.schedulers.volcano.jobs import Job, Status, Task
-from kschedx.schedulers.volcano.nodes import Node
-from kschedx.schedulers.volcano.placing import Search, where_evictions_help
+from kschedx.schedulers.volcano.jobs import JobInfo, Task, TaskStatus
+from kschedx.schedulers.volcano.nodes import NodeInfo
+from kschedx.schedulers.volcano.placing import NodeSearch, filter_for_eviction
 from kschedx.schedulers.volcano.session import Session
 from kschedx.schedulers.volcano.statement import Statement
 
@@ -31,7 +31,7 @@ def reclaim(session: Session) -> None:
         agenda.add_queue(job.queue)
         if session.job_starving(job):
             agenda.add_tasks(job, [task for task in job.pending() if not task.gated])
-    search = Search(session, where_evictions_help)
+    search = NodeSearch(session, filter_for_eviction)
     while agenda.queues:
         queue = agenda.queues.pop()
         if session.overused(queue):
@@ -41,7 +41,7 @@ def reclaim(session: Session) -> None:
             _reclaim(session, search, job, agenda.tasks[job.key])
 
 
-def _reclaim(session: Session, search: Search, job: Job, tasks: Heap[Task]) -> None:
+def _reclaim(session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Task]) -> None:
     statement = Statement(session)
     queue = session.queues[job.queue]
     while session.job_starving(job) and tasks:
@@ -60,25 +60,25 @@ def _reclaim(session: Session, search: Search, job: Job, tasks: Heap[Task]) -> N
 
 def may_evict(session: Session, reclaimer: Task, victim: Task) -> bool:
     """Return whether `victim` is eligible for reclaim, before any plugin is consulted."""
-    job, own = victim.job, reclaimer.job
+    job, reclaimer_job = victim.job, reclaimer.job
     return (
         job is not None
-        and own is not None
-        and victim.status is Status.RUNNING
+        and reclaimer_job is not None
+        and victim.status is TaskStatus.RUNNING
         and victim.preemptable
-        and job.queue != own.queue
+        and job.queue != reclaimer_job.queue
         and session.queues[job.queue].spec.reclaimable
     )
 
 
-def _reclaim_for(session: Session, search: Search, statement: Statement, task: Task) -> None:
-    nodes, _ = search.fitting(task, session.resolvable_nodes(task))
+def _reclaim_for(session: Session, search: NodeSearch, statement: Statement, task: Task) -> None:
+    nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
     for node in nodes:
         if _reclaim_on(session, statement, task, node):
             return
 
 
-def _reclaim_on(session: Session, statement: Statement, task: Task, node: Node) -> bool:
+def _reclaim_on(session: Session, statement: Statement, task: Task, node: NodeInfo) -> bool:
     pool = [own for own in node.tasks.values() if may_evict(session, task, own)]
     if not pool:
         return False

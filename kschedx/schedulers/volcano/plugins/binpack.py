@@ -13,17 +13,17 @@ from kschedx.api.quantity import CPU, MEMORY
 from kschedx.engine.plugin import MAX_NODE_SCORE
 from kschedx.schedulers.volcano.configuration import Arguments
 from kschedx.schedulers.volcano.jobs import Task
-from kschedx.schedulers.volcano.nodes import Node
-from kschedx.schedulers.volcano.plugin import Plugin
-from kschedx.schedulers.volcano.world import World
+from kschedx.schedulers.volcano.nodes import NodeInfo
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
+from kschedx.schedulers.volcano.world import SessionState
 
 
-class Binpack(Plugin):
+class Binpack(VolcanoPlugin):
     """The plugin that prefers the nodes that would be fullest after placing the task."""
 
     name: ClassVar[str] = "binpack"
 
-    def __init__(self, arguments: Arguments, world: World) -> None:
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
         self._weight = arguments.integer("binpack.weight", 1)
         named = (part.strip() for part in arguments.text("binpack.resources").split(","))
@@ -35,7 +35,7 @@ class Binpack(Plugin):
     def shape(self, task: Task) -> Hashable | None:
         return ()
 
-    def node_order(self, task: Task, node: Node) -> float:
+    def node_order(self, task: Task, node: NodeInfo) -> float:
         score, weights = 0.0, 0
         for name, asked in task.request.items():
             weight = self._weights.get(name)

@@ -14,25 +14,25 @@ from kschedx.api.volcano import Queue
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import BeyondDeserved, QueueNotOpen
 from kschedx.schedulers.volcano.configuration import Arguments
-from kschedx.schedulers.volcano.jobs import Job, Task
-from kschedx.schedulers.volcano.plugin import Plugin
+from kschedx.schedulers.volcano.jobs import JobInfo, Task
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
 from kschedx.schedulers.volcano.queue_account import QueueAccount, accounts, shortages
 from kschedx.schedulers.volcano.resources import TOLERANCE, Resources, largest_share
-from kschedx.schedulers.volcano.world import OPEN, World
+from kschedx.schedulers.volcano.world import OPEN, SessionState
 
 
-class Capacity(Plugin):
+class Capacity(VolcanoPlugin):
     """The plugin that enforces each queue's stated deserved, guarantee and capability amounts."""
 
     name: ClassVar[str] = "capacity"
 
-    def __init__(self, arguments: Arguments, world: World) -> None:
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
         self.accounts = accounts(world)
         for account in self.accounts.values():
             account.deserved = Resources.of(account.queue.spec.deserved)
-            account.deserved.capped(account.at_most, missing_is_zero=False)
-            account.deserved.raised(account.guarantee)
+            account.deserved.cap_at(account.at_most, missing_is_zero=False)
+            account.deserved.raise_to(account.guarantee)
             _update_share(account)
 
     def queue_order(self, left: Queue, right: Queue) -> float:
@@ -86,12 +86,12 @@ class Capacity(Plugin):
                 victims.append(victim)
         return victims
 
-    def job_enqueueable(self, job: Job) -> Cause | bool:
+    def job_enqueueable(self, job: JobInfo) -> Cause | bool:
         return self.accounts[job.queue].admits(job)
 
-    def job_enqueued(self, job: Job) -> None:
+    def job_enqueued(self, job: JobInfo) -> None:
         if job.min_resources is not None:
-            self.accounts[job.queue].inqueue.add(job.ungated(job.min_resources))
+            self.accounts[job.queue].inqueue.add(job.without_gated(job.min_resources))
 
     def allocated(self, task: Task) -> bool:
         if task.job is not None:

@@ -11,12 +11,12 @@ from typing import ClassVar, Final
 
 from kschedx.api.scheduling import SYSTEM_PRIORITIES
 from kschedx.schedulers.volcano.jobs import Task
-from kschedx.schedulers.volcano.plugin import Plugin
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
 
 _SYSTEM: Final = "kube-system"
 
 
-class Conformance(Plugin):
+class Conformance(VolcanoPlugin):
     """The plugin that protects system pods from preemption and reclaim."""
 
     name: ClassVar[str] = "conformance"

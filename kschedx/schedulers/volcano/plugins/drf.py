@@ -10,20 +10,20 @@ from collections.abc import Sequence
 from typing import ClassVar, Final
 
 from kschedx.schedulers.volcano.configuration import Arguments
-from kschedx.schedulers.volcano.jobs import Job, Task
-from kschedx.schedulers.volcano.plugin import Plugin
+from kschedx.schedulers.volcano.jobs import JobInfo, Task
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
 from kschedx.schedulers.volcano.resources import Resources, largest_share
-from kschedx.schedulers.volcano.world import World
+from kschedx.schedulers.volcano.world import SessionState
 
 _EQUAL: Final = 0.000001
 
 
-class Drf(Plugin):
+class Drf(VolcanoPlugin):
     """The plugin that orders jobs and picks victims by their dominant resource share."""
 
     name: ClassVar[str] = "drf"
 
-    def __init__(self, arguments: Arguments, world: World) -> None:
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
         self._names = world.total.names
         self._allocated = {key: job.allocated.copy() for key, job in world.jobs.items()}
@@ -32,7 +32,7 @@ class Drf(Plugin):
     def _share(self, allocated: Resources) -> float:
         return largest_share(allocated, self.world.total, self._names)
 
-    def job_order(self, left: Job, right: Job) -> float:
+    def job_order(self, left: JobInfo, right: JobInfo) -> float:
         return self._shares[left.key] - self._shares[right.key]
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task]:
@@ -64,5 +64,5 @@ class Drf(Plugin):
             self._allocated[task.job.key].sub(task.request)
             self._update(task.job)
 
-    def _update(self, job: Job) -> None:
+    def _update(self, job: JobInfo) -> None:
         self._shares[job.key] = self._share(self._allocated[job.key])

@@ -11,20 +11,20 @@ from typing import ClassVar, Final
 
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import TooFewPods
-from kschedx.schedulers.volcano.jobs import HOLDING, Job, Status, Task
-from kschedx.schedulers.volcano.plugin import Plugin
+from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
 
-_DONE: Final = (*HOLDING, Status.SUCCEEDED)
-_PLANNED: Final = (*_DONE, Status.PIPELINED)
+_DONE: Final = (*HOLDING, TaskStatus.SUCCEEDED)
+_PLANNED: Final = (*_DONE, TaskStatus.PIPELINED)
 
 
-class Gang(Plugin):
+class Gang(VolcanoPlugin):
     """The plugin that starts a job only if its minimum number of pods can run."""
 
     name: ClassVar[str] = "gang"
 
-    def job_valid(self, job: Job) -> Cause | None:
-        role = job.lacking_role((*_PLANNED, Status.PENDING))
+    def job_valid(self, job: JobInfo) -> Cause | None:
+        role = job.lacking_role((*_PLANNED, TaskStatus.PENDING))
         if role is not None:
             pods = sum(task.role == role for task in job.tasks.values())
             return TooFewPods(pods, job.role_min[role], role)
@@ -32,16 +32,16 @@ class Gang(Plugin):
             return TooFewPods(job.valid_count, job.min_available)
         return None
 
-    def job_order(self, left: Job, right: Job) -> float:
+    def job_order(self, left: JobInfo, right: JobInfo) -> float:
         return left.ready - right.ready
 
-    def job_ready(self, job: Job) -> bool:
+    def job_ready(self, job: JobInfo) -> bool:
         return job.ready and job.lacking_role(_DONE, best_effort_too=True) is None
 
-    def job_pipelined(self, job: Job) -> bool:
+    def job_pipelined(self, job: JobInfo) -> bool:
         return job.pipelined and job.lacking_role(_PLANNED, best_effort_too=True) is None
 
-    def job_starving(self, job: Job) -> bool:
+    def job_starving(self, job: JobInfo) -> bool:
         return job.starving
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task]:

@@ -24,14 +24,14 @@ from kschedx.schedulers.kube.resource_scoring import CPU_AND_MEMORY, MostAllocat
 from kschedx.schedulers.volcano.configuration import Arguments
 from kschedx.schedulers.volcano.jobs import Task
 from kschedx.schedulers.volcano.kubernetes import KUBERNETES
-from kschedx.schedulers.volcano.nodes import Node
-from kschedx.schedulers.volcano.plugin import Plugin
-from kschedx.schedulers.volcano.world import World
+from kschedx.schedulers.volcano.nodes import NodeInfo
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
+from kschedx.schedulers.volcano.world import SessionState
 
 _GPU: Final = ScoredResource("nvidia.com/gpu")
 _Scores = tuple[tuple[str, int, ScorePlugin], ...]
 """Score plugins as (name of the weight argument, default weight, plugin)."""
-_OF_NODE: Final[_Scores] = (
+_NODE_SCORES: Final[_Scores] = (
     ("imagelocality.weight", 1, ImageLocality(KUBERNETES)),
     ("leastrequested.weight", 1, NodeResourcesFit(KUBERNETES)),
     ("mostrequested.weight", 0, NodeResourcesFit(KUBERNETES, scoring=MostAllocated())),
@@ -42,7 +42,7 @@ _OF_NODE: Final[_Scores] = (
     ),
 )
 """Score plugins whose result depends only on the task and the node."""
-_COMPARED: Final[_Scores] = (
+_BATCH_SCORES: Final[_Scores] = (
     ("nodeaffinity.weight", 2, NodeAffinity.from_args({}, KUBERNETES)),
     ("podaffinity.weight", 2, InterPodAffinity(KUBERNETES)),
     ("tainttoleration.weight", 3, TaintToleration(KUBERNETES)),
@@ -51,20 +51,20 @@ _COMPARED: Final[_Scores] = (
 """Score plugins whose result for a node also depends on the other nodes."""
 
 
-class NodeOrder(Plugin):
+class NodeOrder(VolcanoPlugin):
     """The plugin that scores nodes with kube-scheduler's score plugins."""
 
     name: ClassVar[str] = "nodeorder"
 
-    def __init__(self, arguments: Arguments, world: World) -> None:
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
 
         def weighed(scores: _Scores) -> list[tuple[int, ScorePlugin]]:
             found = ((arguments.integer(key, weight), plugin) for key, weight, plugin in scores)
             return [(weight, plugin) for weight, plugin in found if weight]
 
-        self._of_node = weighed(_OF_NODE)
-        self._compared = weighed(_COMPARED)
+        self._of_node = weighed(_NODE_SCORES)
+        self._compared = weighed(_BATCH_SCORES)
         self._states: dict[str, tuple[Any, ...]] = {}
         """The prepared state of each per-node score plugin, by task UID."""
         self._images: dict[Hashable, Any] = {}
@@ -80,7 +80,7 @@ class NodeOrder(Plugin):
             self._compared = [own for own in self._compared if own not in taints]
             self._of_all = float(sum(weight * MAX_NODE_SCORE for weight, _ in taints))
 
-    def _prepared(self, task: Task) -> tuple[Any, ...]:
+    def _prepare(self, task: Task) -> tuple[Any, ...]:
         states = self._states.get(task.uid)
         if states is None:
             states = self._states[task.uid] = tuple(
@@ -99,19 +99,19 @@ class NodeOrder(Plugin):
         return self._images[names]
 
     def shape(self, task: Task) -> Hashable | None:
-        return self._prepared(task)
+        return self._prepare(task)
 
-    def node_order(self, task: Task, node: Node) -> float:
+    def node_order(self, task: Task, node: NodeInfo) -> float:
         view = self.world.kube.nodes[node.name]
         return float(
             sum(
                 weight * plugin.score(state, view)
-                for (weight, plugin), state in zip(self._of_node, self._prepared(task), strict=True)
+                for (weight, plugin), state in zip(self._of_node, self._prepare(task), strict=True)
                 if state is not None
             )
         )
 
-    def batch_node_order(self, task: Task, nodes: Sequence[Node]) -> Mapping[str, float]:
+    def batch_node_order(self, task: Task, nodes: Sequence[NodeInfo]) -> Mapping[str, float]:
         kube = self.world.kube
         views = [kube.nodes[node.name] for node in nodes]
         names = [node.name for node in nodes]

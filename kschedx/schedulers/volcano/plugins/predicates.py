@@ -25,9 +25,9 @@ from kschedx.schedulers.kube.plugins.volume_zone import VolumeZone
 from kschedx.schedulers.volcano.configuration import Arguments
 from kschedx.schedulers.volcano.jobs import Task
 from kschedx.schedulers.volcano.kubernetes import KUBERNETES
-from kschedx.schedulers.volcano.nodes import Node
-from kschedx.schedulers.volcano.plugin import Plugin
-from kschedx.schedulers.volcano.world import World
+from kschedx.schedulers.volcano.nodes import NodeInfo
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
+from kschedx.schedulers.volcano.world import SessionState
 
 _STABLE: Final[tuple[tuple[Any, str], ...]] = (
     (NodeUnschedulable, ""),
@@ -45,12 +45,12 @@ _OTHERS: Final[tuple[tuple[Any, str], ...]] = (
 )
 
 
-class Predicates(Plugin):
+class Predicates(VolcanoPlugin):
     """The plugin that rejects nodes with kube-scheduler's filter plugins."""
 
     name: ClassVar[str] = "predicates"
 
-    def __init__(self, arguments: Arguments, world: World) -> None:
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
 
         def enabled(plugins: tuple[tuple[Any, str], ...]) -> list[FilterPlugin]:
@@ -87,7 +87,7 @@ class Predicates(Plugin):
             return None
         return tuple(states.items())
 
-    def predicate(self, task: Task, node: Node) -> tuple[Verdict, ...]:
+    def predicate(self, task: Task, node: NodeInfo) -> tuple[Verdict, ...]:
         view = self.world.kube.nodes[node.name]
         found = []
         if node.max_tasks <= len(view.pods):
@@ -116,7 +116,7 @@ class Predicates(Plugin):
                     break
         return tuple(found)
 
-    def batch_node_order(self, task: Task, nodes: Sequence[Node]) -> Mapping[str, float]:
+    def batch_node_order(self, task: Task, nodes: Sequence[NodeInfo]) -> Mapping[str, float]:
         """Return no scores, but raise CycleError if `pre_predicate` never ran for the task.
 
         Upstream scores volumes here, which fails for such a task.

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import ClassVar
 
-from kschedx.schedulers.volcano.jobs import Job, Task
-from kschedx.schedulers.volcano.plugin import Plugin
+from kschedx.schedulers.volcano.jobs import JobInfo, Task
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
 
 
-class Priority(Plugin):
+class Priority(VolcanoPlugin):
     """The plugin that orders jobs and tasks, and picks victims, by priority."""
 
     name: ClassVar[str] = "priority"
@@ -21,7 +21,7 @@ class Priority(Plugin):
     def task_order(self, left: Task, right: Task) -> float:
         return right.priority - left.priority
 
-    def job_order(self, left: Job, right: Job) -> float:
+    def job_order(self, left: JobInfo, right: JobInfo) -> float:
         return right.priority - left.priority
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task]:
@@ -33,5 +33,5 @@ class Priority(Plugin):
             return victim.priority < preemptor.priority
         return other.priority < own.priority
 
-    def job_starving(self, job: Job) -> bool:
+    def job_starving(self, job: JobInfo) -> bool:
         return job.ready_count + job.waiting_count < len(job.tasks)

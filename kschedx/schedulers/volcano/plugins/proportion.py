@@ -13,19 +13,19 @@ from kschedx.api.volcano import Queue
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import BeyondDeserved, QueueNotOpen
 from kschedx.schedulers.volcano.configuration import Arguments
-from kschedx.schedulers.volcano.jobs import Job, Task
-from kschedx.schedulers.volcano.plugin import Plugin
+from kschedx.schedulers.volcano.jobs import JobInfo, Task
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
 from kschedx.schedulers.volcano.queue_account import QueueAccount, accounts, shortages
 from kschedx.schedulers.volcano.resources import Resources, largest_share
-from kschedx.schedulers.volcano.world import OPEN, World
+from kschedx.schedulers.volcano.world import OPEN, SessionState
 
 
-class Proportion(Plugin):
+class Proportion(VolcanoPlugin):
     """The plugin that divides the cluster among the queues by weight."""
 
     name: ClassVar[str] = "proportion"
 
-    def __init__(self, arguments: Arguments, world: World) -> None:
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
         self.accounts = accounts(world)
         self._fill(world.total)
@@ -37,22 +37,22 @@ class Proportion(Plugin):
         nothing is left.
         """
         remaining = total.copy()
-        hungry = [account for account in self.accounts.values() if account.has_jobs]
-        while weights := sum(account.queue.spec.weight for account in hungry):
+        unsatisfied = [account for account in self.accounts.values() if account.has_jobs]
+        while weights := sum(account.queue.spec.weight for account in unsatisfied):
             before = remaining.copy()
             grown, shrunk, still = Resources(), Resources(), []
-            for account in hungry:
+            for account in unsatisfied:
                 old = account.deserved.copy()
                 deserved = account.deserved
                 deserved.add(remaining.times(account.queue.spec.weight / weights))
-                deserved.capped(account.at_most, missing_is_zero=False)
-                deserved.capped(account.request, missing_is_zero=True)
-                deserved.raised(account.guarantee)
+                deserved.cap_at(account.at_most, missing_is_zero=False)
+                deserved.cap_at(account.request, missing_is_zero=True)
+                deserved.raise_to(account.guarantee)
                 if not account.request.within(deserved) and not deserved.same(old):
                     still.append(account)
                 grown.add(deserved.exceeding(old))
                 shrunk.add(old.exceeding(deserved).without_zeros())
-            hungry = still
+            unsatisfied = still
             remaining = remaining.plus(shrunk).exceeding(grown)
             if remaining.empty or remaining.same(before):
                 break
@@ -96,12 +96,12 @@ class Proportion(Plugin):
                 victims.append(victim)
         return victims
 
-    def job_enqueueable(self, job: Job) -> Cause | bool:
+    def job_enqueueable(self, job: JobInfo) -> Cause | bool:
         return self.accounts[job.queue].admits(job)
 
-    def job_enqueued(self, job: Job) -> None:
+    def job_enqueued(self, job: JobInfo) -> None:
         if job.min_resources is not None:
-            self.accounts[job.queue].inqueue.add(job.ungated(job.min_resources))
+            self.accounts[job.queue].inqueue.add(job.without_gated(job.min_resources))
 
     def allocated(self, task: Task) -> bool:
         if task.job is not None:

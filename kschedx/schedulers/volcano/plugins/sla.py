@@ -10,43 +10,43 @@ from typing import ClassVar, Final
 
 from kschedx.engine.causes.cause import Cause
 from kschedx.schedulers.volcano.configuration import Arguments
-from kschedx.schedulers.volcano.jobs import Job
-from kschedx.schedulers.volcano.plugin import Plugin
+from kschedx.schedulers.volcano.jobs import JobInfo
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
 from kschedx.schedulers.volcano.times import go_duration, seconds_of
-from kschedx.schedulers.volcano.world import World
+from kschedx.schedulers.volcano.world import SessionState
 
 WAITING_TIME: Final = "sla-waiting-time"
 """The name of the plugin argument and PodGroup annotation for the maximum waiting time."""
 
 
-class Sla(Plugin):
+class Sla(VolcanoPlugin):
     """The plugin that orders jobs by deadline and admits those that have waited too long."""
 
     name: ClassVar[str] = "sla"
 
-    def __init__(self, arguments: Arguments, world: World) -> None:
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
         self._common = go_duration(arguments.text(WAITING_TIME))
         self._now = seconds_of(world.cluster.snapshot.taken_at)
 
-    def _due(self, job: Job) -> float | None:
+    def _due(self, job: JobInfo) -> float | None:
         """Return the time at which the job's waiting time runs out, or None if it has no limit."""
         own = go_duration(job.group.metadata.annotations.get(WAITING_TIME, ""))
         limit = own if own is not None else self._common
         return None if limit is None else (seconds_of(job.created) or 0.0) + limit
 
-    def job_order(self, left: Job, right: Job) -> float:
+    def job_order(self, left: JobInfo, right: JobInfo) -> float:
         one, other = self._due(left), self._due(right)
         if one is None or other is None:
             return (one is None) - (other is None)
         return one - other
 
-    def _waited(self, job: Job) -> bool:
+    def _waited(self, job: JobInfo) -> bool:
         due = self._due(job)
         return due is not None and self._now is not None and self._now >= due
 
-    def job_enqueueable(self, job: Job) -> Cause | bool:
+    def job_enqueueable(self, job: JobInfo) -> Cause | bool:
         return self._waited(job)
 
-    def job_pipelined(self, job: Job) -> bool | None:
+    def job_pipelined(self, job: JobInfo) -> bool | None:
         return self._waited(job) or None

@@ -9,15 +9,15 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.words import counted, listed
-from kschedx.cluster.budgets import never_allows, rule
+from kschedx.api.words import format_count, join_names
+from kschedx.cluster.budgets import format_budget_limit, never_allows
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.simulate.events import Event
+from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.pending import rejection, why_pending
-from kschedx.simulate.scenarios.drain.kubectl import Blocked, Why
+from kschedx.simulate.pending import format_rejection, why_pending
+from kschedx.simulate.scenarios.drain.kubectl import BlockReason, UnevictedPod
 from kschedx.simulate.scenarios.drain.maintenance import NodeStep, SimulatedMaintenance
 from kschedx.simulate.scenarios.drain.report import (
     BlockedPod,
@@ -30,15 +30,15 @@ from kschedx.simulate.scenarios.drain.report import (
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 NEEDED_OPTION: Final = {
-    Why.NO_CONTROLLER: "--force",
-    Why.LOCAL_DATA: "--delete-emptydir-data",
-    Why.DAEMON_SET: "--ignore-daemonsets",
+    BlockReason.NO_CONTROLLER: "--force",
+    BlockReason.LOCAL_DATA: "--delete-emptydir-data",
+    BlockReason.DAEMON_SET: "--ignore-daemonsets",
 }
 """The option that kubectl drain needs for each kind of pod that it otherwise refuses to delete."""
 _REFUSED: Final = {
-    Why.NO_CONTROLLER: "no controller would recreate it",
-    Why.LOCAL_DATA: "emptyDir volumes, whose data would be lost",
-    Why.DAEMON_SET: "managed by a DaemonSet",
+    BlockReason.NO_CONTROLLER: "no controller would recreate it",
+    BlockReason.LOCAL_DATA: "emptyDir volumes, whose data would be lost",
+    BlockReason.DAEMON_SET: "managed by a DaemonSet",
 }
 _CODES: Final = {
     "deleted": "evicted",
@@ -150,7 +150,7 @@ class _Description:
                 missing.update(dict.fromkeys(index.of(pod), f"{key} is not checked: {why}"))
         stopped = [b for node in self.simulated.drained for b in node.blocked]
         stopped = [blocked for blocked in stopped if blocked.pod.node == self.simulated.stopped_at]
-        if any(blocked.why is not Why.BUDGET for blocked in stopped):
+        if any(blocked.why is not BlockReason.BUDGET for blocked in stopped):
             return ()
         budgets = dict.fromkeys(blocked.budgets[0] for blocked in stopped)
         if not budgets.keys() <= missing.keys():
@@ -161,25 +161,25 @@ class _Description:
 
     # Why a pod stays
 
-    def _why(self, blocked: Blocked) -> str:
+    def _why(self, blocked: UnevictedPod) -> str:
         match blocked.why:
-            case Why.NO_CONTROLLER | Why.LOCAL_DATA | Why.DAEMON_SET:
+            case BlockReason.NO_CONTROLLER | BlockReason.LOCAL_DATA | BlockReason.DAEMON_SET:
                 option = NEEDED_OPTION[blocked.why]
                 return f"{_REFUSED[blocked.why]}; kubectl drain refuses to delete such pods without {option}"
-            case Why.SEVERAL_BUDGETS:
-                budgets = listed(blocked.budgets)
+            case BlockReason.SEVERAL_BUDGETS:
+                budgets = join_names(blocked.budgets)
                 return (
                     f"PodDisruptionBudgets {budgets} all cover it, which eviction does not support"
                 )
-            case Why.NOT_COUNTED:
+            case BlockReason.NOT_COUNTED:
                 budget = blocked.budgets[0]
                 return f"PodDisruptionBudget {budget} cannot be counted, and allows no eviction"
-            case Why.TERMINATING:
+            case BlockReason.TERMINATING:
                 return self._why_terminating(blocked.pod)
-            case Why.BUDGET:
+            case BlockReason.BUDGET:
                 key = blocked.budgets[0]
                 status = self.world.snapshot.all(PodDisruptionBudget)[key].status
-                needs = f"needs {counted(status.desired_healthy, 'Ready pod')}"
+                needs = f"needs {format_count(status.desired_healthy, 'Ready pod')}"
                 return f"PodDisruptionBudget {key} {needs} and has {status.current_healthy}"
 
     def _why_terminating(self, live: LivePod) -> str:
@@ -187,23 +187,23 @@ class _Description:
         if live.node in self.world.initial.dead_nodes:
             return f"deleted, but the kubelet of {live.node} does not respond"
         if live.pod.metadata.finalizers:
-            return f"deleted, but held by finalizer {listed(live.pod.metadata.finalizers)}"
+            return f"deleted, but held by finalizer {join_names(live.pod.metadata.finalizers)}"
         if live.stuck:
             return "deleted, but not stopped long after its grace period"
         return "deleted, but not stopped before the timeout"
 
-    def _budget_obstacles(self, blocked: Blocked) -> Iterator[str]:
+    def _budget_obstacles(self, blocked: UnevictedPod) -> Iterator[str]:
         """Yield the reasons why the blocked pod's budget allows no eviction."""
-        if blocked.why is Why.NOT_COUNTED:
+        if blocked.why is BlockReason.NOT_COUNTED:
             yield f"{blocked.budgets[0]} also covers pods of a DaemonSet or Job, which have no scale"
-        if blocked.why is not Why.BUDGET:
+        if blocked.why is not BlockReason.BUDGET:
             return
         key = blocked.budgets[0]
         budget = self.world.snapshot.all(PodDisruptionBudget)[key]
         expected = budget.status.expected_pods
         if never_allows(budget.spec, expected):
-            pods = counted(expected, "pod")
-            yield f"{key} never allows an eviction: {rule(budget.spec)}, and there should be {pods}"
+            pods = format_count(expected, "pod")
+            yield f"{key} never allows an eviction: {format_budget_limit(budget.spec)}, and there should be {pods}"
             return
         for live in self._covered_pods(key):
             if not live.node:
@@ -300,7 +300,7 @@ class _Description:
             refused.update(live.facts["budgets"])
         for node in self.simulated.drained:
             for blocked in node.blocked:
-                if blocked.why is Why.SEVERAL_BUDGETS:
+                if blocked.why is BlockReason.SEVERAL_BUDGETS:
                     refused.update(blocked.budgets)
         for key, count in sorted(refused.items(), key=lambda item: (-item[1], item[0])):
             budget = self.world.snapshot.all(PodDisruptionBudget)[key]
@@ -308,10 +308,15 @@ class _Description:
             status = budget.status
             healthy = sum(live.ready and not live.terminating for live in pods)
             yield BudgetUse(
-                key, rule(budget.spec), status.expected_pods, healthy, status.desired_healthy, count
+                key,
+                format_budget_limit(budget.spec),
+                status.expected_pods,
+                healthy,
+                status.desired_healthy,
+                count,
             )
 
-    def _refusals(self) -> Iterable[Event]:
+    def _refusals(self) -> Iterable[SimulationEvent]:
         return (event for event in self.world.events if event.code == "eviction-refused")
 
     # Timeline
@@ -344,7 +349,7 @@ class _Description:
             announced = event.code == "deleted" and (event.at, event.pod.key) in victims
             yield None if announced else self._merge_key(event)
 
-    def _merge_key(self, event: Event) -> tuple[object, str, str] | None:
+    def _merge_key(self, event: SimulationEvent) -> tuple[object, str, str] | None:
         """Return the key by which the timeline merges events; None if the event is not shown."""
         if event.code not in _CODES or is_one_per_node(event.pod.pod):
             return None
@@ -359,14 +364,14 @@ class _Description:
             "not-drained": "is not empty, and kubectl drain gives up",
             "refused": "keeps its pods: kubectl drain refuses to begin",
             "waits": "is not empty, and nothing changes any more: kubectl drain waits forever",
-        }.get(step.what, step.what)
-        return DrainEvent(step.at, step.what, (), (step.node,), f"{step.node} {words}")
+        }.get(step.action, step.action)
+        return DrainEvent(step.at, step.action, (), (step.node,), f"{step.node} {words}")
 
-    def _event(self, code: str, events: list[Event]) -> DrainEvent:
+    def _event(self, code: str, events: list[SimulationEvent]) -> DrainEvent:
         first = events[0]
         pods = tuple(event.pod.key for event in events)
         nodes = tuple(dict.fromkeys(event.node for event in events if event.node))
-        names = listed(pods)
+        names = join_names(pods)
         detail = ""
         match code:
             case "deleted":
@@ -376,18 +381,18 @@ class _Description:
             case "eviction-refused":
                 verb = "stays" if len(pods) == 1 else "stay"
                 message = f"{names} {verb} for now"
-                detail = f"{listed(first.facts['budgets'])} allows no eviction"
+                detail = f"{join_names(first.facts['budgets'])} allows no eviction"
             case "preempts":
-                message = f"{names} evicts {listed(first.facts['victims'])} on {first.node}"
+                message = f"{names} evicts {join_names(first.facts['victims'])} on {first.node}"
                 broken = first.facts["budgets"]
-                detail = f"against {listed(broken)}" if broken else ""
+                detail = f"against {join_names(broken)}" if broken else ""
             case "unschedulable":
                 message = f"{names} Pending"
-                detail = rejection(first.facts["causes"], first.facts["nodes"])
+                detail = format_rejection(first.facts["causes"], first.facts["nodes"])
             case "ready":
-                message = f"{names} Ready on {listed(nodes)}"
+                message = f"{names} Ready on {join_names(nodes)}"
             case "not-ready":
-                message = f"{names} on {listed(nodes)}, not Ready"
+                message = f"{names} on {join_names(nodes)}, not Ready"
             case _:
                 message = f"{names} cannot start on {first.node}"
                 detail = str(first.facts.get("sentence", ""))

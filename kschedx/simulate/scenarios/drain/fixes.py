@@ -11,18 +11,18 @@ from kschedx.api.record import replace
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.workload import Rollable, Scalable, as_rollable
 from kschedx.cluster.budgets import never_allows
-from kschedx.cluster.clock import duration
+from kschedx.cluster.clock import format_duration
 from kschedx.cluster.ownership import Owner, template_owner
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.fixes.edits.drains import (
     AddDrainOptions,
+    AddReplicaForDrain,
     AllowOneEviction,
     BudgetEdit,
     DeleteBudget,
     EvictUnhealthyPods,
     OrderNodes,
     RestartElsewhere,
-    ScaleUp,
 )
 from kschedx.fixes.edits.edit import Edit, PodEdit, Step
 from kschedx.fixes.edits.nodes import AddNode
@@ -31,10 +31,10 @@ from kschedx.fixes.fix import Fix
 from kschedx.fixes.harm import drain_harm, harm
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.scenarios.drain.description import NEEDED_OPTION, describe
-from kschedx.simulate.scenarios.drain.kubectl import Blocked, DrainOptions, Why
+from kschedx.simulate.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod
 from kschedx.simulate.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
-from kschedx.simulate.scenarios.rollout.change import touched, with_replicas
+from kschedx.simulate.scenarios.rollout.change import with_replicas, with_restart_annotation
 
 _MAX_DEPTH: Final = 5
 """Maximum number of obstacles that one fix removes, one after the other."""
@@ -74,7 +74,7 @@ class _DrainTrial(Trial, kw_only=True):
         )
 
 
-_Remedy = Callable[[_DrainTrial, SimulatedMaintenance, Blocked], Iterator[_DrainTrial]]
+_Remedy = Callable[[_DrainTrial, SimulatedMaintenance, UnevictedPod], Iterator[_DrainTrial]]
 
 
 def drain_fixes(
@@ -94,7 +94,7 @@ def drain_fixes(
     return fixes.items[:_MAX_FIXES], fixes.avoid[:_MAX_FIXES]
 
 
-def _first_blocked(simulated: SimulatedMaintenance) -> Blocked | None:
+def _first_blocked(simulated: SimulatedMaintenance) -> UnevictedPod | None:
     """Return the first pod that stops the drain; None if none does, or the run did not settle."""
     if not simulated.stopped_at or not simulated.settled:
         return None
@@ -112,14 +112,14 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     def __init__(
         self,
         stuck: SimulatedMaintenance,
-        first: Blocked,
+        first: UnevictedPod,
         flags: Callable[[DrainOptions], Sequence[str]],
     ) -> None:
         self.stuck = stuck
         self.first = first
         self.flags = flags
         self.decisions = stuck.maintenance.control_plane.decisions
-        self.evaluations_before = self.decisions.looked_at
+        self.evaluations_before = self.decisions.node_evaluations
         self.remedies: tuple[_Remedy, ...] = (
             self._remove_timeout,
             self._restart,
@@ -142,8 +142,8 @@ class _DrainProblem(FixProblem[_DrainTrial]):
                 yield trial
 
     def replay(self, trial: _DrainTrial) -> Fix | _DrainTrial | None:
-        simulated = trial.plan.simulate(self.stuck.choices.repeated())
-        self.work = self.decisions.looked_at - self.evaluations_before
+        simulated = trial.plan.simulate(self.stuck.choices.repeat())
+        self.work = self.decisions.node_evaluations - self.evaluations_before
         if trial.depth == _MAX_DEPTH:
             return None
         if (first := _first_blocked(simulated)) is not None:
@@ -156,7 +156,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         return fix.cost, len(fix.edits)
 
     def _extend(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> _DrainTrial | None:
         """Return the trial with an edit for the first blocked pod; None if no remedy applies."""
         others = (other for other in self.remedies if other != self._reorder_nodes)
@@ -183,7 +183,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
             for each in run.workloads
             if each.lowest < each.before and each.workload in self.protected
         ]
-        result = ", ".join([f"{what} in {duration(run.seconds)}", *lowest[:2]])
+        result = ", ".join([f"{what} in {format_duration(run.seconds)}", *lowest[:2]])
         return Fix(trial.edits, result, harm=reason, steps=() if reason else trial.steps)
 
     @cached_property
@@ -193,7 +193,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     # Remedies: each yields the trial with one more edit, if it applies
 
     def _add_needed_options(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
         """Add all options without which kubectl drain refuses to evict the blocked pods."""
         here = [each for node in simulated.drained for each in node.blocked]
@@ -202,12 +202,13 @@ class _DrainProblem(FixProblem[_DrainTrial]):
             return
         options = replace(
             trial.plan.options,
-            force=trial.plan.options.force or Why.NO_CONTROLLER in needed,
+            force=trial.plan.options.force or BlockReason.NO_CONTROLLER in needed,
             delete_emptydir_data=trial.plan.options.delete_emptydir_data
-            or Why.LOCAL_DATA in needed,
-            ignore_daemonsets=trial.plan.options.ignore_daemonsets or Why.DAEMON_SET in needed,
+            or BlockReason.LOCAL_DATA in needed,
+            ignore_daemonsets=trial.plan.options.ignore_daemonsets
+            or BlockReason.DAEMON_SET in needed,
         )
-        data = tuple(each.pod.key for each in here if each.why is Why.LOCAL_DATA)
+        data = tuple(each.pod.key for each in here if each.why is BlockReason.LOCAL_DATA)
         yield self._with_options(trial, options, tuple(sorted(needed.values())), first, data)
 
     def _with_options(
@@ -215,7 +216,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         trial: _DrainTrial,
         options: DrainOptions,
         added: tuple[str, ...],
-        first: Blocked,
+        first: UnevictedPod,
         data: tuple[str, ...] = (),
     ) -> _DrainTrial:
         plan = replace(trial.plan, options=options)
@@ -232,22 +233,24 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         return trial.without_edits(AddDrainOptions).with_edit(edit, plan, self._step(edit, plan))
 
     def _remove_timeout(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
         """Remove the timeout of kubectl drain, if one is set."""
         options = trial.plan.options
         if trial.plan.replacement is not None:
             return  # the time limit is the managed service's own
-        if options.timeout_seconds and first.why in (Why.BUDGET, Why.TERMINATING):
+        if options.timeout_seconds and first.why in (BlockReason.BUDGET, BlockReason.TERMINATING):
             patient = replace(options, timeout_seconds=0)
             yield self._with_options(trial, patient, ("--timeout=0s",), first)
 
     def _restart(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
         """Restart the blocked pod's Deployment, so that its pods move without eviction."""
         item = self._workload(trial, first)
-        broken = {simulated.world.store.top_owner(owner) for owner, _ in simulated.broken}
+        broken = {
+            simulated.world.store.top_owner(owner) for owner, _ in simulated.never_ready_revisions
+        }
         if (
             isinstance(item, Deployment)
             and Owner.of(item) not in broken  # new pods would not be Ready either
@@ -257,43 +260,43 @@ class _DrainProblem(FixProblem[_DrainTrial]):
             and not any(Owner.of(other) == Owner.of(item) for other in trial.plan.first)
         ):
             edit = RestartElsewhere(f"{item.namespace}/{item.name}", trial.plan.nodes)
-            yield self._with_workload_edit(trial, edit, touched(item))
+            yield self._with_workload_edit(trial, edit, with_restart_annotation(item))
 
     def _evict_unhealthy(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
-        if first.why is Why.BUDGET and not first.pod.ready:
+        if first.why is BlockReason.BUDGET and not first.pod.ready:
             yield from self._with_budget_edit(trial, EvictUnhealthyPods(first.budgets[0]))
 
     def _honor_taints(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
         """Set nodeTaintsPolicy to Honor, so that topology spread ignores the cordoned node."""
         item = self._workload(trial, first)
-        if item is None or first.why is not Why.BUDGET:
+        if item is None or first.why is not BlockReason.BUDGET:
             return
         for constraint in item.template.spec.topology_spread_constraints:
             if is_hard(constraint) and constraint.node_taints_policy != "Honor":
                 edit = HonorTaints(constraint.topology_key)
-                yield self._with_workload_edit(trial, edit, edit.in_workload(item))
+                yield self._with_workload_edit(trial, edit, edit.apply_to_workload(item))
 
     def _scale_up(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
         """Add one replica, if the budget then allows an eviction that it never allows now."""
         item = self._workload(trial, first)
-        if first.why is not Why.BUDGET or item is None:
+        if first.why is not BlockReason.BUDGET or item is None:
             return
         budget = simulated.world.snapshot.all(PodDisruptionBudget)[first.budgets[0]]
         pods, more = budget.status.expected_pods, item.replicas + 1
         if never_allows(budget.spec, pods) and not never_allows(budget.spec, pods + 1):
             kind, key = item.kind, f"{item.namespace}/{item.name}"
             cordoned = () if trial.plan.replacement else trial.plan.nodes
-            edit = ScaleUp(kind, key, item.replicas, more, cordoned)
+            edit = AddReplicaForDrain(kind, key, item.replicas, more, cordoned)
             yield self._with_workload_edit(trial, edit, with_replicas(item, more))
 
     def _reorder_nodes(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
         """Move the node that cannot be drained to the end of the upgrade's order."""
         plan = trial.plan
@@ -301,7 +304,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         if (
             plan.replacement is None
             or first.pod.node == plan.nodes[-1]
-            or first.why is not Why.BUDGET
+            or first.why is not BlockReason.BUDGET
         ):
             return
         budget = simulated.world.snapshot.all(PodDisruptionBudget)[first.budgets[0]]
@@ -315,7 +318,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         yield trial.without_edits(OrderNodes).with_edit(edit, changed, self._step(edit, changed))
 
     def _add_node(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
         """Add a node like the one that cannot be drained, if replacement pods are pending."""
         plan = trial.plan
@@ -323,17 +326,17 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         waiting = any(
             not live.node and simulated.is_new(live) for live in simulated.world.store.pods.values()
         )
-        if first.why is Why.BUDGET and waiting and first.pod.node in cluster.nodes:
+        if first.why is BlockReason.BUDGET and waiting and first.pod.node in cluster.nodes:
             edit = AddNode.of(cluster.nodes[first.pod.node])
             if edit.name not in cluster.nodes:
                 changed = replace(plan, snapshot=edit.apply_to_cluster(cluster).snapshot)
                 yield trial.with_edit(edit, changed, self._step(edit, plan))
 
     def _delete_extra_budget(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
         """Delete the most permissive of several budgets that cover the blocked pod."""
-        if first.why is not Why.SEVERAL_BUDGETS:
+        if first.why is not BlockReason.SEVERAL_BUDGETS:
             return
         budgets = simulated.world.snapshot.all(PodDisruptionBudget)
         by_allowed = sorted(
@@ -343,9 +346,9 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         yield from self._with_budget_edit(trial, edit)
 
     def _allow_one_eviction(
-        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: Blocked
+        self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
-        if first.why is Why.BUDGET:
+        if first.why is BlockReason.BUDGET:
             yield from self._with_budget_edit(trial, AllowOneEviction(first.budgets[0]))
 
     # How edits are made
@@ -377,7 +380,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         return edit.step(self.first.pod.pod, cluster)
 
     @staticmethod
-    def _workload(trial: _DrainTrial, first: Blocked) -> Rollable | None:
+    def _workload(trial: _DrainTrial, first: UnevictedPod) -> Rollable | None:
         """Return the blocked pod's workload, if it can be scaled and rolled out."""
         item = template_owner(first.pod.pod, trial.plan.snapshot)
         if item is None or not isinstance(item, Scalable):

@@ -23,9 +23,9 @@ from kschedx.simulate.events import CLIENT
 from kschedx.simulate.eviction import (
     CONFLICT_SECONDS,
     NOT_COUNTED_SECONDS,
-    Answer,
-    Eviction,
     EvictionApi,
+    EvictionAttempt,
+    EvictionResponse,
 )
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
@@ -49,7 +49,7 @@ class DrainOptions(Record):
     pod_selector: Selector = EVERYTHING
 
 
-class Why(enum.Enum):
+class BlockReason(enum.Enum):
     """The reason why a drain cannot remove a pod from its node."""
 
     NO_CONTROLLER = "no-controller"
@@ -61,15 +61,17 @@ class Why(enum.Enum):
     TERMINATING = "terminating"
 
 
-REFUSED_BY_KUBECTL: Final = frozenset({Why.NO_CONTROLLER, Why.LOCAL_DATA, Why.DAEMON_SET})
+REFUSED_BY_KUBECTL: Final = frozenset(
+    {BlockReason.NO_CONTROLLER, BlockReason.LOCAL_DATA, BlockReason.DAEMON_SET}
+)
 """Reasons for which kubectl refuses to drain a node, and so evicts none of its pods."""
 
 
-class Blocked(Record):
+class UnevictedPod(Record):
     """A pod that a drain could not remove, and the reason."""
 
     pod: LivePod
-    why: Why
+    why: BlockReason
     budgets: tuple[str, ...] = ()
 
 
@@ -81,7 +83,7 @@ class DrainedNode(Record):
     ended: Seconds
     evicted: int
     """Number of pods that left the node."""
-    blocked: tuple[Blocked, ...] = ()
+    blocked: tuple[UnevictedPod, ...] = ()
     for_ever: bool = False
     """Whether kubectl would retry forever, because the drain is stuck and has no timeout."""
 
@@ -94,16 +96,16 @@ class DrainedNode(Record):
         """The outcome: drained, refused (by kubectl), waits (forever) or not-drained (timeout)."""
         if self.drained:
             return "drained"
-        if any(each.why in REFUSED_BY_KUBECTL for each in self.blocked):
+        if any(pod.why in REFUSED_BY_KUBECTL for pod in self.blocked):
             return "refused"
         return "waits" if self.for_ever else "not-drained"
 
 
-def stays(world: World, live: LivePod, options: DrainOptions) -> bool:
+def is_skipped(world: World, live: LivePod, options: DrainOptions) -> bool:
     """Whether kubectl skips the pod, which then does not block the drain of its node."""
     if not options.pod_selector.matches(live.pod.labels) or MIRROR in live.pod.metadata.annotations:
         return True
-    return options.ignore_daemonsets and _of_daemon_set(world, live)
+    return options.ignore_daemonsets and _has_daemon_set(world, live)
 
 
 def _daemon_set_of(live: LivePod) -> Owner | None:
@@ -111,40 +113,40 @@ def _daemon_set_of(live: LivePod) -> Owner | None:
     return live.owner if live.owner is not None and live.owner.kind == "DaemonSet" else None
 
 
-def _of_daemon_set(world: World, live: LivePod) -> bool:
+def _has_daemon_set(world: World, live: LivePod) -> bool:
     """Whether the pod's DaemonSet exists. With --force, an orphan is evicted like any pod."""
     owner = _daemon_set_of(live)
     exists = owner in world.store.workloads or not world.snapshot.complete
     return owner is not None and not live.terminal and exists
 
 
-def refusal(world: World, live: LivePod, options: DrainOptions) -> Why | None:
+def kubectl_refusal(world: World, live: LivePod, options: DrainOptions) -> BlockReason | None:
     """Return why kubectl refuses to drain the node because of this pod; None if it does not."""
-    if live.terminal or stays(world, live, options):
+    if live.terminal or is_skipped(world, live, options):
         return None
     if _daemon_set_of(live) is not None:
-        orphan = not _of_daemon_set(world, live)
-        return None if orphan and options.force else Why.DAEMON_SET
+        orphan = not _has_daemon_set(world, live)
+        return None if orphan and options.force else BlockReason.DAEMON_SET
     has_data = any(volume.empty_dir is not None for volume in live.pod.spec.volumes)
     if has_data and not options.delete_emptydir_data:
-        return Why.LOCAL_DATA
+        return BlockReason.LOCAL_DATA
     if live.pod.metadata.controller is None and not options.force:
-        return Why.NO_CONTROLLER
+        return BlockReason.NO_CONTROLLER
     return None
 
 
 @dataclass
-class _Leaving:
+class _PodEviction:
     """The progress of one pod's eviction during a drain."""
 
     live: LivePod
     evicted_at: Seconds | None = None
     gone_at: Seconds | None = None
     """The time at which kubectl notices that the pod is gone."""
-    refused: Eviction | None = None
+    refused: EvictionAttempt | None = None
     """The last response of the eviction API, if it was a refusal."""
     refused_at: Seconds = 0
-    failed: Why | None = None
+    failed: BlockReason | None = None
 
 
 class _NodeDrain:
@@ -161,98 +163,109 @@ class _NodeDrain:
             (live for live in world.store.pods.values() if live.node == node),
             key=lambda live: live.key,
         )
-        refused = [(live, refusal(world, live, options)) for live in pods]
-        self.blocked = [Blocked(live, why) for live, why in refused if why is not None]
-        leave = [live for live in pods if not stays(world, live, options)]
-        self._leaving = {} if self.blocked else {live.key: _Leaving(live) for live in leave}
+        refused = [(live, kubectl_refusal(world, live, options)) for live in pods]
+        self.blocked = [UnevictedPod(live, why) for live, why in refused if why is not None]
+        leave = [live for live in pods if not is_skipped(world, live, options)]
+        self._leaving = {} if self.blocked else {live.key: _PodEviction(live) for live in leave}
         self.for_ever = False
-        for each in list(self._leaving.values()):
-            self._evict(each)
+        for leaving in list(self._leaving.values()):
+            self._evict(leaving)
         if self._deadline is not None and self._leaving:
             world.event_queue.add(self._deadline, CLIENT, lambda: None)
 
-    def _evict(self, each: _Leaving) -> None:
+    def _evict(self, leaving: _PodEviction) -> None:
         """Request the pod's eviction, and plan a retry if it is refused for now."""
         world, now = self._world, self._world.now
-        if each.failed is not None:
+        if leaving.failed is not None:
             return
         if self._deadline is not None and now > self._deadline:
-            why = each.refused.answer if each.refused is not None else None
-            each.failed = Why.NOT_COUNTED if why is Answer.NOT_COUNTED else Why.BUDGET
+            why = leaving.refused.answer if leaving.refused is not None else None
+            leaving.failed = (
+                BlockReason.NOT_COUNTED
+                if why is EvictionResponse.NOT_COUNTED
+                else BlockReason.BUDGET
+            )
             return
-        live = world.store.pods.get(each.live.key)
-        if live is None or live.uid != each.live.uid:
-            each.gone_at = now
+        live = world.store.pods.get(leaving.live.key)
+        if live is None or live.uid != leaving.live.uid:
+            leaving.gone_at = now
             return
-        each.live = live
+        leaving.live = live
         grace = self._options.grace_period_seconds
         if self._options.disable_eviction:
             world.delete(live.key, why="deleted by kubectl", grace_seconds=grace)
-            each.evicted_at = now
+            leaving.evicted_at = now
             return
         eviction = self._api.evict(live, grace)
         match eviction.answer:
-            case Answer.EVICTED:
-                each.evicted_at, each.refused = now, None
-            case Answer.SEVERAL_BUDGETS:
-                each.refused, each.failed = eviction, Why.SEVERAL_BUDGETS
-            case Answer.CONFLICT:
-                world.event_queue.add(now + CONFLICT_SECONDS, CLIENT, lambda: self._evict(each))
+            case EvictionResponse.EVICTED:
+                leaving.evicted_at, leaving.refused = now, None
+            case EvictionResponse.SEVERAL_BUDGETS:
+                leaving.refused, leaving.failed = eviction, BlockReason.SEVERAL_BUDGETS
+            case EvictionResponse.CONFLICT:
+                world.event_queue.add(now + CONFLICT_SECONDS, CLIENT, lambda: self._evict(leaving))
             case _:
-                if each.refused is None:
+                if leaving.refused is None:
                     world.record("eviction-refused", live, budgets=eviction.budgets)
-                each.refused, each.refused_at = eviction, now
-                late = NOT_COUNTED_SECONDS if eviction.answer is Answer.NOT_COUNTED else 0
-                world.event_queue.add(now + late + RETRY_SECONDS, CLIENT, lambda: self._evict(each))
+                leaving.refused, leaving.refused_at = eviction, now
+                late = NOT_COUNTED_SECONDS if eviction.answer is EvictionResponse.NOT_COUNTED else 0
+                world.event_queue.add(
+                    now + late + RETRY_SECONDS, CLIENT, lambda: self._evict(leaving)
+                )
 
-    def _look(self, each: _Leaving) -> None:
+    def _poll(self, leaving: _PodEviction) -> None:
         """Check whether an evicted pod is gone, which kubectl notices at its next poll."""
         world = self._world
-        if each.evicted_at is None or each.gone_at is not None or each.failed is not None:
+        if leaving.evicted_at is None or leaving.gone_at is not None or leaving.failed is not None:
             return
-        live = world.store.pods.get(each.live.key)
-        if live is None or live.uid != each.live.uid:
-            polls = math.ceil((world.now - each.evicted_at) / _POLL_SECONDS)
-            each.gone_at = each.evicted_at + polls * _POLL_SECONDS
-            world.event_queue.add(each.gone_at, CLIENT, lambda: None)
+        live = world.store.pods.get(leaving.live.key)
+        if live is None or live.uid != leaving.live.uid:
+            polls = math.ceil((world.now - leaving.evicted_at) / _POLL_SECONDS)
+            leaving.gone_at = leaving.evicted_at + polls * _POLL_SECONDS
+            world.event_queue.add(leaving.gone_at, CLIENT, lambda: None)
         elif self._deadline is not None and world.now >= self._deadline:
-            each.failed = Why.TERMINATING
+            leaving.failed = BlockReason.TERMINATING
 
-    def _over(self, each: _Leaving) -> bool:
-        gone = each.gone_at is not None and each.gone_at <= self._world.now
-        return gone or each.failed is not None
+    def _is_finished(self, leaving: _PodEviction) -> bool:
+        gone = leaving.gone_at is not None and leaving.gone_at <= self._world.now
+        return gone or leaving.failed is not None
 
-    def _hopeless(self, each: _Leaving) -> bool:
+    def _is_pod_stuck(self, leaving: _PodEviction) -> bool:
         """Whether the pod's eviction stays stuck unless something else changes in the cluster."""
-        if each.evicted_at is not None:
-            return each.gone_at is None
-        return each.refused is not None and each.refused_at > self._world.last_change
+        if leaving.evicted_at is not None:
+            return leaving.gone_at is None
+        return leaving.refused is not None and leaving.refused_at > self._world.last_change
 
     def advance(self) -> bool:
         """Check on the evicted pods, and return whether the drain has ended."""
-        for each in self._leaving.values():
-            self._look(each)
-        return all(map(self._over, self._leaving.values()))
+        for leaving in self._leaving.values():
+            self._poll(leaving)
+        return all(map(self._is_finished, self._leaving.values()))
 
     @property
-    def hopeless(self) -> bool:
+    def is_stuck(self) -> bool:
         """Whether every unfinished eviction is stuck unless something else changes."""
-        return all(self._over(each) or self._hopeless(each) for each in self._leaving.values())
+        return all(
+            self._is_finished(leaving) or self._is_pod_stuck(leaving)
+            for leaving in self._leaving.values()
+        )
 
     def give_up(self) -> None:
         """Mark all unfinished evictions as failed, and advance the clock to the timeout, if any."""
         self.for_ever = self._deadline is None
         if self._deadline is not None:
             self._world.now = max(self._world.now, self._deadline)
-        for each in self._leaving.values():
-            if not self._over(each):
-                each.failed = _why(each)
+        for leaving in self._leaving.values():
+            if not self._is_finished(leaving):
+                leaving.failed = _block_reason(leaving)
 
     def result(self) -> DrainedNode:
         failed = [
-            Blocked(each.live, each.failed, each.refused.budgets if each.refused else ())
-            for each in self._leaving.values()
-            if each.failed is not None
+            UnevictedPod(
+                leaving.live, leaving.failed, leaving.refused.budgets if leaving.refused else ()
+            )
+            for leaving in self._leaving.values()
+            if leaving.failed is not None
         ]
         ended = self._world.now
         if self.for_ever:  # from then on the answers were the same
@@ -267,11 +280,13 @@ class _NodeDrain:
         )
 
 
-def _why(each: _Leaving) -> Why:
-    if each.evicted_at is not None:
-        return Why.TERMINATING
-    not_counted = each.refused is not None and each.refused.answer is Answer.NOT_COUNTED
-    return Why.NOT_COUNTED if not_counted else Why.BUDGET
+def _block_reason(leaving: _PodEviction) -> BlockReason:
+    if leaving.evicted_at is not None:
+        return BlockReason.TERMINATING
+    not_counted = (
+        leaving.refused is not None and leaving.refused.answer is EvictionResponse.NOT_COUNTED
+    )
+    return BlockReason.NOT_COUNTED if not_counted else BlockReason.BUDGET
 
 
 class Kubectl:
@@ -283,27 +298,27 @@ class Kubectl:
         self._world = world
         self._api = api
         self._options = options
-        self._left = list(names)
+        self._remaining_nodes = list(names)
         self.results: list[DrainedNode] = []
         for name in names:
             nodes.cordon(world, name)
-        self._current = self._next()
+        self._current = self._start_next_node()
 
-    def _next(self) -> _NodeDrain | None:
-        if not self._left:
+    def _start_next_node(self) -> _NodeDrain | None:
+        if not self._remaining_nodes:
             return None
-        return _NodeDrain(self._world, self._api, self._left.pop(0), self._options)
+        return _NodeDrain(self._world, self._api, self._remaining_nodes.pop(0), self._options)
 
     def advance(self) -> bool:
         """Move on to the next node if the current one is done, and return whether all are done."""
         while self._current is not None and self._current.advance():
             self.results.append(self._current.result())
-            self._current = None if self._current.for_ever else self._next()
+            self._current = None if self._current.for_ever else self._start_next_node()
         return self._current is None
 
     @property
-    def hopeless(self) -> bool:
-        return self._current is None or self._current.hopeless
+    def is_stuck(self) -> bool:
+        return self._current is None or self._current.is_stuck
 
     def give_up(self) -> None:
         if self._current is not None:

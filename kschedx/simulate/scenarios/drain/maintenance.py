@@ -13,12 +13,12 @@ from kschedx.api.record import Record, field
 from kschedx.api.words import OnProgress
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import Seconds, Timing
-from kschedx.cluster.new_nodes import twin
+from kschedx.cluster.new_nodes import clone_node
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.placement import ZONE
 from kschedx.simulate import nodes
-from kschedx.simulate.autoscaler import doubt_missing_nodes
-from kschedx.simulate.control_plane import SIMULATED, ControlPlane
+from kschedx.simulate.autoscaler import mark_unknown_scale_ups
+from kschedx.simulate.control_plane import SIMULATED_UID_PREFIX, ControlPlane
 from kschedx.simulate.events import CLIENT
 from kschedx.simulate.eviction import EvictionApi
 from kschedx.simulate.live_pod import LivePod
@@ -28,11 +28,11 @@ from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot
 
-AWAY_SECONDS: Final = 120
+NODE_DOWNTIME_SECONDS: Final = 120
 """Time for which a node is unavailable while it is upgraded or replaced."""
 
 
-class ComesBack(enum.Enum):
+class NodeReturn(enum.Enum):
     """The kind of node that takes the place of a drained node."""
 
     UNCORDONED = "uncordoned"
@@ -52,7 +52,7 @@ class Replacement(Record):
     """Number of nodes that are drained at the same time."""
     cordon_first: bool = False
     """Whether all old nodes are cordoned before the first one is drained."""
-    comes_back: ComesBack = ComesBack.UNCORDONED
+    comes_back: NodeReturn = NodeReturn.UNCORDONED
     by_force: bool = False
     """Whether a node is replaced even if its drain does not finish in time."""
     allocatable: tuple[tuple[str, int], ...] = ()
@@ -60,11 +60,11 @@ class Replacement(Record):
     by_zone: bool = False
     """Whether every zone gets one new node before any zone gets a second."""
 
-    def upgraded(self, node: Node) -> Node:
+    def upgrade_node(self, node: Node) -> Node:
         """Return the node with the allocatable resources that it has after the upgrade."""
-        for resource, more in self.allocatable:
-            had = amount(resource, node.status.allocatable.get(resource, "0"))
-            node = node.with_allocatable(resource, exact(resource, max(had + more, 0)))
+        for resource, delta in self.allocatable:
+            before = amount(resource, node.status.allocatable.get(resource, "0"))
+            node = node.with_allocatable(resource, exact(resource, max(before + delta, 0)))
         return node
 
 
@@ -90,14 +90,14 @@ class Maintenance(Record):
         """Simulate one order of events, by default the least favourable one."""
         choices = choices or Choices()
         run = _Run(self, choices, on_progress)
-        run.play()
+        run.run()
         return SimulatedMaintenance(
             self,
             choices,
             run.world,
             tuple(run.drained),
             tuple(run.steps),
-            run.broken,
+            run.never_ready_revisions,
             run.simulation.settled,
         )
 
@@ -106,7 +106,7 @@ class NodeStep(Record):
     """One action on a node during a maintenance, such as cordoning it."""
 
     at: Seconds
-    what: str
+    action: str
     """The action: cordoned, removed, added, uncordoned, or a value of `DrainedNode.ending`."""
     node: str
     events: int
@@ -123,7 +123,7 @@ class SimulatedMaintenance(Record):
     drained: tuple[DrainedNode, ...]
     """The result of each node's drain, in the order in which the drains ended."""
     steps: tuple[NodeStep, ...]
-    broken: frozenset[tuple[Owner, str]]
+    never_ready_revisions: frozenset[tuple[Owner, str]]
     """The (controller, revision) pairs whose pods run but are not Ready, and never will be."""
     settled: bool
     """Whether the simulation came to an end; False if events would repeat forever."""
@@ -134,7 +134,7 @@ class SimulatedMaintenance(Record):
         replacement = self.maintenance.replacement
         if replacement is not None and replacement.by_force:
             return ""
-        return next((each.node for each in self.drained if not each.drained), "")
+        return next((result.node for result in self.drained if not result.drained), "")
 
     def is_new(self, live: LivePod) -> bool:
         """Whether the pod was created during the simulation."""
@@ -160,10 +160,10 @@ class _Run:
         self._api = EvictionApi(self.world)
         self.drained: list[DrainedNode] = []
         self.steps: list[NodeStep] = []
-        self._fresh = 0
-        self.broken = self._broken()
+        self._new_node_count = 0
+        self.never_ready_revisions = self._find_never_ready_revisions()
 
-    def _broken(self) -> frozenset[tuple[Owner, str]]:
+    def _find_never_ready_revisions(self) -> frozenset[tuple[Owner, str]]:
         """Return the revisions with running pods of which none is Ready.
 
         Their replacement pods are assumed not to become Ready either.
@@ -175,25 +175,27 @@ class _Run:
                 ready[revision] = ready.get(revision, False) or live.ready
         return frozenset(revision for revision, any_ready in ready.items() if not any_ready)
 
-    def play(self) -> None:
+    def run(self) -> None:
         """Drain the nodes, replace them in an upgrade, and run until the cluster is idle."""
-        self.world.never_ready = lambda live: (live.owner, live.revision) in self.broken
+        self.world.never_ready = lambda live: (
+            (live.owner, live.revision) in self.never_ready_revisions
+        )
         names = set(self._plan.nodes)
         for live in self.world.store.pods.values():
             owner = self.world.store.workload_of(live)
             if live.node in names and owner is not None:
                 self.world.watched.add(owner)
         index = self.world.initial.budgets
-        there = (live.pod for live in self.world.store.pods.values() if live.node in names)
-        self.simulation.disruption.count_anew(
-            sorted({key for pod in there for key in index.of(pod)})
+        drained_pods = (live.pod for live in self.world.store.pods.values() if live.node in names)
+        self.simulation.disruption.recount(
+            sorted({key for pod in drained_pods for key in index.of(pod)})
         )
         self.simulation.start()
         if self._plan.first:
             for name in self._plan.nodes if self._plan.replacement is None else ():
-                self._note("cordoned", name)
+                self._record_step("cordoned", name)
                 nodes.cordon(self.world, name)
-            self.simulation.change(self._plan.first)
+            self.simulation.apply_workloads(self._plan.first)
             self.simulation.run()
             self.simulation.wait()
         if self._plan.replacement is None:
@@ -202,58 +204,62 @@ class _Run:
             self._replace_all(self._plan.replacement)
         self.simulation.run()  # the last new pods start
         pods = self.world.store.pods.values()
-        doubt_missing_nodes(self.world, (own for own in pods if own.uid.startswith(SIMULATED)))
+        mark_unknown_scale_ups(
+            self.world, (live for live in pods if live.uid.startswith(SIMULATED_UID_PREFIX))
+        )
 
-    def _note(self, what: str, node: str, at: Seconds | None = None) -> None:
+    def _record_step(self, action: str, node: str, at: Seconds | None = None) -> None:
         at = self.world.now if at is None else at
-        self.steps.append(NodeStep(at, what, node, len(self.world.events)))
+        self.steps.append(NodeStep(at, action, node, len(self.world.events)))
 
-    def _replace_all(self, how: Replacement) -> None:
-        if how.cordon_first:
+    def _replace_all(self, replacement: Replacement) -> None:
+        if replacement.cordon_first:
             for name in self._plan.nodes:
-                self._note("cordoned", name)
+                self._record_step("cordoned", name)
                 nodes.cordon(self.world, name)
-        if how.surge:
+        if replacement.surge:
             self._wait_for_machines()
-            for _ in range(how.surge):
-                self._add_fresh()
-            self._rest()
-        for begin in range(0, len(self._plan.nodes), how.at_once):
-            batch = self._plan.nodes[begin : begin + how.at_once]
+            for _ in range(replacement.surge):
+                self._add_new_node()
+            self._pause()
+        for begin in range(0, len(self._plan.nodes), replacement.at_once):
+            batch = self._plan.nodes[begin : begin + replacement.at_once]
             drained = self._drain([(name,) for name in batch])
             self._wait_for_machines()
-            if not drained and not how.by_force:
+            if not drained and not replacement.by_force:
                 return
             for name in batch:
-                self._bring_back(name, how)
-            self._rest()
+                self._bring_back(name, replacement)
+            self._pause()
             self._on_progress("nodes", begin + len(batch), len(self._plan.nodes))
-        if how.comes_back is not ComesBack.NEW_NAME and self._fresh:
-            self._remove_fresh()
+        if replacement.comes_back is not NodeReturn.NEW_NAME and self._new_node_count:
+            self._remove_surge_nodes()
 
-    def _bring_back(self, name: str, how: Replacement) -> None:
-        if how.comes_back is ComesBack.UNCORDONED:
-            self._note("uncordoned", name)
-            nodes.uncordon(self.world, how.upgraded(self.world.cluster.nodes[name].node))
+    def _bring_back(self, name: str, replacement: Replacement) -> None:
+        if replacement.comes_back is NodeReturn.UNCORDONED:
+            self._record_step("uncordoned", name)
+            nodes.uncordon(
+                self.world, replacement.upgrade_node(self.world.cluster.nodes[name].node)
+            )
             return
-        self._note("removed", name)
+        self._record_step("removed", name)
         nodes.remove(self.world, name)
-        if how.comes_back is ComesBack.SAME_NAME:
+        if replacement.comes_back is NodeReturn.SAME_NAME:
             self._add(name, name)
         else:
-            self._add_fresh()
+            self._add_new_node()
 
-    def _remove_fresh(self) -> None:
+    def _remove_surge_nodes(self) -> None:
         """Drain and remove the temporary surge nodes after the old nodes have returned."""
-        names = [f"new-{number + 1}" for number in range(self._fresh)]
+        names = [f"new-{number + 1}" for number in range(self._new_node_count)]
         self._drain([(name,) for name in names])
         for name in names:
-            self._note("removed", name)
+            self._record_step("removed", name)
             nodes.remove(self.world, name)
         self._wait_for_machines()
 
     @cached_property
-    def _models(self) -> tuple[str, ...]:
+    def _template_nodes(self) -> tuple[str, ...]:
         """Names of the old nodes, in the order in which they serve as templates for new nodes."""
         names, old = self._plan.nodes, self._plan.snapshot.all(Node)
         if self._plan.replacement is None or not self._plan.replacement.by_zone:
@@ -261,53 +267,53 @@ class _Run:
         first = {old[name].labels.get(ZONE): name for name in reversed(names)}.values()
         return tuple(sorted(names, key=lambda name: name not in first))
 
-    def _add_fresh(self) -> None:
+    def _add_new_node(self) -> None:
         """Add a new node modelled on the next old one, unless each old node already has one."""
-        if self._fresh < len(self._plan.nodes):
-            like = self._models[self._fresh]
-            self._fresh += 1
-            self._add(f"new-{self._fresh}", like)
+        if self._new_node_count < len(self._plan.nodes):
+            like = self._template_nodes[self._new_node_count]
+            self._new_node_count += 1
+            self._add(f"new-{self._new_node_count}", like)
 
     def _add(self, name: str, like: str) -> None:
-        self._note("added", name)
+        self._record_step("added", name)
         old = self._plan.snapshot.all(Node)[like]
-        how = self._plan.replacement or Replacement()
-        nodes.add(self.world, how.upgraded(twin(old, name)), old)
+        replacement = self._plan.replacement or Replacement()
+        nodes.add(self.world, replacement.upgrade_node(clone_node(old, name)), old)
 
     def _drain(self, calls: Sequence[tuple[str, ...]]) -> bool:
         """Run one kubectl drain for each group of nodes, and return whether all were drained."""
         for name in (name for names in calls for name in names):
             if not self.world.cluster.nodes[name].node.spec.unschedulable:
-                self._note("cordoned", name)
+                self._record_step("cordoned", name)
         running = [Kubectl(self.world, self._api, names, self._plan.options) for names in calls]
 
         def ended() -> bool:
-            over = [each.advance() for each in running]
+            over = [kubectl.advance() for kubectl in running]
             return all(over)
 
         def stuck() -> bool:
-            return self.world.at_rest and all(each.hopeless for each in running)
+            return self.world.is_idle and all(kubectl.is_stuck for kubectl in running)
 
         while self.simulation.settled and not ended():
             self.simulation.run(until=lambda: ended() or stuck())
             if not ended():
-                for each in running:
-                    each.give_up()
-        results = [result for each in running for result in each.results]
+                for kubectl in running:
+                    kubectl.give_up()
+        results = [result for kubectl in running for result in kubectl.results]
         for result in results:
-            self._note(result.ending, result.node, result.ended)
+            self._record_step(result.ending, result.node, result.ended)
         self.drained += results
         return all(result.drained for result in results)
 
     def _wait_for_machines(self) -> None:
         """Advance the clock by the time that it takes to upgrade or replace a node."""
-        self._let_pass(AWAY_SECONDS)
+        self._advance_clock(NODE_DOWNTIME_SECONDS)
 
-    def _rest(self) -> None:
+    def _pause(self) -> None:
         """Advance the clock by the short pause between two steps of an upgrade."""
-        self._let_pass(1)
+        self._advance_clock(1)
 
-    def _let_pass(self, seconds: int) -> None:
+    def _advance_clock(self, seconds: int) -> None:
         """Advance the clock, or run until idle if `Timing.still_seconds` is set (in recordings)."""
         if self._plan.timing.still_seconds is not None:
             self.simulation.run()

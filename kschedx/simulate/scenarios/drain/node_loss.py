@@ -10,7 +10,7 @@ from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot
 
 
-def lose(control_plane: ControlPlane, snapshot: Snapshot, node: str) -> World:
+def simulate_node_loss(control_plane: ControlPlane, snapshot: Snapshot, node: str) -> World:
     """Simulate the loss of a node, and return the final state of the cluster."""
     world = World(control_plane, snapshot, Timing())
     simulation = Simulation(world)

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from kschedx.api.change import replaced
 from kschedx.api.errors import UsageError
 from kschedx.api.pod import Container, PodTemplate
 from kschedx.api.quantity import canonical
-from kschedx.api.words import listed
+from kschedx.api.record import replace
+from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Rollable, Scalable
 from kschedx.snapshot.admission.apply import CHANGED_FIELDS
 from kschedx.snapshot.kinds import ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot
 
-TOUCHED: Final = "kschedx.io/touched"
+RESTART_ANNOTATION: Final = "kschedx.io/touched"
 """The annotation that stands for a change of the template without an effect on scheduling."""
-ROLLABLE_KINDS: Final = listed([kind.__name__ for kind in ROLLED_OUT], "or")
+ROLLABLE_KINDS: Final = join_names([kind.__name__ for kind in ROLLED_OUT], "or")
 """The names of the kinds that have rollouts, as a phrase for messages."""
 
 
@@ -27,37 +27,37 @@ def rollables(snapshot: Snapshot, namespace: str | None = None) -> list[Rollable
     return [item for item in items if namespace in (None, item.namespace)]
 
 
-def touched(item: Rollable) -> Rollable:
+def with_restart_annotation(item: Rollable) -> Rollable:
     """Return the workload with a template annotation that triggers a rollout and nothing else."""
     template = item.template
-    notes = {**template.metadata.annotations, TOUCHED: "true"}
+    annotations = {**template.metadata.annotations, RESTART_ANNOTATION: "true"}
     return item.with_template(
-        replaced(template, metadata=replaced(template.metadata, annotations=notes))
+        replace(template, metadata=replace(template.metadata, annotations=annotations))
     )
 
 
 def _with_container(item: Rollable, name: str, **changes: Any) -> Rollable:
     """Return the workload with one container changed. An empty name selects the only container."""
     spec = item.template.spec
-    known = [c.name for c in (*spec.containers, *spec.init_containers)]
+    container_names = [c.name for c in (*spec.containers, *spec.init_containers)]
     if not name and len(spec.containers) == 1:
         name = spec.containers[0].name
-    if name not in known:
+    if name not in container_names:
         raise UsageError(
             "no-such-container",
             f"{type(item).__name__} {item.namespace}/{item.name} has no container {name!r}",
-            hint=f"containers: {', '.join(known)}",
+            hint=f"containers: {', '.join(container_names)}",
         )
 
-    def swapped(containers: tuple[Container, ...]) -> tuple[Container, ...]:
-        return tuple(replaced(c, **changes) if c.name == name else c for c in containers)
+    def apply_changes(containers: tuple[Container, ...]) -> tuple[Container, ...]:
+        return tuple(replace(c, **changes) if c.name == name else c for c in containers)
 
-    spec = replaced(
+    spec = replace(
         spec,
-        containers=swapped(spec.containers),
-        init_containers=swapped(spec.init_containers),
+        containers=apply_changes(spec.containers),
+        init_containers=apply_changes(spec.init_containers),
     )
-    return item.with_template(replaced(item.template, spec=spec))
+    return item.with_template(replace(item.template, spec=spec))
 
 
 def with_image(item: Rollable, container: str, image: str) -> Rollable:
@@ -71,11 +71,11 @@ def with_requests(item: Rollable, container: str, requests: Mapping[str, str]) -
     Raises KschedxError if the container does not exist.
     """
     spec = item.template.spec
-    for own in (*spec.containers, *spec.init_containers):
-        if own.name == container or (not container and len(spec.containers) == 1):
-            merged = {**own.resources.requests, **requests}
-            resources = replaced(own.resources, requests=merged)
-            return _with_container(item, own.name, resources=resources)
+    for candidate in (*spec.containers, *spec.init_containers):
+        if candidate.name == container or (not container and len(spec.containers) == 1):
+            merged = {**candidate.resources.requests, **requests}
+            resources = replace(candidate.resources, requests=merged)
+            return _with_container(item, candidate.name, resources=resources)
     return _with_container(item, container)
 
 
@@ -105,14 +105,14 @@ def _differences(old: Rollable, new: Rollable) -> Iterator[str]:
         elif name not in after:
             yield f"container {name} removed"
         else:
-            yield from _of_container(before[name], after[name], alone=len(before) == 1)
+            yield from _container_differences(before[name], after[name], alone=len(before) == 1)
     if isinstance(old, Scalable) and old.replicas != new.replicas:
         yield f"replicas {old.replicas} -> {new.replicas}"
     if old.template != new.template:
-        yield from _of_template(old.template, new.template)
+        yield from _template_differences(old.template, new.template)
 
 
-def _of_container(old: Container, new: Container, *, alone: bool) -> Iterator[str]:
+def _container_differences(old: Container, new: Container, *, alone: bool) -> Iterator[str]:
     where = "" if alone else f" of {new.name}"
     if old.image != new.image:
         yield f"image{where} {old.image} -> {new.image}"
@@ -124,14 +124,16 @@ def _of_container(old: Container, new: Container, *, alone: bool) -> Iterator[st
             yield f"{resource} request{where} {was} -> {now}"
 
 
-def _of_template(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
-    if new.metadata.annotations.get(TOUCHED) and not old.metadata.annotations.get(TOUCHED):
+def _template_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
+    if new.metadata.annotations.get(RESTART_ANNOTATION) and not old.metadata.annotations.get(
+        RESTART_ANNOTATION
+    ):
         yield "restarted with the same template"
         return
     hidden = new.metadata.annotations.get(CHANGED_FIELDS)
     if hidden:
         yield f"{hidden} changed"
         return
-    plain = replaced(new.spec, containers=old.spec.containers)
+    plain = replace(new.spec, containers=old.spec.containers)
     if plain != old.spec or new.metadata != old.metadata:
         yield "template changed"

@@ -6,14 +6,14 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from kschedx.api.quantity import CPU, MEMORY, show
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.accounting import Amounts
-from kschedx.cluster.clock import Seconds, clock
+from kschedx.cluster.clock import Seconds, format_time
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.autoscaler import why_no_node
-from kschedx.simulate.events import Event
+from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.pending import rejection, why_pending
+from kschedx.simulate.pending import format_rejection, why_pending
 from kschedx.simulate.scenarios.rollout.report import (
     RolloutOutcome,
     RolloutRun,
@@ -44,7 +44,7 @@ _IN_TIMELINE: Final = {
     "preempts",
     "backoff",
 }
-_OF_OTHERS: Final = {"arrived", "bound", "node-added", "preempts", "refused", "quota"}
+_REPORTED_FOR_ALL_PODS: Final = {"arrived", "bound", "node-added", "preempts", "refused", "quota"}
 """Events that are reported for all pods, not only for those of the workload."""
 
 
@@ -55,26 +55,26 @@ def describe(rollout: SimulatedRollout) -> RolloutRun:
 
 def outcome_of(rollout: SimulatedRollout) -> RolloutOutcome:
     """Return the outcome of a rollout that was simulated in one order of events."""
-    if rollout.world.not_checked or not rollout.settled or rollout.only_counted:
+    if rollout.world.not_checked or not rollout.settled or rollout.unsimulated_pods:
         return RolloutOutcome.NOT_CHECKED
     if rollout.complete:
         return RolloutOutcome.COMPLETES
     return RolloutOutcome.HELD if rollout.held_by else RolloutOutcome.DEADLOCK
 
 
-def amounts(requests: Amounts) -> str:
+def format_requests(requests: Amounts) -> str:
     """Format requests, such as "3 cpu, 2Gi memory", or "no resources" if there are none."""
     names = [name for name in (CPU, MEMORY) if requests.get(name)]
     names += sorted(name for name in requests if name not in (CPU, MEMORY) and requests[name])
     return ", ".join(f"{show(name, requests[name])} {name}" for name in names) or "no resources"
 
 
-def short(key: str, namespace: str) -> str:
+def short_name(key: str, namespace: str) -> str:
     """Return a "namespace/name" key without its namespace if that is the given one."""
     return key.removeprefix(f"{namespace}/")
 
 
-def _duration(seconds: Seconds) -> str:
+def _format_duration(seconds: Seconds) -> str:
     """Format a duration in its largest whole unit, such as "30s", "4h" or "2d"."""
     whole = int(seconds)
     for unit, size in (("d", 86400), ("h", 3600), ("m", 60)):
@@ -97,11 +97,13 @@ class _Description:
     def run(self) -> RolloutRun:
         rollout, outcome = self.rollout, outcome_of(self.rollout)
         stuck = outcome.stops and not rollout.complete
-        own = [event.at for event in self.events if self._is_own(event)]
+        own_event_times = [event.at for event in self.events if self._is_own(event)]
         seconds = (
-            own if outcome is RolloutOutcome.COMPLETES else [event.at for event in self.events]
+            own_event_times
+            if outcome is RolloutOutcome.COMPLETES
+            else [event.at for event in self.events]
         )
-        notes = [self._deadline()]
+        notes = [self._deadline_note()]
         if stuck:
             notes.append(why_no_node(self.world, rollout.not_ready))
         return RolloutRun(
@@ -115,7 +117,7 @@ class _Description:
             thieves=self.thieves,
             waits=tuple(self._waits()) if stuck else (),
             evicted=victims_of(self.since_change),
-            displaced=self._displaced(),
+            displaced=self._displaced_pods(),
             timeline=tuple(self._timeline()),
             remaining={live.key: live.node for live in rollout.old},
             notes=tuple(filter(None, notes)),
@@ -124,11 +126,11 @@ class _Description:
             ),
         )
 
-    def _is_own(self, event: Event) -> bool:
+    def _is_own(self, event: SimulationEvent) -> bool:
         return event.workload == self.owner
 
     def _name(self, key: str) -> str:
-        return short(key, self.owner.namespace)
+        return short_name(key, self.owner.namespace)
 
     # Other pods
 
@@ -144,11 +146,11 @@ class _Description:
                     str(event.pod.owner or ""),
                     event.node,
                     event.pod.view.priority,
-                    amounts(event.pod.view.requests),
-                    self._waited(event),
+                    format_requests(event.pod.view.requests),
+                    self._pending_seconds(event),
                 )
 
-    def _waited(self, bound: Event) -> Seconds | None:
+    def _pending_seconds(self, bound: SimulationEvent) -> Seconds | None:
         """Return the minimum time that a pod was pending before it was bound; None if unknown."""
         if bound.pod.created == 0 and not self.world.initial.calendar.known:
             return None
@@ -175,7 +177,7 @@ class _Description:
             for resource, need in live.view.requests.items()
         )
 
-    def _displaced(self) -> tuple[str, ...]:
+    def _displaced_pods(self) -> tuple[str, ...]:
         """Return other workloads' pods that end up pending after being preempted or updated."""
         victims = victims_of(self.events)
         evicted = {event.pod.owner for event in self.events if event.pod.key in victims}
@@ -199,9 +201,9 @@ class _Description:
         if self.world.not_checked:
             key, why = min(self.world.not_checked.items())
             return f"{self._name(key)} could not be decided: {why}"
-        if rollout.only_counted:
+        if rollout.unsimulated_pods:
             return f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"
-        blocked = self._blocked()
+        blocked = self._quota_message()
         if blocked:
             return blocked
         for live in sorted(rollout.not_ready, key=lambda live: bool(live.node)):
@@ -210,20 +212,20 @@ class _Description:
                 return f"{name} stays Pending, {why_pending(self.world, live)}"
             if live.terminating:
                 return f"{name} is never removed: the kubelet of {live.node} does not respond"
-            for volume in self.rollout.waits_for(live):
+            for volume in self.rollout.blocking_volumes(live):
                 sentence = volume.sentence(self.owner.namespace)
                 return f"{name} cannot start on {live.node}: {sentence}"
             return f"{name} does not become Ready"
         missing = len(rollout.pods) < rollout.wanted
         return "a pod is missing and is not created" if missing else "nothing happens any more"
 
-    def _blocked(self) -> str:
+    def _quota_message(self) -> str:
         """Return the quota error that blocks the workload's next pod or ReplicaSet, if any."""
         return next((refusal.message for refusal in self.rollout.refusals), "")
 
     def _waits(self) -> Iterator[Wait]:
         """Yield the chain of dependencies that keeps the rollout stuck."""
-        blocked = self._blocked()
+        blocked = self._quota_message()
         if blocked:
             new = "the next pod"
             if self.owner in self.world.blocked.reasons and self.rollout.item.uses_replica_sets:
@@ -237,7 +239,7 @@ class _Description:
                 waits_for = f"the kubelet of {live.node}, which does not respond"
             elif live.node:
                 waits_for = "its containers to become Ready"
-                for volume in self.rollout.waits_for(live):
+                for volume in self.rollout.blocking_volumes(live):
                     waits_for = f"the volume of claim {self._name(volume.claim)}"
                     holders = tuple(map(self._name, volume.pods))
             yield Wait((self._name(live.key),), waits_for, holders)
@@ -251,14 +253,14 @@ class _Description:
         if item.creates_pods_in_order:
             yield Wait(("a rollback",), f"{first} too (OrderedReady)")
 
-    def _deadline(self) -> str:
+    def _deadline_note(self) -> str:
         """Return a note about ProgressDeadlineExceeded; empty if the deadline is not missed."""
         missed = self.rollout.missed_deadline
         if missed is None:
             return ""
         end = "it completes later" if self.rollout.complete else "Kubernetes does not roll back"
         return (
-            f"at t+{clock(missed.at)} the {self.owner.kind} reports ProgressDeadlineExceeded "
+            f"at t+{format_time(missed.at)} the {self.owner.kind} reports ProgressDeadlineExceeded "
             f"(progressDeadlineSeconds: {missed.deadline_seconds}) and kubectl rollout "
             f"status fails; {end}"
         )
@@ -273,7 +275,7 @@ class _Description:
         # Earlier evictions explain what stops later, and who takes the room.
         for event in (*self.earlier_evictions, *self.since_change):
             key, code = event.pod.key, event.code
-            others = code in _OF_OTHERS or bool(event.facts.get("why"))
+            others = code in _REPORTED_FOR_ALL_PODS or bool(event.facts.get("why"))
             if code not in _IN_TIMELINE or not (others or self._is_own(event)):
                 continue
             if code == "unschedulable":
@@ -281,11 +283,11 @@ class _Description:
                 if (key, event.pod.uid) in pending:
                     continue
                 pending.add((key, event.pod.uid))
-            message, detail = self._words(event, woken.get((event.at, key), 0))
+            message, detail = self._describe_event(event, woken.get((event.at, key), 0))
             until = stopped.get(event.pod.uid) if code == "deleted" else None
             yield TimelineEntry(event.at, code, key, event.node, message, detail, until)
 
-    def _words(self, event: Event, woken: int) -> tuple[str, str]:
+    def _describe_event(self, event: SimulationEvent, woken: int) -> tuple[str, str]:
         """Return the message and detail of an event.
 
         `woken` is the number of pending pods that the scheduler retries because of the event.
@@ -296,37 +298,37 @@ class _Description:
                 return f"{name} deleted" + (f" on {node}" if node else ""), str(facts["why"])
             case "stopped":
                 retries = (
-                    f"; the scheduler retries {counted(woken, 'waiting pod')}" if woken else ""
+                    f"; the scheduler retries {format_count(woken, 'waiting pod')}" if woken else ""
                 )
-                requests = amounts(event.pod.view.requests)
+                requests = format_requests(event.pod.view.requests)
                 return f"{name} stopped on {node}{retries}", f"frees {requests}"
             case "bound" if self._is_own(event):
                 return f"{name} bound to {node}", ""
             case "bound":
-                return f"{name} takes {node}", self._about(event)
+                return f"{name} takes {node}", self._describe_bound_pod(event)
             case "unschedulable":
-                return f"{name} Pending", rejection(facts["causes"], facts["nodes"])
+                return f"{name} Pending", format_rejection(facts["causes"], facts["nodes"])
             case "preempts":
-                victims = listed([self._name(victim) for victim in facts["victims"]])
-                broken = counted(facts["violations"], "eviction")
+                victims = join_names([self._name(victim) for victim in facts["victims"]])
+                broken = format_count(facts["violations"], "eviction")
                 budgets = f"{broken} against a disruption budget" if facts["violations"] else ""
                 return f"{name} evicts {victims} on {node}", budgets
             case "backoff":
                 why = "its quota has room, but controllers wait longer after each refusal"
-                pause = _duration(facts["until"] - event.at)
+                pause = _format_duration(facts["until"] - event.at)
                 return f"the next pod is created only after about {pause}", why
             case code:
                 return _SENTENCES[code].format(name=name, node=node), str(facts.get("sentence", ""))
 
-    def _about(self, bound: Event) -> str:
+    def _describe_bound_pod(self, bound: SimulationEvent) -> str:
         """Describe the requests, priority and waiting time of a pod that was just bound."""
-        pod, waited = bound.pod, self._waited(bound)
-        waiting = f", waiting for {_duration(waited)}" if waited else ""
+        pod, waited = bound.pod, self._pending_seconds(bound)
+        waiting = f", waiting for {_format_duration(waited)}" if waited else ""
         if waiting and pod.created < 0 and not self.world.initial.calendar.known:
             waiting += " or more"
-        return f"needs {amounts(pod.view.requests)}, priority {pod.view.priority}{waiting}"
+        return f"needs {format_requests(pod.view.requests)}, priority {pod.view.priority}{waiting}"
 
 
-def victims_of(events: Iterable[Event]) -> tuple[str, ...]:
+def victims_of(events: Iterable[SimulationEvent]) -> tuple[str, ...]:
     """Return the keys of the pods that these events preempt, in the order of eviction."""
     return tuple(dict.fromkeys(key for e in events for key in e.facts.get("victims", ())))

@@ -10,7 +10,7 @@ from kschedx.api.pod import Pod, PodSchedulingGate
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.words import listed
+from kschedx.api.words import join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
@@ -18,7 +18,7 @@ from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.pod_creation import REPLICA_SETS
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.candidates import MOST_PRIORITY
+from kschedx.fixes.candidates import MAX_USER_PRIORITY
 from kschedx.fixes.edits.deletions import EndDeletion, RecreatePods
 from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.nodes import AddNode
@@ -47,18 +47,18 @@ from kschedx.simulate.scenarios.rollout.report import (
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.world import World
 
-_MOST_UNAVAILABLE: Final = 2
+_MAX_UNAVAILABLE_TRIED: Final = 2
 _MAX_HOLD_REPLAYS: Final = 5
 """Maximum number of replays that suspend pending pods. Each suspends more pods than the last."""
-_MOST_FEWER: Final = 3
+_MAX_PODS_SCALED_DOWN: Final = 3
 """Maximum number of pods that one fix removes by scaling down."""
-_MOST_SCALED: Final = 5
+_MAX_SCALE_DOWN_REPLAYS: Final = 5
 """Maximum number of ways to scale down that are replayed, fewer and smaller pods first."""
-_MOST_SIZES: Final = 2
+_MAX_NODE_SIZES: Final = 2
 """Maximum number of existing node sizes that are tried for a new node."""
 
 
-def policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
+def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
     """Compare today's scheduler with two hypothetical ones that favour upgraded pods.
 
     `outcome` is the outcome of the rollout with today's scheduler.
@@ -131,10 +131,10 @@ class _RolloutProblem(FixProblem[Trial]):
         evicted = tuple(key for key in run.evicted if key in existing) or run.evicted
         if run.evicted:
             later = ["pods created later"] if len(evicted) < len(run.evicted) else []
-            result += f", evicting {listed([*evicted, *later])}"
+            result += f", evicting {join_names([*evicted, *later])}"
         pods = [existing[key] for key in evicted if key in existing]
         if lost := [pod.key for pod in pods if pod.metadata.controller is None]:
-            result += f"; nothing recreates {listed(lost)}"
+            result += f"; nothing recreates {join_names(lost)}"
         anyway = victims_of(stuck.worst.events)
         harm = rollout_harm(edits, stuck.pod, stuck.cluster, evicted=pods, evicted_anyway=anyway)
         if harm:
@@ -150,7 +150,7 @@ class _RolloutProblem(FixProblem[Trial]):
         yield from self._stuck_pod_edits()
         if self.stuck.new_pod is not None:
             yield (HoldNewPods(self.stuck.new_pod.like),)
-        yield from ((edit,) for edit in strategies(self.stuck.item))
+        yield from ((edit,) for edit in strategies_without_surge(self.stuck.item))
         yield from self._same_node_edits()
         yield from self._quota_edits()
         yield from self._placement_edits()
@@ -165,7 +165,7 @@ class _RolloutProblem(FixProblem[Trial]):
         waiting, ending = [], []
         for key, pod in self.stuck.cluster.snapshot.all(Pod).items():
             live = self.stuck.worst.world.store.pods.get(key)
-            if live is None or not self.stuck.is_own(live.owner) or live.created > 0:
+            if live is None or not self.stuck.belongs_to_workload(live.owner) or live.created > 0:
                 continue
             if live.stuck and pod.terminating:
                 ending.append(pod)
@@ -183,12 +183,12 @@ class _RolloutProblem(FixProblem[Trial]):
         """Yield edits that keep pods on one node, if they wait for a volume in use elsewhere."""
         worst, item = self.stuck.worst, self.stuck.item
         selector = item.selector
-        if selector is None or not any(map(worst.waits_for, worst.not_ready)):
+        if selector is None or not any(map(worst.blocking_volumes, worst.not_ready)):
             return
         together = KeepOnOneNode(tuple(sorted(selector.match_labels.items())))
         yield (together,)
         if (SetStrategy.code,) in self.failed:
-            yield from ((edit, together) for edit in strategies(item))
+            yield from ((edit, together) for edit in strategies_without_surge(item))
 
     def _quota_edits(self) -> Iterator[Edits]:
         """Yield edits that raise quotas enough for the objects that the rollout adds first."""
@@ -219,7 +219,9 @@ class _RolloutProblem(FixProblem[Trial]):
     def _priority_edits(self) -> Iterator[Edits]:
         """Yield the edit that raises the priority just above all competing pods."""
         live = self.stuck.worst.world.store.pods.values()
-        own_pods = {each.key: each.view for each in live if self.stuck.is_own(each.owner)}
+        own_pods = {
+            each.key: each.view for each in live if self.stuck.belongs_to_workload(each.owner)
+        }
         rivals = [
             pod.priority for pod in self.stuck.cluster.waiting.values() if pod.key not in own_pods
         ]
@@ -228,7 +230,7 @@ class _RolloutProblem(FixProblem[Trial]):
             return
         # Pods that have the priority already may lack the right to preempt: the class gives it.
         value = max([max(rivals) + 1, *(pod.priority for pod in own_pods.values())])
-        if value > MOST_PRIORITY:
+        if value > MAX_USER_PRIORITY:
             codes = (RaisePriority.code,)
             reason = f"a waiting pod has priority {value - 1}, the highest that a class can have"
             self.failed[codes] = FailedEdits(codes, "use a higher PriorityClass", reason)
@@ -259,7 +261,7 @@ class _RolloutProblem(FixProblem[Trial]):
     def _supports_gates(self) -> bool:
         gated = self.stuck.pod.with_spec(scheduling_gates=(PodSchedulingGate("example.com/wait"),))
         scheduler, cluster = self.stuck.worst.world.scheduler, self.stuck.cluster
-        return scheduler.held(cluster.view(gated), cluster) is not None
+        return scheduler.hold_verdict(cluster.view(gated), cluster) is not None
 
     def _partition_edits(self) -> Iterator[Edits]:
         item = self.stuck.item
@@ -300,11 +302,13 @@ class _RolloutProblem(FixProblem[Trial]):
         for edit in smaller:
             if len(edit.pods) == 1:
                 by_node.setdefault(views[edit.pods[0]].pod.spec.node_name, []).append(edit)
-        for count in range(2, _MOST_FEWER + 1):
+        for count in range(2, _MAX_PODS_SCALED_DOWN + 1):
             for beside in by_node.values():
-                largest = sorted(beside, key=lambda edit: size([edit]))[-2 * _MOST_FEWER :]
+                largest = sorted(beside, key=lambda edit: size([edit]))[
+                    -2 * _MAX_PODS_SCALED_DOWN :
+                ]
                 sets += combinations(largest, count)
-        for edits in sorted(filter(frees_enough, sets), key=size)[:_MOST_SCALED]:
+        for edits in sorted(filter(frees_enough, sets), key=size)[:_MAX_SCALE_DOWN_REPLAYS]:
             yield edits
             if edits in self.runs:
                 return
@@ -316,12 +320,12 @@ class _RolloutProblem(FixProblem[Trial]):
         """
         world = World(self.stuck.worst.rollout.control_plane, self.stuck.cluster.snapshot, Timing())
         for owner, item in sorted(world.store.workloads.items()):
-            if self.stuck.is_own(owner):
+            if self.stuck.belongs_to_workload(owner):
                 continue
             active = [live for live in world.store.pods_of(owner) if live.active]
             if not active or len(active) != item.replicas:
                 continue
-            fewer = min(_MOST_FEWER, len(active))
+            fewer = min(_MAX_PODS_SCALED_DOWN, len(active))
             order = controller_of(world, owner).pods_to_delete(active, fewer)
             for count in range(1, len(order) + 1):
                 pods = tuple(live.key for live in order[:count])
@@ -333,26 +337,28 @@ class _RolloutProblem(FixProblem[Trial]):
     def _new_node_edits(self) -> Iterator[Edits]:
         """Yield edits that add a node, first like the one last freed, then of other sizes."""
         nodes = self.stuck.cluster.nodes
-        asked = self.stuck.cluster.view(self.stuck.pod).asked
+        asked = self.stuck.cluster.view(self.stuck.pod).spec_requests
         freed = [event.node for event in self.stuck.worst.events if event.code == "stopped"]
         like = next((nodes[name] for name in reversed(freed) if name in nodes), None)
         like = like or next(iter(nodes.values()), None)
         if like is not None:
             taints = bool(like.node.spec.taints)
             cluster = self.stuck.cluster
-            yield (AddNode.of(like, untainted=taints).with_room_for(asked, cluster),)
-        large = [e for e in sizes(self.stuck.cluster) if e.cpu_milli >= asked.get(CPU, 0)]
-        yield from ((edit,) for edit in large[:_MOST_SIZES])
+            yield (AddNode.of(like, untainted=taints).with_capacity_for(asked, cluster),)
+        large = [
+            e for e in new_nodes_by_size(self.stuck.cluster) if e.cpu_milli >= asked.get(CPU, 0)
+        ]
+        yield from ((edit,) for edit in large[:_MAX_NODE_SIZES])
 
 
-def strategies(item: Rollable) -> Iterator[SetStrategy]:
+def strategies_without_surge(item: Rollable) -> Iterator[SetStrategy]:
     """Yield Deployment strategies with maxSurge 0, the lowest maxUnavailable first."""
     if isinstance(item, Deployment) and not item.recreates:
-        for unavailable in range(1, _MOST_UNAVAILABLE + 1):
+        for unavailable in range(1, _MAX_UNAVAILABLE_TRIED + 1):
             yield SetStrategy(f"{item.namespace}/{item.name}", 0, unavailable)
 
 
-def sizes(cluster: ClusterView) -> list[AddNode]:
+def new_nodes_by_size(cluster: ClusterView) -> list[AddNode]:
     """Return edits that add one node of each existing size, the smallest first."""
     by_size: dict[tuple[int, int], AddNode] = {}
     for node in cluster.nodes.values():

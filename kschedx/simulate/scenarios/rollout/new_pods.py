@@ -12,7 +12,6 @@ from itertools import islice
 from typing import Final
 from weakref import WeakKeyDictionary
 
-from kschedx.api.change import replaced
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod, PodStatus
 from kschedx.api.record import replace
@@ -22,21 +21,21 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.rules import Rules
 from kschedx.simulate.control_plane import ControlPlane, InitialState
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.orders import MOST_LOOKS
-from kschedx.simulate.scenarios.rollout.description import amounts
+from kschedx.simulate.orders import MAX_NODE_EVALUATIONS
+from kschedx.simulate.scenarios.rollout.description import format_requests
 from kschedx.simulate.scenarios.rollout.report import ArrivalSearch, NewPod
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
-from kschedx.simulate.world import MOST_FREED
+from kschedx.simulate.world import MAX_FREED_SLOTS
 from kschedx.snapshot.snapshot import Snapshot
 
-MOST_SIMULATED: Final = 4
+MAX_SIMULATED_CASES: Final = 4
 """Maximum number of new pods that are simulated for one rollout."""
 
 ExtraPods = Mapping[Owner, PodView]
 """One hypothetical extra pod for each workload whose next pod would fit no node."""
-_SAMPLE: Final = 32
+_SAMPLE_SIZE: Final = 32
 """Approximate number of nodes that are tried first. In most clusters the pod fits one of them."""
-_known: Final = WeakKeyDictionary[ClusterView, ExtraPods]()
+_extra_pods_cache: Final = WeakKeyDictionary[ClusterView, ExtraPods]()
 """Cache of the extra pods by initial cluster, which all rollouts in that cluster share."""
 
 
@@ -46,9 +45,9 @@ def extra_pods(control_plane: ControlPlane, snapshot: Snapshot) -> ExtraPods:
     The highest priority comes first, because preemption helps least against such a pod.
     """
     state = control_plane.initial_state(snapshot)
-    if state.cluster not in _known:
-        _known[state.cluster] = _extra_pods(control_plane, state)
-    return _known[state.cluster]
+    if state.cluster not in _extra_pods_cache:
+        _extra_pods_cache[state.cluster] = _extra_pods(control_plane, state)
+    return _extra_pods_cache[state.cluster]
 
 
 def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
@@ -59,8 +58,8 @@ def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
         has_claim = any(volume.persistent_volume_claim for volume in live.pod.spec.volumes)
         if owner.kind not in ONE_PER_NODE and not has_claim:
             workload = _workload_of(owner, state)
-            pod = _one_more(live, workload, state)
-            if not _has_room(pod, control_plane, state.cluster):
+            pod = _make_extra_pod(live, workload, state)
+            if not _may_get_node(pod, control_plane, state.cluster):
                 extra.setdefault(workload, pod)
     return dict(sorted(extra.items(), key=lambda item: (-item[1].priority, str(item[0]))))
 
@@ -71,32 +70,32 @@ def _workload_of(owner: Owner, state: InitialState) -> Owner:
     return (owner_of(item.metadata) if item is not None else None) or owner
 
 
-def _one_more(live: LivePod, workload: Owner, state: InitialState) -> PodView:
+def _make_extra_pod(live: LivePod, workload: Owner, state: InitialState) -> PodView:
     name = f"{workload.name}-new"
     while f"{workload.namespace}/{name}" in state.store.pods:
         name += "-2"
     metadata = ObjectMeta(name=name, namespace=workload.namespace, labels=live.pod.labels)
-    return state.cluster.view(_waiting(replaced(live.pod, metadata=metadata)))
+    return state.cluster.view(_as_pending(replace(live.pod, metadata=metadata)))
 
 
-def _waiting(pod: Pod) -> Pod:
-    return replaced(pod.with_spec(node_name=""), status=PodStatus(phase="Pending"))
+def _as_pending(pod: Pod) -> Pod:
+    return replace(pod.with_spec(node_name=""), status=PodStatus(phase="Pending"))
 
 
-def _has_room(pod: PodView, control_plane: ControlPlane, cluster: ClusterView) -> bool:
+def _may_get_node(pod: PodView, control_plane: ControlPlane, cluster: ClusterView) -> bool:
     """Whether the pod gets a node or might get one. Also True if the scheduler does not try it."""
-    if control_plane.scheduler.held(pod, cluster) is not None:
+    if control_plane.scheduler.hold_verdict(pod, cluster) is not None:
         return True
     rules = control_plane.scheduler.rules_if_tried(pod, cluster)
-    sample = islice(cluster.nodes.values(), 0, None, 1 + len(cluster.nodes) // _SAMPLE)
+    sample = islice(cluster.nodes.values(), 0, None, 1 + len(cluster.nodes) // _SAMPLE_SIZE)
     if rules is not None and any(map(rules.fits, sample)):
         return True
     decision = control_plane.decisions.session([pod], cluster)[pod.key]
     evicts = decision.preemption is not None and bool(decision.preemption.nominated)
-    return bool(decision.winners or decision.doubt) or evicts
+    return bool(decision.winners or decision.unknown_reason) or evicts
 
 
-def search(
+def search_blocking_pod(
     simulated: SimulatedRollout, extra: ExtraPods
 ) -> tuple[ArrivalSearch, NewPod | None, SimulatedRollout]:
     """Simulate the rollout with one new pod at a time, most harmful first, until it gets stuck.
@@ -104,22 +103,26 @@ def search(
     `simulated` is the rollout without new pods, and is returned if no new pod blocks it.
     """
     extra = {owner: pod for owner, pod in extra.items() if owner != simulated.owner}
-    harmful, complete = _Harm(simulated).search(extra) if extra else ([], True)
-    complete = complete and len(harmful) <= MOST_SIMULATED
+    harmful, complete = _HarmfulPodSearch(simulated).search(extra) if extra else ([], True)
+    complete = complete and len(harmful) <= MAX_SIMULATED_CASES
     runs = 0
-    for workload, stopping in harmful[:MOST_SIMULATED]:
+    for workload, stopping in harmful[:MAX_SIMULATED_CASES]:
         pod = extra[workload]
         run = replace(simulated.rollout, arrivals={stopping: pod.pod}).simulate()
         runs += 1
         if not run.succeeds and run.settled and not run.world.not_checked:
-            needs = amounts(pod.requests)
+            needs = format_requests(pod.requests)
             new = NewPod(pod.key, str(workload), stopping, pod.priority, needs)
-            return ArrivalSearch(len(extra), runs, complete=False, bound=MOST_SIMULATED), new, run
-    result = ArrivalSearch(len(extra), runs, complete=complete, bound=MOST_SIMULATED)
+            return (
+                ArrivalSearch(len(extra), runs, complete=False, bound=MAX_SIMULATED_CASES),
+                new,
+                run,
+            )
+    result = ArrivalSearch(len(extra), runs, complete=complete, bound=MAX_SIMULATED_CASES)
     return result, None, simulated
 
 
-class _Harm:
+class _HarmfulPodSearch:
     """Finds the new pods that fit on, or can preempt on, the nodes that replacement pods need."""
 
     def __init__(self, simulated: SimulatedRollout) -> None:
@@ -132,7 +135,7 @@ class _Harm:
         ]
         left = {old.node for old, _ in self._freed}
         self._moved_to = sorted({live.node for live in self._pods} - left - {""})
-        self._looks = 0
+        self._evaluations = 0
 
     def search(self, extra: ExtraPods) -> tuple[list[tuple[Owner, str]], bool]:
         """Return the harmful cases, and whether the list is complete.
@@ -144,14 +147,14 @@ class _Harm:
         others: list[tuple[Owner, str]] = []
         for workload, pod in extra.items():
             for old, cluster in self._freed:
-                if len(blocking) > MOST_SIMULATED:
+                if len(blocking) > MAX_SIMULATED_CASES:
                     return blocking, False
-                if self._looks > MOST_LOOKS:
+                if self._evaluations > MAX_NODE_EVALUATIONS:
                     return [*blocking, *others], False
                 blocks = self._blocks(pod, old, cluster)
                 if blocks is not None:
                     (blocking if blocks else others).append((workload, old.key))
-        return [*blocking, *others], len(self._world.freed) < MOST_FREED
+        return [*blocking, *others], len(self._world.freed) < MAX_FREED_SLOTS
 
     def _blocks(self, pod: PodView, old: LivePod, cluster: ClusterView) -> bool | None:
         """Whether the new pod crowds out the replacement of `old` on some node.
@@ -166,7 +169,9 @@ class _Harm:
         fitting = [node for node in nodes if rules.fits(node)]
         if not fitting:
             evicts = any(
-                rules.fits(node, removed=lower) for node in nodes if (lower := _lower(pod, node))
+                rules.fits(node, removed=lower)
+                for node in nodes
+                if (lower := _preemptible_pods(pod, node))
             )
             return True if evicts else None
         replacement = self._rules(self._replacement(old, cluster), cluster)
@@ -175,16 +180,16 @@ class _Harm:
     def _replacement(self, old: LivePod, cluster: ClusterView) -> PodView:
         """Return the replacement of `old`: the pod of the same name, or else any new pod."""
         named = [live for live in self._pods if live.key == old.key] or [*self._pods, old]
-        return cluster.view(_waiting(named[0].pod))
+        return cluster.view(_as_pending(named[0].pod))
 
     def _rules(self, pod: PodView, cluster: ClusterView) -> Rules | None:
         """Return the pod's scheduling rules; None if the scheduler would evaluate no node."""
-        if self._world.scheduler.looks_elsewhere(pod, cluster):
-            self._looks += len(cluster.nodes)
+        if self._world.scheduler.reads_beyond_node(pod, cluster):
+            self._evaluations += len(cluster.nodes)
         return self._world.scheduler.rules_if_tried(pod, cluster)
 
 
-def _lower(pod: PodView, node: NodeView) -> tuple[PodView, ...]:
+def _preemptible_pods(pod: PodView, node: NodeView) -> tuple[PodView, ...]:
     """Return the pods on the node that this pod may preempt."""
     if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
         return ()

@@ -24,15 +24,15 @@ def change_and_delete(simulation: Simulation, items: Iterable[Workload]) -> None
     """
     world = simulation.world
     written: list[Workload] = []
-    broken = []
+    not_ready = []
     for item in items:
         owner = Owner.of(item)
         if waits_for_deletion(item, world.store.workloads.get(owner)):
-            broken += [live for live in world.store.pods_of(owner) if not live.ready]
+            not_ready += [live for live in world.store.pods_of(owner) if not live.ready]
             written.append(item.one_pod_at_a_time())
         else:
             written.append(item)
-    simulation.change(written)
-    for live in broken:
-        if (now := world.store.pods.get(live.key)) is not None and now.uid == live.uid:
+    simulation.apply_workloads(written)
+    for live in not_ready:
+        if (current := world.store.pods.get(live.key)) is not None and current.uid == live.uid:
             world.delete(live.key, why="its revision is old and it is not Ready")

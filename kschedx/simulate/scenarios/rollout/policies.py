@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from kschedx.api.change import replaced
+from kschedx.api.record import replace
 from kschedx.cluster.ownership import owner_of
 from kschedx.cluster.views import PodView
 from kschedx.simulate.controllers.statefulset import stateful_set_revisions
@@ -17,7 +17,7 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import SchedulingPolicy, World
 
 
-def _is_upgraded(world: World, live: LivePod) -> bool:
+def _has_old_revision(world: World, live: LivePod) -> bool:
     """Whether the pod belongs to an old revision of a StatefulSet."""
     revisions = stateful_set_revisions(world, live.owner)
     return revisions is not None and live.revision != revisions.update
@@ -33,7 +33,7 @@ class Hold(SchedulingPolicy):
         return 0 if revisions is not None and revisions.current != revisions.update else 1
 
     def on_removed(self, world: World, live: LivePod) -> None:
-        if _is_upgraded(world, live):
+        if _has_old_revision(world, live):
             world.record("not-woken", live)
         else:
             world.wake(live)
@@ -45,19 +45,19 @@ class Reserve(SchedulingPolicy):
     name: ClassVar[str] = "reserve"
 
     def on_removed(self, world: World, live: LivePod) -> None:
-        if _is_upgraded(world, live):
+        if _has_old_revision(world, live):
             # The old pod keeps counting as nominated to its node.
             pod = live.pod.with_spec(node_name="")
-            status = replaced(pod.status, phase="Pending", nominated_node_name=live.node)
-            place = world.cluster.view(replaced(pod, status=status))
-            world.cluster = world.cluster.with_reservation(_reservation(live), place)
+            status = replace(pod.status, phase="Pending", nominated_node_name=live.node)
+            placeholder = world.cluster.view(replace(pod, status=status))
+            world.cluster = world.cluster.with_reservation(_reservation_key(live), placeholder)
             world.record("reserved", live)
         world.wake(live)
 
     def on_assumed(self, world: World, live: LivePod) -> None:
-        if _reservation(live) in world.cluster.waiting:
-            world.cluster = world.cluster.without_waiting(_reservation(live))
+        if _reservation_key(live) in world.cluster.waiting:
+            world.cluster = world.cluster.without_waiting(_reservation_key(live))
 
 
-def _reservation(live: LivePod) -> str:
+def _reservation_key(live: LivePod) -> str:
     return f"{live.key} (reserved)"

@@ -7,7 +7,7 @@ from enum import StrEnum
 
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, field
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.cluster.clock import Seconds
 
 
@@ -76,9 +76,9 @@ class Wait(Record):
     @published
     def message(self) -> str:
         """The dependency as a sentence, such as "db-2 waits for room held by report-x"."""
-        held = f" held by {listed(self.held_by)}" if self.held_by else ""
+        held = f" held by {join_names(self.held_by)}" if self.held_by else ""
         verb = "waits" if len(self.who) == 1 else "wait"
-        return f"{listed(self.who)} {verb} for {self.waits_for}{held}"
+        return f"{join_names(self.who)} {verb} for {self.waits_for}{held}"
 
 
 class Undo(Record):
@@ -201,8 +201,8 @@ class ArrivalSearch(Record):
         """A sentence that says which new pods were taken into account."""
         if not self.workloads:
             return "no other workload would create a pod that needs the freed room"
-        pods = f"new pods of {counted(self.workloads, 'workload')} would need the freed room"
+        pods = f"new pods of {format_count(self.workloads, 'workload')} would need the freed room"
         if self.complete and not self.runs:
             return f"{pods}, but none could stop the rollout"
         more = "" if self.complete else ", and more are possible"
-        return f"{pods}: {counted(self.runs, 'case')} simulated{more}"
+        return f"{pods}: {format_count(self.runs, 'case')} simulated{more}"

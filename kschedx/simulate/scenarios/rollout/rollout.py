@@ -13,17 +13,17 @@ from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import QuotaRefusal
-from kschedx.simulate.autoscaler import doubt_missing_nodes
+from kschedx.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.controller import Controller, MissedDeadline
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.controllers.templates import without_hash
-from kschedx.simulate.events import Event
+from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.scenarios.rollout.on_delete import change_and_delete
 from kschedx.simulate.simulation import Simulation
-from kschedx.simulate.world import TODAY, SchedulingPolicy, World
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy, World
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -35,7 +35,7 @@ class Rollout(Record):
     steps: Sequence[Rollable]
     """Successive versions of the workload. Each further one is applied once the cluster is idle."""
     timing: Timing = field(default_factory=Timing)
-    policy: SchedulingPolicy = TODAY
+    policy: SchedulingPolicy = DEFAULT_POLICY
     never_ready: bool = False
     """Whether pods with the first step's template never become Ready."""
     also: tuple[Workload, ...] = ()
@@ -67,12 +67,12 @@ class Rollout(Record):
             self.control_plane, self.snapshot, self.timing, policy=self.policy, choices=choices
         )
         if self.never_ready:
-            world.never_ready = self._never_ready(world)
+            world.never_ready = self._make_never_ready_test(world)
         world.arrivals = dict(self.arrivals)
         world.watched.update(map(Owner.of, self.first_changes))
         simulation = Simulation(world)
         simulation.start()
-        change = change_and_delete if self.deletes_old_pods else Simulation.change
+        change = change_and_delete if self.deletes_old_pods else Simulation.apply_workloads
         change(simulation, self.first_changes)
         simulation.run()
         simulated = SimulatedRollout(self, choices, world, simulation.settled)
@@ -83,10 +83,10 @@ class Rollout(Record):
             simulation.run()
             simulated = SimulatedRollout(self, choices, world, simulation.settled, resized)
         if world.autoscaling is not None and not simulated.complete:
-            doubt_missing_nodes(world, simulated.pods)
+            mark_unknown_scale_ups(world, simulated.pods)
         return simulated
 
-    def _never_ready(self, world: World) -> Callable[[LivePod], bool]:
+    def _make_never_ready_test(self, world: World) -> Callable[[LivePod], bool]:
         """Return a test for whether a pod was created from the first step's template."""
         template = without_hash(self.steps[0].template)
 
@@ -115,7 +115,7 @@ class SimulatedRollout(Record, dict=True):
         return self.rollout.owner
 
     @property
-    def events(self) -> Sequence[Event]:
+    def events(self) -> Sequence[SimulationEvent]:
         return self.world.events
 
     @property
@@ -161,10 +161,10 @@ class SimulatedRollout(Record, dict=True):
         return sum(live.active and self._available(live) for live in self.new)
 
     @property
-    def only_counted(self) -> int:
+    def unsimulated_pods(self) -> int:
         """The number of desired pods that were not simulated; 0 if a simulated pod is pending."""
         waits = any(not live.node for live in self.pods)
-        return 0 if waits else self.world.not_simulated(self.owner)
+        return 0 if waits else self.world.count_unsimulated_pods(self.owner)
 
     @property
     def complete(self) -> bool:
@@ -187,10 +187,10 @@ class SimulatedRollout(Record, dict=True):
     def refusals(self) -> Iterator[QuotaRefusal]:
         """The quota errors that block the workload or its ReplicaSets."""
         reasons = self.world.blocked.reasons
-        own = self.world.store.with_replica_sets(self.owner)
-        return (reasons[owner] for owner in sorted(own) if owner in reasons)
+        owners = self.world.store.with_replica_sets(self.owner)
+        return (reasons[owner] for owner in sorted(owners) if owner in reasons)
 
-    def waits_for(self, live: LivePod) -> tuple[AttachedElsewhere, ...]:
+    def blocking_volumes(self, live: LivePod) -> tuple[AttachedElsewhere, ...]:
         """Return the pod's volumes that are attached to another node and so block its start."""
         return self.world.attachments.elsewhere(live.pod, self.world.snapshot) if live.node else ()
 

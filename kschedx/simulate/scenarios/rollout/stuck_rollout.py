@@ -13,7 +13,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.edit import Edit
 from kschedx.fixes.edits.workloads import HoldNewPods
 from kschedx.simulate.controllers.templates import pod_from_template
-from kschedx.simulate.scenarios.rollout.description import describe, short
+from kschedx.simulate.scenarios.rollout.description import describe, short_name
 from kschedx.simulate.scenarios.rollout.report import NewPod, RolloutRun, Undo
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.simulate.world import SchedulingPolicy
@@ -46,7 +46,7 @@ class StuckRollout(Record, dict=True):
         item = self.worst.rollout.steps[-1]
         return pod_from_template(item.template, item, item.name, {}, "")
 
-    def is_own(self, owner: Owner | None) -> bool:
+    def belongs_to_workload(self, owner: Owner | None) -> bool:
         """Whether a controller is the workload, or one of its ReplicaSets."""
         return owner in self.worst.world.store.with_replica_sets(self.worst.owner)
 
@@ -61,17 +61,19 @@ class StuckRollout(Record, dict=True):
         rollout, cluster, choices = self.worst.rollout, self.cluster, self.worst.choices
         for edit in edits:
             _, cluster = edit.apply(self.pod, cluster)
-            rollout = replace(rollout, steps=[edit.in_workload(step) for step in rollout.steps])
+            rollout = replace(
+                rollout, steps=[edit.apply_to_workload(step) for step in rollout.steps]
+            )
             if isinstance(edit, HoldNewPods):
                 rollout = replace(rollout, arrivals={})
         rollout = replace(rollout, snapshot=cluster.snapshot, policy=policy or rollout.policy)
-        run = describe(rollout.simulate(choices.repeated()))
+        run = describe(rollout.simulate(choices.repeat()))
         if run.outcome.stops or choices.least_favourable:
             return run
         other = describe(rollout.simulate())
         return other if other.outcome.stops else run
 
-    def undo(self, old: Rollable) -> Undo | None:
+    def simulate_undo(self, old: Rollable) -> Undo | None:
         """Simulate restoring the old template after the rollout got stuck.
 
         With OrderedReady that usually does not help, because the StatefulSet waits for the stuck
@@ -83,7 +85,7 @@ class StuckRollout(Record, dict=True):
         if last.template == old.template:
             return None
         steps = (*rollout.steps, last.with_template(old.template))
-        undone = replace(rollout, steps=steps).simulate(self.worst.choices.repeated())
+        undone = replace(rollout, steps=steps).simulate(self.worst.choices.repeat())
         if undone.succeeds:
             return Undo(helps=True, message="restoring the old template lets it complete again")
         if undone.world.not_checked:
@@ -91,6 +93,6 @@ class StuckRollout(Record, dict=True):
         reason = describe(undone).reason
         if undone.not_ready and undone.not_ready[0] in undone.old:
             # Its controller waits for it instead of replacing it.
-            name = short(undone.not_ready[0].key, old.namespace)
+            name = short_name(undone.not_ready[0].key, old.namespace)
             reason = f"{name} must be deleted by hand, or get room"
         return Undo(helps=False, message=f"restoring the old template does not help: {reason}")

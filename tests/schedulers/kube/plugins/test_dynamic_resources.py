@@ -87,7 +87,7 @@ def test_device_search_counts_the_steps_that_it_skips(
 
     ends = []
     for least in (1, 10**9):
-        monkeypatch.setattr(dead_ends, "_WORTH_IT", least)
+        monkeypatch.setattr(dead_ends, "_MIN_STEPS_TO_CACHE", least)
         search = state.search(state.wanted, view.nodes["n1"], 10**9)
         ends.append((search.run(), search.steps))
 

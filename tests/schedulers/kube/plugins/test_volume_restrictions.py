@@ -131,7 +131,7 @@ def reasons_after(
     view = cluster(node("n1"), claim("c", modes=ONE_POD), *users)
     state = RULE.prepare(PodView.of(using("c"), view.accounting), view).state
     host = view.nodes["n1"]
-    state = RULE.after(state, host, added, removed)
+    state = RULE.update_state(state, host, added, removed)
     return [reason for reason in RULE.filter(state, host) if isinstance(reason, ClaimInUse)]
 
 

@@ -36,7 +36,7 @@ Pair = tuple[str, str]
 _NO_PAIRS: Final[PairCounts[str]] = PairCounts({}, ())
 
 
-class Neighbourhood(Record):
+class AffinityState(Record):
     """The InterPodAffinity filter state for one pod.
 
     It counts the pods that match the pod's required terms, and the pods whose anti-affinity matches
@@ -58,7 +58,7 @@ class Neighbourhood(Record):
     """Domains where other pods' anti-affinity may match, depending on unknown namespace labels."""
 
     @classmethod
-    def of(cls, pod: PodView, cluster: ClusterView, release: Release) -> Neighbourhood:
+    def of(cls, pod: PodView, cluster: ClusterView, release: Release) -> AffinityState:
         read = cluster.snapshot.read(Namespace)
         near = incoming_terms(pod.affinity.required, cluster, release)
         apart = incoming_terms(pod.affinity.required_anti, cluster, release)
@@ -80,7 +80,7 @@ class Neighbourhood(Record):
                 match
                 for term in apart
                 for pod_there, node in term.matching_pods(cluster)
-                for match in _counted(term.term, pod_there, node)
+                for match in _match_on(term.term, pod_there, node)
             ),
             repelling=PairCounts.of(repelling),
             perhaps_repelling=frozenset(perhaps),
@@ -91,15 +91,15 @@ class Neighbourhood(Record):
         """Whether pod affinity or anti-affinity can reject any node for this pod."""
         return bool(self.near or self.apart or self.repelling.base or self.perhaps_repelling)
 
-    def changed(
+    def with_changes(
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
-    ) -> Neighbourhood:
+    ) -> AffinityState:
         """Return the state after adding pods to the node and removing pods from it."""
         if not (self.near or self.apart or self._repelling((*added, *removed), node)):
             return self
-        near = self.near_counts.changed(self._near(added, node), self._near(removed, node))
-        apart = self.apart_counts.changed(self._apart(added, node), self._apart(removed, node))
-        repelling = self.repelling.changed(
+        near = self.near_counts.with_changes(self._near(added, node), self._near(removed, node))
+        apart = self.apart_counts.with_changes(self._apart(added, node), self._apart(removed, node))
+        repelling = self.repelling.with_changes(
             self._repelling(added, node), self._repelling(removed, node)
         )
         if near is self.near_counts and apart is self.apart_counts and repelling is self.repelling:
@@ -113,7 +113,7 @@ class Neighbourhood(Record):
             for pod in (pods if self.near else ())
             if all(term.matches(pod) for term in self.near)
             for term in self.near
-            for match in _counted(term.term, pod, node)
+            for match in _match_on(term.term, pod, node)
         ]
 
     def _apart(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
@@ -123,7 +123,7 @@ class Neighbourhood(Record):
             for pod in (pods if self.apart else ())
             for term in self.apart
             if term.matches(pod)
-            for match in _counted(term.term, pod, node)
+            for match in _match_on(term.term, pod, node)
         ]
 
     def _repelling(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
@@ -134,7 +134,7 @@ class Neighbourhood(Record):
             if pod.has_required_anti_affinity
             for term in pod.affinity.required_anti
             if self._matched_by(term)
-            for match in _counted(term, pod, node)
+            for match in _match_on(term, pod, node)
         ]
 
     def _matched_by(self, term: AffinityTerm) -> bool:
@@ -233,7 +233,7 @@ class Neighbourhood(Record):
             yield SnapshotLacks("Namespace", "labels that other pods' anti-affinity selects")
 
 
-def _counted(term: AffinityTerm, pod: PodView, node: NodeView) -> tuple[Match[str], ...]:
+def _match_on(term: AffinityTerm, pod: PodView, node: NodeView) -> tuple[Match[str], ...]:
     """Return the match for a pod on this node, or () if the node lacks the topology key."""
     domain = node.labels.get(term.topology_key)
     return () if domain is None else (Match((term.topology_key, domain), pod.key, term),)

@@ -48,7 +48,7 @@ class IncomingTerm(Record):
         for namespace in names:
             for name, pods in cluster.pods_in_namespace(namespace).items():
                 node = cluster.nodes[name]
-                for pod in node.selected(pods, self.term.selector):
+                for pod in node.select(pods, self.term.selector):
                     yield pod, node
 
     def where(self) -> str:

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
-from kschedx.api.label_syntax import wording
+from kschedx.api.label_syntax import reword_for_version
 from kschedx.api.plugin_args import InterPodAffinityArgs, read_args, unusable_args
 from kschedx.api.release import Release
 from kschedx.cluster.views import ClusterView, NodeView, PodView
@@ -27,7 +27,7 @@ from kschedx.engine.plugin import (
     ScorePlugin,
 )
 from kschedx.schedulers.kube.plugin import KubePlugin
-from kschedx.schedulers.kube.plugins.inter_pod_affinity.filtering import Neighbourhood
+from kschedx.schedulers.kube.plugins.inter_pod_affinity.filtering import AffinityState
 from kschedx.schedulers.kube.plugins.inter_pod_affinity.incoming_terms import incoming_terms
 from kschedx.schedulers.kube.plugins.inter_pod_affinity.scoring import (
     AffinityScores,
@@ -62,27 +62,27 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         """Return whether the pod has affinity terms or a running pod's anti-affinity selects it."""
         return pod.has_affinity or any(cluster.pods_that_may_repel(pod))
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if pod.affinity.error:
             return Prepared(rejects=(AffinityUnreadable(pod.affinity.error),))
-        state = Neighbourhood.of(pod, cluster, self.release)
+        state = AffinityState.of(pod, cluster, self.release)
         return Prepared(state) if state.matters else SKIP
 
-    def filter(self, state: Neighbourhood, node: NodeView) -> Iterable[Cause]:
+    def filter(self, state: AffinityState, node: NodeView) -> Iterable[Cause]:
         return state.problems(node.labels) if state.may_exclude(node.labels) else ()
 
-    def after(
+    def update_state(
         self,
-        state: Neighbourhood,
+        state: AffinityState,
         node: NodeView,
         added: Sequence[PodView],
         removed: Sequence[PodView],
-    ) -> Neighbourhood:
-        return state.changed(node, added, removed)
+    ) -> AffinityState:
+        return state.with_changes(node, added, removed)
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
@@ -93,7 +93,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         if self.ignore_preferred_terms_of_existing_pods and not prefers:
             return None
         if pod.affinity.error:
-            complaint = wording(pod.affinity.error, self.release.minor)
+            complaint = reword_for_version(pod.affinity.error, self.release.minor)
             raise CycleError(
                 f'running PreScore plugin "{self.name}": failed to parse pod: {complaint}'
             )

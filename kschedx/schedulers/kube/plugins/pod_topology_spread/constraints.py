@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from kschedx.api.label_syntax import key_complaint
+from kschedx.api.label_syntax import label_key_error
 from kschedx.api.meta import Object
 from kschedx.api.pod import TopologySpreadConstraint
 from kschedx.api.record import Record, replace
@@ -74,12 +74,12 @@ class SpreadConstraint(Record):
             and untolerated(node.node.spec.taints, pod.pod.spec.tolerations)
         )
 
-    def matching(self, node: NodeView, pods: Sequence[PodView]) -> int:
+    def count_matching(self, node: NodeView, pods: Sequence[PodView]) -> int:
         """Count the matching pods among `pods`, which are the node's pods in the namespace.
 
         Upstream: countPodsMatchSelector.
         """
-        found = node.selected(pods, self.selector) if pods else ()
+        found = node.select(pods, self.selector) if pods else ()
         if not found or (self.selector.empty and not self.empty_counts_all):
             return 0
         return sum(not pod.terminating for pod in found)
@@ -107,7 +107,7 @@ def spread_constraints(
     """
     own = pod.pod.spec.topology_spread_constraints
     constraints = [
-        _parsed(constraint, pod.labels, release)
+        _parse_constraint(constraint, pod.labels, release)
         for constraint in own or defaults
         if constraint.when_unsatisfiable == action
     ]
@@ -123,14 +123,14 @@ def spread_constraints(
     )
 
 
-def _parsed(
+def _parse_constraint(
     constraint: TopologySpreadConstraint, labels: Mapping[str, str], release: Release
 ) -> SpreadConstraint:
     selector = parse(constraint.label_selector)
     if release.enabled("MatchLabelKeysInPodTopologySpread"):
         pairs = {key: labels[key] for key in constraint.match_label_keys if key in labels}
         if pairs:
-            selector = from_labels(pairs).also(selector)
+            selector = from_labels(pairs).combine(selector)
     parsed = SpreadConstraint(
         constraint.topology_key,
         constraint.max_skew,
@@ -165,7 +165,7 @@ def _default_selector(pod: PodView, snapshot: Snapshot) -> Selector:
     controller = snapshot.get(kind, f"{pod.namespace}/{owner.name}")
     if isinstance(controller, ReplicationController):
         return from_labels(pairs | controller.spec.selector)
-    return from_labels(pairs).also(_selector_of(controller))
+    return from_labels(pairs).combine(_selector_of(controller))
 
 
 def _selector_of(controller: Object | None) -> Selector:
@@ -209,7 +209,7 @@ def invalid_defaults(kind: str, constraints: Sequence[TopologySpreadConstraint])
 def _invalid_default(constraint: TopologySpreadConstraint) -> str:
     if constraint.max_skew <= 0:
         return f"maxSkew: {constraint.max_skew} is not positive"
-    if key_complaint(constraint.topology_key):
+    if label_key_error(constraint.topology_key):
         return f"topologyKey: {constraint.topology_key!r} is not a label key"
     if constraint.when_unsatisfiable not in (DO_NOT_SCHEDULE, SCHEDULE_ANYWAY):
         return f"whenUnsatisfiable: neither {DO_NOT_SCHEDULE} nor {SCHEDULE_ANYWAY}"

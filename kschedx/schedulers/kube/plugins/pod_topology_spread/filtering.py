@@ -56,13 +56,13 @@ class DomainCounts:
         """Return the number of matching pods in a domain, or 0 for an unknown domain."""
         return self._base.get(domain, 0) + self._changes.get(domain, 0)
 
-    def changed(self, domain: str, difference: int) -> DomainCounts:
+    def with_change(self, domain: str, difference: int) -> DomainCounts:
         """Return a copy with `difference` added to the count of one domain."""
         changes = {**self._changes, domain: self._changes.get(domain, 0) + difference}
         return DomainCounts(self._base, changes, self._ranking)
 
 
-class Spread(Record, dict=True):
+class SpreadState(Record, dict=True):
     """A pod's DoNotSchedule spread constraints, with the counts of the matching pods."""
 
     pod: PodView
@@ -74,11 +74,11 @@ class Spread(Record, dict=True):
     @classmethod
     def of(
         cls, pod: PodView, constraints: tuple[SpreadConstraint, ...], cluster: ClusterView
-    ) -> Spread:
+    ) -> SpreadState:
         empty = cls(pod, RequiredNodeAffinity.of(pod.pod), constraints)
-        return replace(empty, counts=tuple(map(DomainCounts, empty._counted(cluster))))
+        return replace(empty, counts=tuple(map(DomainCounts, empty._count_pods(cluster))))
 
-    def _counted(self, cluster: ClusterView) -> list[dict[str, int]]:
+    def _count_pods(self, cluster: ClusterView) -> list[dict[str, int]]:
         """Count the matching pods per domain for each constraint slot.
 
         Only nodes that have all topology keys and pass the node inclusion policies count.
@@ -91,15 +91,15 @@ class Spread(Record, dict=True):
             here: dict[int, tuple[str, int]] = {}
             for constraint in self.constraints:
                 if constraint.counts(node, self.pod, self.required):
-                    matching = constraint.matching(node, pods.get(node.name, ()))
+                    matching = constraint.count_matching(node, pods.get(node.name, ()))
                     here[constraint.slot] = (node.labels[constraint.topology_key], matching)
             for slot, (domain, matching) in here.items():
                 counts[slot][domain] = counts[slot].get(domain, 0) + matching
         return counts
 
-    def changed(
+    def with_changes(
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
-    ) -> Spread:
+    ) -> SpreadState:
         """Return the state after adding pods to the node and removing pods from it.
 
         As upstream, this also counts terminating pods and pods under an empty selector, which the
@@ -115,7 +115,7 @@ class Spread(Record, dict=True):
             difference = sum(sign for sign, pod in changes if matches(pod.labels))
             if difference and constraint.counts(node, self.pod, self.required):
                 domain = node.labels[constraint.topology_key]
-                counts[constraint.slot] = counts[constraint.slot].changed(domain, difference)
+                counts[constraint.slot] = counts[constraint.slot].with_change(domain, difference)
         return self if tuple(counts) == self.counts else replace(self, counts=tuple(counts))
 
     def problems(self, labels: Mapping[str, str]) -> tuple[Cause, ...]:

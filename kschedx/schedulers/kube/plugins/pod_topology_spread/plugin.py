@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Self
 
-from kschedx.api.label_syntax import wording
+from kschedx.api.label_syntax import reword_for_version
 from kschedx.api.plugin_args import PodTopologySpreadArgs, read_args, unusable_args
 from kschedx.api.pod import TopologySpreadConstraint
 from kschedx.api.release import Release
@@ -29,7 +29,7 @@ from kschedx.schedulers.kube.plugins.pod_topology_spread.constraints import (
     spread_constraints,
     unread_kind,
 )
-from kschedx.schedulers.kube.plugins.pod_topology_spread.filtering import Spread
+from kschedx.schedulers.kube.plugins.pod_topology_spread.filtering import SpreadState
 from kschedx.schedulers.kube.plugins.pod_topology_spread.scoring import SpreadScores
 
 
@@ -56,7 +56,7 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC
 
-    def looks_elsewhere(self, pod: PodView, cluster: ClusterView) -> bool:
+    def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         return bool(pod.pod.spec.topology_spread_constraints) or self._rejects_by_default
 
     @property
@@ -73,7 +73,7 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         try:
             return spread_constraints(pod, self.defaults, action, cluster.snapshot, self.release)
         except SelectorError as error:
-            text = wording(str(error), self.release.minor)
+            text = reword_for_version(str(error), self.release.minor)
             raise CycleError(f"{failure} topology spread constraints: {text}") from None
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
@@ -91,15 +91,19 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         )
         if not constraints:
             return SKIP
-        return Prepared(Spread.of(pod, constraints, cluster))
+        return Prepared(SpreadState.of(pod, constraints, cluster))
 
-    def filter(self, state: Spread, node: NodeView) -> Iterable[Cause]:
+    def filter(self, state: SpreadState, node: NodeView) -> Iterable[Cause]:
         return state.problems(node.labels)
 
-    def after(
-        self, state: Spread, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
-    ) -> Spread:
-        return state.changed(node, added, removed)
+    def update_state(
+        self,
+        state: SpreadState,
+        node: NodeView,
+        added: Sequence[PodView],
+        removed: Sequence[PodView],
+    ) -> SpreadState:
+        return state.with_changes(node, added, removed)
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
@@ -122,4 +126,4 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         return state.score(node)
 
     def normalize(self, state: SpreadScores, scores: Mapping[str, int]) -> Mapping[str, int]:
-        return state.normalized(scores)
+        return state.normalize(scores)

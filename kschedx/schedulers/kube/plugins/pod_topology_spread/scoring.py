@@ -59,7 +59,7 @@ class SpreadScores(Record):
                 domains = counts[constraint.slot]
                 domain = node.labels.get(constraint.topology_key, "")
                 if domain in domains and constraint.counts(node, pod, required):
-                    domains[domain] += constraint.matching(node, pods_there)
+                    domains[domain] += constraint.count_matching(node, pods_there)
         return cls(
             constraints,
             tuple(counts),
@@ -78,13 +78,13 @@ class SpreadScores(Record):
             if domain is None:
                 continue
             if constraint.topology_key == HOSTNAME:
-                count = constraint.matching(node, self.pods.get(node.name, ()))
+                count = constraint.count_matching(node, self.pods.get(node.name, ()))
             else:
                 count = self.counts[constraint.slot][domain]
             score += count * weight + float(constraint.max_skew - 1)
-        return _rounded(score)
+        return _go_round(score)
 
-    def normalized(self, scores: Mapping[str, int]) -> dict[str, int]:
+    def normalize(self, scores: Mapping[str, int]) -> dict[str, int]:
         """Convert raw scores to a range from 0 to 100, where higher is better."""
         counted = [score for name, score in scores.items() if name not in self.ignored]
         lowest, highest = min(counted, default=0), max([0, *counted])
@@ -118,7 +118,7 @@ def _add_domains(
     return sizes
 
 
-def _rounded(score: float) -> int:
+def _go_round(score: float) -> int:
     """Round to the nearest integer, with halves away from zero, like Go's math.Round."""
     whole = int(score)
     if abs(score - whole) < 0.5:

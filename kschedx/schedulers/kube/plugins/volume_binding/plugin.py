@@ -105,9 +105,11 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
             if unusable is not None:
                 return Prepared(rejects=(unusable,))
             claims.append(claim)
-        return self._sorted(claims, cluster) if claims else SKIP
+        return self._classify_claims(claims, cluster) if claims else SKIP
 
-    def _sorted(self, claims: Sequence[PersistentVolumeClaim], cluster: ClusterView) -> Prepared:
+    def _classify_claims(
+        self, claims: Sequence[PersistentVolumeClaim], cluster: ClusterView
+    ) -> Prepared:
         """Split the claims into bound ones and those that wait for their first consumer.
 
         Any other claim rejects the pod. Upstream: GetPodVolumeClaims.

@@ -34,7 +34,7 @@ from kschedx.cluster.claims import (
     storage_bytes,
     storage_nano,
 )
-from kschedx.cluster.label_index import LabelIndex, pin_of
+from kschedx.cluster.label_index import LabelIndex, required_label_of
 from kschedx.cluster.views import NodeView
 from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
 from kschedx.engine.causes.claims import (
@@ -46,7 +46,7 @@ from kschedx.engine.causes.claims import (
 from kschedx.snapshot.snapshot import Snapshot
 
 
-class Capacity(Record):
+class StorageCapacity(Record):
     """A parsed CSIStorageCapacity: the storage that can still be provisioned for some nodes."""
 
     name: str
@@ -67,7 +67,7 @@ class Provisioning(Record):
     """The allowedTopologies terms, of which a node must match one; None if any node is allowed."""
     tracks_capacity: bool | None
     """Whether the scheduler checks the driver's capacity; None if that is unknown."""
-    capacities: LabelIndex[Capacity] | None
+    capacities: LabelIndex[StorageCapacity] | None
     """The CSIStorageCapacities of the class; None if the snapshot does not include that kind."""
 
     @property
@@ -81,11 +81,11 @@ class Provisioning(Record):
             all(requirement.matches(labels) for requirement in term) for term in self.topologies
         )
 
-    def capacities_for(self, labels: Mapping[str, str]) -> list[Capacity]:
+    def capacities_for(self, labels: Mapping[str, str]) -> list[StorageCapacity]:
         """Return the capacities that a node with these labels can access, sorted by name."""
         if self.capacities is None:
             return []
-        return [c for c in self.capacities.near(labels) if c.selector.matches(labels)]
+        return [c for c in self.capacities.candidates(labels) if c.selector.matches(labels)]
 
 
 class _Provisioners:
@@ -93,9 +93,9 @@ class _Provisioners:
 
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
-        self._capacities: dict[str, list[Capacity]] = defaultdict(list)
+        self._capacities: dict[str, list[StorageCapacity]] = defaultdict(list)
         for stored in snapshot.all(CSIStorageCapacity).values():
-            capacity = _parsed(stored)
+            capacity = _parse_capacity(stored)
             if capacity is not None:
                 self._capacities[stored.storage_class_name].append(capacity)
 
@@ -106,7 +106,7 @@ class _Provisioners:
             storage_class,
             tuple(_topologies(terms)) if terms else None,
             self._tracks_capacity(storage_class.provisioner),
-            LabelIndex((capacity, pin_of(capacity.selector)) for capacity in capacities)
+            LabelIndex((capacity, required_label_of(capacity.selector)) for capacity in capacities)
             if self._snapshot.read(CSIStorageCapacity)
             else None,
         )
@@ -129,7 +129,7 @@ def _topologies(terms: tuple[TopologySelectorTerm, ...]) -> Iterator[tuple[Requi
             yield parsed
 
 
-def _parsed(stored: CSIStorageCapacity) -> Capacity | None:
+def _parse_capacity(stored: CSIStorageCapacity) -> StorageCapacity | None:
     """Parse a CSIStorageCapacity, or return None if no node can use it."""
     largest = stored.capacity if stored.maximum_volume_size is None else stored.maximum_volume_size
     if largest is None or stored.node_topology is None:
@@ -139,7 +139,7 @@ def _parsed(stored: CSIStorageCapacity) -> Capacity | None:
     except SelectorError:
         return None
     total = 0 if stored.capacity is None else whole(stored.capacity)
-    return Capacity(f"{stored.namespace}/{stored.name}", selector, whole(largest), total)
+    return StorageCapacity(f"{stored.namespace}/{stored.name}", selector, whole(largest), total)
 
 
 class WaitingClaim(Record):
@@ -167,7 +167,7 @@ class ChosenVolumes:
     """The existing and new volumes that a pod's unbound claims would get on one node."""
 
     static: list[tuple[WaitingClaim, StaticVolume]] = field(default_factory=list)
-    provisioned: list[tuple[WaitingClaim, Capacity | None]] = field(default_factory=list)
+    provisioned: list[tuple[WaitingClaim, StorageCapacity | None]] = field(default_factory=list)
 
 
 def waiting_claims(
@@ -223,16 +223,18 @@ def choose_volumes(
     for claim in sorted(to_match, key=lambda claim: claim.size_nano):
         if claim.error:
             raise SelectorError(claim.error)
-        match = claim.matches.on(node.labels, taken) if claim.matches is not None else None
+        match = (
+            claim.matches.volume_for_node(node.labels, taken) if claim.matches is not None else None
+        )
         if match is None:
             to_provision.append(claim)
         else:
             taken.add(match.name)
             chosen.static.append((claim, match))
-    return list(_not_provisioned(to_provision, node, chosen)), chosen
+    return list(_provision_all(to_provision, node, chosen)), chosen
 
 
-def _not_provisioned(
+def _provision_all(
     claims: Iterable[WaitingClaim], node: NodeView, chosen: ChosenVolumes
 ) -> Iterator[Cause]:
     """Yield causes for the first claim that gets no new volume and others with the same reason.

@@ -531,7 +531,7 @@ def test_incrementally_updated_state_equals_a_fresh_state(
             view.view(data.draw(neighbours(f"new-{step}-{i}", "")))
             for i in range(data.draw(st.integers(0, 1)))
         ]
-        state = rule.after(state, here, came, gone)
+        state = rule.update_state(state, here, came, gone)
         changed = here.without(gone)
         for each in came:
             changed = changed.with_pod(each)

@@ -18,7 +18,7 @@ from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 from kschedx.engine.plugin import CycleError
-from kschedx.schedulers.kube.plugins.pod_topology_spread.filtering import Spread
+from kschedx.schedulers.kube.plugins.pod_topology_spread.filtering import SpreadState
 from kschedx.schedulers.kube.plugins.pod_topology_spread.plugin import PodTopologySpread
 from tests.builders import cluster, node, pod, snapshot
 
@@ -415,7 +415,7 @@ def test_removing_a_terminating_pod_lowers_the_count() -> None:
     waiting = view.view(target(constraint()))
     rule = plugin()
     b1 = view.nodes["b1"]
-    state = rule.after(rule.prepare(waiting, view).state, b1, [], b1.pods)
+    state = rule.update_state(rule.prepare(waiting, view).state, b1, [], b1.pods)
 
     assert tuple(rule.filter(state, view.nodes["a1"])) == (skew(1, -1, "a"),)
 
@@ -425,7 +425,7 @@ def test_adding_a_pod_raises_the_count_of_an_empty_selector() -> None:
     waiting = view.view(target(constraint(labelSelector={})))
     rule = plugin()
     came = [view.view(web("p", "a1"))]
-    state = rule.after(rule.prepare(waiting, view).state, view.nodes["a1"], came, [])
+    state = rule.update_state(rule.prepare(waiting, view).state, view.nodes["a1"], came, [])
 
     assert tuple(rule.filter(state, view.nodes["a1"])) == (skew(1, 0, "a", selector="everything"),)
 
@@ -466,7 +466,9 @@ def worlds(draw: st.DrawFn) -> tuple[ClusterView, PodView]:
     return view, view.view(waiting)
 
 
-def rejected(rule: PodTopologySpread, state: Spread, view: ClusterView) -> list[tuple[Cause, ...]]:
+def rejected(
+    rule: PodTopologySpread, state: SpreadState, view: ClusterView
+) -> list[tuple[Cause, ...]]:
     return [tuple(rule.filter(state, on)) for on in view.nodes.values()]
 
 
@@ -489,7 +491,7 @@ def test_incrementally_updated_state_equals_a_fresh_state(
             view.view(pod(f"new-{step}-{i}", labels={"app": data.draw(APPS)}))
             for i in range(data.draw(st.integers(0, 2)))
         ]
-        state = rule.after(state, here, came, gone)
+        state = rule.update_state(state, here, came, gone)
         changed = here.without(gone)
         for each in came:
             changed = changed.with_pod(each)

@@ -20,58 +20,64 @@ from kschedx.cluster.views import NodeView, PodView
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
-MOST_EQUALS: Final = 32
+MAX_EQUAL_PODS: Final = 32
 """Maximum number of equal pods that are compared as candidates for deletion."""
-MOST_WAITING: Final = 256
+MAX_WAITING_PODS: Final = 256
 """Maximum number of pending pods that are considered when choosing a pod to delete."""
-MOST_SHAPES: Final = 16
+MAX_POD_SHAPES: Final = 16
 """Maximum number of distinct kinds of pending pods, by requests and affinity, to evaluate."""
 
 
-_Serves = tuple[tuple[bool, ...], bool]
+_FitsAfterDeletion = tuple[tuple[bool, ...], bool]
 """Whether each other pending pod, and the replacement pod, fits after a pod is deleted."""
 
 
-class Turns:
+class DeletionOrder:
     """Chooses which of a workload's equal pods is deleted first.
 
     An instance is valid only until the cluster changes.
     """
 
-    def __init__(self, world: World, successor: PodView | None, *, beside: bool = False) -> None:
+    def __init__(self, world: World, replacement: PodView | None, *, beside: bool = False) -> None:
         """Prepare the choice for a workload that creates the given replacement pod, if any.
 
         `beside` means that the replacement is created before the old pod is deleted.
         """
         self._world = world
-        self._own = _Shape.of(successor) if successor is not None else None
+        self._replacement = _Shape.of(replacement) if replacement is not None else None
         self._beside = beside
-        self._strangers: list[_Shape] | None = None
-        self._known: dict[str, _Serves] = {}
+        self._other_pending: list[_Shape] | None = None
+        self._cache: dict[str, _FitsAfterDeletion] = {}
 
-    def next(self, equals: Sequence[LivePod]) -> LivePod:
+    def choose_next(self, equals: Sequence[LivePod]) -> LivePod:
         """Return the pod to delete next, which is the first one if the choice has no effect."""
         cluster = self._world.cluster
-        if len(equals) < 2 or not (self._own or cluster.waiting):
+        if len(equals) < 2 or not (self._replacement or cluster.waiting):
             return equals[0]
-        served: dict[_Serves, LivePod] = {}
-        for live in equals[:MOST_EQUALS]:
+        pod_by_effect: dict[_FitsAfterDeletion, LivePod] = {}
+        for live in equals[:MAX_EQUAL_PODS]:
             if live.node in cluster.nodes:
-                served.setdefault(self._known.get(live.key) or self._serves(live), live)
-        if len(served) < 2:
+                pod_by_effect.setdefault(
+                    self._cache.get(live.key) or self._fits_after_deletion(live), live
+                )
+        if len(pod_by_effect) < 2:
             return equals[0]
         # Least favourable: strangers can use the most of it, and the successor nothing.
-        options = sorted(served, key=lambda fits: (-sum(fits[0]), fits[1], served[fits].key))
-        return served[options[self._world.choose(len(options))]]
+        options = sorted(
+            pod_by_effect, key=lambda fits: (-sum(fits[0]), fits[1], pod_by_effect[fits].key)
+        )
+        return pod_by_effect[options[self._world.choose(len(options))]]
 
-    def _serves(self, live: LivePod) -> _Serves:
-        if self._strangers is None:
-            self._strangers = _strangers(self._world, live)
+    def _fits_after_deletion(self, live: LivePod) -> _FitsAfterDeletion:
+        if self._other_pending is None:
+            self._other_pending = _other_pending_shapes(self._world, live)
         before = self._world.cluster.nodes[live.node]
         after = self._world.views.without(before, (live.view,))
-        fits = self._own is None or self._own.fits(before if self._beside else after)
-        self._known[live.key] = tuple([shape.fits(after) for shape in self._strangers]), fits
-        return self._known[live.key]
+        fits = self._replacement is None or self._replacement.fits(
+            before if self._beside else after
+        )
+        self._cache[live.key] = tuple([shape.fits(after) for shape in self._other_pending]), fits
+        return self._cache[live.key]
 
 
 class _Shape(Record):
@@ -91,17 +97,17 @@ class _Shape(Record):
         return self.affinity.matches(node)
 
 
-def _strangers(world: World, live: LivePod) -> list[_Shape]:
+def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:
     """Return the distinct requirements of the pending pods outside this pod's workload."""
     owner = world.store.workload_of(live)
     shapes: dict[str, PodView] = {}
-    for key, view in islice(world.cluster.waiting.items(), MOST_WAITING):
+    for key, view in islice(world.cluster.waiting.items(), MAX_WAITING_PODS):
         waiting = world.store.pods.get(key)
         if waiting is not None and owner is not None and world.store.workload_of(waiting) == owner:
             continue
         spec = view.pod.spec
         affinity = spec.affinity.node_affinity if spec.affinity is not None else None
         shapes.setdefault(repr((view.requests, spec.node_selector, affinity)), view)
-        if len(shapes) == MOST_SHAPES:
+        if len(shapes) == MAX_POD_SHAPES:
             break
     return [_Shape.of(view) for view in shapes.values()]

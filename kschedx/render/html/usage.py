@@ -6,17 +6,17 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.api.quantity import PODS, show
-from kschedx.api.words import counted, listed
+from kschedx.api.words import format_count, join_names
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.also_blocked import AlsoBlocked
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.room import NodeRoom
-from kschedx.render.html.markup import Markup, joined, tag
+from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.page import names, section
 
-_FIRST: Final = 12
+_VISIBLE_ROWS: Final = 12
 """Number of rows that are visible before the list is expanded."""
-_MOST: Final = 200
+_MAX_ROWS: Final = 200
 _HEIGHT: Final = 16
 _Row = tuple[tuple[NodeRoom, ...], tuple[str, ...]]
 """A node's resources, and the other causes that keep the pod off it."""
@@ -24,7 +24,7 @@ _COLOURS: Final = ("daemons", "own", "others", "reserved", "free")
 """The CSS classes of a bar's segments, in the order of `NodeRoom.shares`."""
 
 
-def room_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
+def usage_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
     """Render the nodes' resource bars, the closest to fitting first. Equal nodes share bars."""
     causes: dict[str, list[str]] = {}
     for blocker in result.blockers if result.nodes else ():
@@ -43,17 +43,17 @@ def room_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
     for room in (room for rooms, _ in closest for room in rooms):
         whole = max(room.allocatable, room.used + room.reserved + room.need)
         widest[room.resource] = max(widest.get(room.resource, 1), whole)
-    items = [_item(row, rows[row], widest) for row in closest[:_MOST]]
-    left = sum(len(rows[row]) for row in closest[_MOST:])
-    hidden = counted(len(items) - _FIRST, "more row")
+    items = [_item(row, rows[row], widest) for row in closest[:_MAX_ROWS]]
+    left = sum(len(rows[row]) for row in closest[_MAX_ROWS:])
+    hidden = format_count(len(items) - _VISIBLE_ROWS, "more row")
     return section(
         "Where the room goes",
         _legend(closest[0][0][0]),
-        tag("ul", *items[:_FIRST], class_="rooms"),
-        tag("details", tag("summary", hidden), tag("ul", *items[_FIRST:], class_="rooms"))
-        if len(items) > _FIRST
+        tag("ul", *items[:_VISIBLE_ROWS], class_="rooms"),
+        tag("details", tag("summary", hidden), tag("ul", *items[_VISIBLE_ROWS:], class_="rooms"))
+        if len(items) > _VISIBLE_ROWS
         else "",
-        tag("p", f"and {counted(left, 'more node')}", class_="quiet") if left else "",
+        tag("p", f"and {format_count(left, 'more node')}", class_="quiet") if left else "",
         level=level,
     )
 
@@ -79,7 +79,7 @@ def _item(row: _Row, nodes: Sequence[str], widest: dict[str, int]) -> Markup:
     rooms, others = row
     shown = names(nodes, f"{nodes[0]} and {len(nodes) - 1} more", len(nodes))
     bars = (_bar(room, widest[room.resource]) for room in rooms)
-    why = tag("p", tag("b", "✕", aria_hidden="true"), f" {listed(others)}", class_="blocked")
+    why = tag("p", tag("b", "✕", aria_hidden="true"), f" {join_names(others)}", class_="blocked")
     return tag("li", tag("p", shown), *bars, why if others else "")
 
 
@@ -98,7 +98,7 @@ def _bar(room: NodeRoom, widest: int) -> Markup:
         f"{show(room.resource, amount)} {name}" for name, amount in room.shares.items() if amount
     )
     text = tag("p", room.message, tag("span", f" ({shares})", class_="unseen"))
-    return joined((bar, text))
+    return concatenate((bar, text))
 
 
 def _part(start: int, amount: int, widest: int, colour: str, text: str) -> Markup:

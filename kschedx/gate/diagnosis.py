@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.record import Record, replace
-from kschedx.api.words import counted
+from kschedx.api.words import format_count
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.explanation import Explanation, explain
 from kschedx.explain.preemption_summary import PreemptionVerdict
-from kschedx.fixes.candidates import fixable
+from kschedx.fixes.candidates import is_fixable
 from kschedx.fixes.fix import Fix
 from kschedx.fixes.pods import fixes_for_pod
 
@@ -52,7 +52,7 @@ class Diagnosis(Record):
     def shared_reason(self) -> str:
         """The reason why the pod has no node, worded so that it is equal for similar pods."""
         if self.attempt.prefilter is not None and not self.attempt.error:
-            return "; ".join(cause.shared() for cause in self.attempt.prefilter.causes)
+            return "; ".join(cause.shared_sentence() for cause in self.attempt.prefilter.causes)
         return self.explanation.predicate or self.attempt.error
 
     def lines(self) -> Iterator[str]:
@@ -62,10 +62,10 @@ class Diagnosis(Record):
         for blocker in blockers[:_MAX_CAUSE_LINES]:
             message = blocker.cause.message
             closest = f"closest {blocker.nearest}: {message}" if len(blocker.nodes) > 1 else message
-            names = counted(len(blocker.nodes), "node")
+            names = format_count(len(blocker.nodes), "node")
             yield f"{names}: {blocker.subject} ({closest})"
         if len(blockers) > _MAX_CAUSE_LINES:
-            yield f"and {counted(len(blockers) - _MAX_CAUSE_LINES, 'more cause')}"
+            yield f"and {format_count(len(blockers) - _MAX_CAUSE_LINES, 'more cause')}"
         for remark in explanation.remarks:
             if remark.code == "claim-template":
                 yield remark.message
@@ -84,7 +84,7 @@ def diagnose(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Diagno
 
 def find_fix(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Fix | None:
     """Return the cheapest fix that gets the pod a node, or None if none was found."""
-    if not fixable(attempt):
+    if not is_fixable(attempt):
         return None
     fixes = fixes_for_pod(attempt, cluster, scheduler).items
     # Whoever changes manifests can do first what needs nobody else.

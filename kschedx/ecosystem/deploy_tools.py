@@ -23,7 +23,7 @@ Option = tuple[str, str]
 """An option of a deploy tool: an annotation or label key, and one word in its value."""
 
 
-class Deliverer(Record):
+class DeployTool(Record):
     """A tool that applies manifests, such as Helm, Argo CD or Flux."""
 
     code: str
@@ -53,7 +53,7 @@ class Deliverer(Record):
     """Option that recreates the object if an update is rejected, or always with `replace`."""
 
 
-HELM: Final = Deliverer(
+HELM: Final = DeployTool(
     "helm",
     "Helm",
     mark=RELEASE_NAME,
@@ -71,7 +71,7 @@ _FLUX_RELEASE: Final = replace(
     manager="helm-controller",
     stops_at_conflicts=False,
 )
-_FLUX: Final = Deliverer(
+_FLUX: Final = DeployTool(
     "flux-kustomize",
     "Flux",
     mark="kustomize.toolkit.fluxcd.io/name",
@@ -79,7 +79,7 @@ _FLUX: Final = Deliverer(
     keep=(("kustomize.toolkit.fluxcd.io/prune", "disabled"),),
     force=("kustomize.toolkit.fluxcd.io/force", "enabled"),
 )
-ARGO_CD: Final = Deliverer(
+ARGO_CD: Final = DeployTool(
     "argo-cd",
     "Argo CD",
     mark=_TRACKING_ID,
@@ -89,27 +89,27 @@ ARGO_CD: Final = Deliverer(
     replace=(_SYNC_OPTIONS, "Replace=true"),
     force=(_SYNC_OPTIONS, "Force=true"),
 )
-DELIVERERS: Final = (_FLUX_RELEASE, _FLUX, ARGO_CD, HELM)
+DEPLOY_TOOLS: Final = (_FLUX_RELEASE, _FLUX, ARGO_CD, HELM)
 """Known deploy tools in order of detection. Flux is before Helm, whose annotations it also sets."""
-UNKNOWN: Final = Deliverer(
+UNKNOWN: Final = DeployTool(
     "",
     "your tool",
     hooks=ARGO_CD.hooks,
-    keep=tuple(option for each in DELIVERERS for option in each.keep),
+    keep=tuple(option for each in DEPLOY_TOOLS for option in each.keep),
     replace=ARGO_CD.replace,
     force=ARGO_CD.force,
 )
 """Fallback for an undetected deploy tool. It honours the annotations of all known tools."""
 
 
-def deliverer_of(item: Object, managers: Collection[str]) -> Deliverer:
+def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
     """Detect the tool that deployed an object. `managers` are the names in its managedFields."""
     marks = {**item.metadata.labels, **item.metadata.annotations}
     # Controllers copy a tracking id to other objects: it counts only on the one that it names.
     own_id = f"/{type(item).__name__}:{item.namespace}/{item.name}"
     if not marks.get(_TRACKING_ID, "").endswith(own_id):
         marks.pop(_TRACKING_ID, None)
-    matching = (each for each in DELIVERERS if each.mark in marks or each.manager in managers)
+    matching = (each for each in DEPLOY_TOOLS if each.mark in marks or each.manager in managers)
     return next(matching, UNKNOWN)
 
 

@@ -5,26 +5,26 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any, TypeVar
 
-from kschedx.schedulers.volcano.nodes import Node
+from kschedx.schedulers.volcano.nodes import NodeInfo
 
 T = TypeVar("T")
 
 
-class Memory:
+class SessionCache:
     """A cache of per-node results during one session."""
 
-    def __init__(self, nodes: Mapping[str, Node]) -> None:
+    def __init__(self, nodes: Mapping[str, NodeInfo]) -> None:
         self._nodes = nodes
-        self._changes: list[Node] = []
+        self._changes: list[NodeInfo] = []
         """A log of the nodes whose pods have changed, in order."""
         self._known: dict[Hashable, tuple[int, dict[str, Any]]] = {}
         """For each cache key, the length of `_changes` at its last update and the results."""
 
-    def changed(self, node: Node) -> None:
+    def invalidate(self, node: NodeInfo) -> None:
         """Invalidate the cached results for a node whose pods have changed."""
         self._changes.append(node)
 
-    def of_each_node(self, question: Hashable, ask: Callable[[Node], T]) -> Mapping[str, T]:
+    def of_each_node(self, question: Hashable, ask: Callable[[NodeInfo], T]) -> Mapping[str, T]:
         """Return `ask(node)` by node name, computing it again only for nodes that changed.
 
         `question` is the cache key. Calls with equal keys must give the same result for a node with

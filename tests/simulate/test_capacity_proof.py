@@ -3,10 +3,10 @@
 from hypothesis import assume, given
 
 from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.simulate.scenarios.rollout.change import touched
+from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.new_pods import extra_pods
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
-from kschedx.simulate.scenarios.rollout.room_to_spare import RoomToSpare
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.conftest import conditional_law
@@ -28,12 +28,12 @@ from tests.simulate.test_new_pods import crowded
 
 def _proved(snapshot: Snapshot, name: str = "web") -> bool:
     plane = control_plane(scheduler())
-    room_to_spare = RoomToSpare(plane, snapshot, extra_pods(plane, snapshot))
+    room_to_spare = CapacityProof(plane, snapshot, extra_pods(plane, snapshot))
     return room_to_spare.proves(workload(snapshot, name))
 
 
 def _outcome(snapshot: Snapshot, name: str = "web") -> RolloutOutcome:
-    steps = [touched(workload(snapshot, name))]
+    steps = [with_restart_annotation(workload(snapshot, name))]
     return simulate_upgrade(snapshot, steps, choice(), options()).outcome
 
 

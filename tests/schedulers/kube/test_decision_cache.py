@@ -59,7 +59,11 @@ CASES: dict[str, list[Step]] = {
 
 def essence(decision: Decision) -> object:
     """The nodes; where there are none, why."""
-    return decision.winners or (decision.rejected_by, dict(decision.causes), decision.doubt)
+    return decision.winners or (
+        decision.rejected_by,
+        dict(decision.causes),
+        decision.unknown_reason,
+    )
 
 
 def remembered_and_fresh(scheduler: KubeScheduler, steps: list[Step]) -> tuple[list[object], ...]:

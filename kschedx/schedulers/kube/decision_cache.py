@@ -18,12 +18,12 @@ from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Candidate
 from kschedx.engine.causes.cause import Outcome
-from kschedx.engine.decision import Decision, decision_of, most_first
+from kschedx.engine.decision import Decision, decision_of, sort_by_count
 from kschedx.engine.plugin import CycleError, Reads
 from kschedx.engine.scheduler import Decisions, Scheduler
 from kschedx.engine.verdict import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
-from kschedx.schedulers.kube.preemption import Budgets, dry_run, preempt
+from kschedx.schedulers.kube.preemption import DryRunBudgets, dry_run, preempt
 from kschedx.schedulers.kube.scoring import score_nodes, top_scorers
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -33,7 +33,7 @@ _Rejection = tuple[str, frozenset[str], Outcome]
 """A node's rejection as (plugin name, subjects of the causes, outcome)."""
 _FITS: Final[_Rejection] = "", frozenset(), Outcome.FITS
 _SLICE: Final = 32
-_MOST_VIEWS: Final = 2048
+_MAX_CACHED_VIEWS: Final = 2048
 """Maximum number of cached pod or node views, beyond those of the current cluster."""
 
 
@@ -72,7 +72,7 @@ class _Differences:
         known = self._found.get(id(old))
         if known is None:
             if len(old) == len(new):
-                places = _different(old, new)
+                places = _changed_indexes(old, new)
                 changes = [old[at] for at in places], [new[at] for at in places]
             else:
                 both = set(old).intersection(new)
@@ -81,7 +81,7 @@ class _Differences:
         return known[1]
 
 
-def _different(old: Sequence[NodeView], new: Sequence[NodeView]) -> list[int]:
+def _changed_indexes(old: Sequence[NodeView], new: Sequence[NodeView]) -> list[int]:
     """Return the indexes at which two node lists differ.
 
     Few nodes differ, and comparing slices is faster than comparing single items.
@@ -103,7 +103,7 @@ class _Rejections:
         self.dry_runs = _DryRuns()
         self.nodes: Sequence[NodeView] = ()
         self.fits: set[str] = set()
-        self.unsure: set[str] = set()
+        self.not_checked: set[str] = set()
         """Names of the nodes in `fits` on which some rule could not be checked."""
         self._by_node: dict[str, _Rejection] = {}
         self._by_view: dict[NodeView, _Rejection] = {}
@@ -118,7 +118,7 @@ class _Rejections:
         old, changed = changes
         before = self.filters.nominated
         if before or cluster.nominated:
-            self.filters = self.filters.again(pod, cluster)
+            self.filters = self.filters.reuse_for(pod, cluster)
             now = self.filters.nominated
             names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
             changed = list(dict.fromkeys([*changed, *filter(None, map(cluster.nodes.get, names))]))
@@ -126,7 +126,7 @@ class _Rejections:
         for node in old:
             if node.name not in cluster.nodes:
                 self._forget(node.name)
-        if len(self._by_view) > _MOST_VIEWS + len(nodes):
+        if len(self._by_view) > _MAX_CACHED_VIEWS + len(nodes):
             self._by_view.clear()
         for node in changed:
             if node.name in self.filters.nominated:
@@ -136,13 +136,13 @@ class _Rejections:
             else:
                 rejection = self._by_view[node] = self._check(node)
             if self._by_node.get(node.name) != rejection:
-                self._learn(node.name, rejection)
+                self._record(node.name, rejection)
         return len(changed)
 
     def _forget(self, name: str) -> None:
         self._refusal = None
         self.fits.discard(name)
-        self.unsure.discard(name)
+        self.not_checked.discard(name)
         known = self._by_node.pop(name, None)
         if known is not None:
             self._totals[known] -= 1
@@ -153,7 +153,7 @@ class _Rejections:
             return _FITS
         return first.plugin, frozenset([cause.subject() for cause in first.causes]), first.outcome
 
-    def _learn(self, name: str, rejection: _Rejection) -> None:
+    def _record(self, name: str, rejection: _Rejection) -> None:
         self._forget(name)
         if rejection[2] > Outcome.NOT_CHECKED:
             self._by_node[name] = rejection
@@ -161,9 +161,9 @@ class _Rejections:
         else:
             self.fits.add(name)
             if rejection is not _FITS:
-                self.unsure.add(name)
+                self.not_checked.add(name)
 
-    def refusal(self) -> Decision:
+    def unschedulable_decision(self) -> Decision:
         """Return the decision for a pod that fits no node, before preemption."""
         if self._refusal is None:
             plugins: set[str] = set()
@@ -172,7 +172,7 @@ class _Rejections:
                 for subject in subjects if nodes else ():
                     plugins.add(plugin)
                     causes[subject] = causes.get(subject, 0) + nodes
-            self._refusal = Decision((), frozenset(plugins), most_first(causes), len(self.nodes))
+            self._refusal = Decision((), frozenset(plugins), sort_by_count(causes), len(self.nodes))
         return self._refusal
 
     def outcomes(self) -> dict[str, Outcome]:
@@ -195,7 +195,7 @@ class _DryRuns:
             self._known.clear()
             self._budgets = budgets
 
-    def make(self, filters: Filters, node: NodeView, budgets: Budgets) -> _DryRun:
+    def make(self, filters: Filters, node: NodeView, budgets: DryRunBudgets) -> _DryRun:
         """Return the result of `dry_run` for the node, from the cache if it is still valid."""
         held = filters.nominated.get(node.name, ())
         known = self._known.get(node.name)
@@ -221,7 +221,7 @@ class _Shape:
         """The key of the pods' cached filter results; empty if they need a full cycle."""
 
 
-class Memory(Decisions):
+class DecisionCache(Decisions):
     """A cache of kube-scheduler's decisions, shared by all simulations on one snapshot."""
 
     def __init__(
@@ -237,16 +237,16 @@ class Memory(Decisions):
         self._state = _State([], Snapshot(), {}, frozenset(), math.inf)
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
-        return {pod.key: self.about(pod, cluster) for pod in pods}
+        return {pod.key: self.decide(pod, cluster) for pod in pods}
 
-    def about(self, pod: PodView, cluster: ClusterView) -> Decision:
+    def decide(self, pod: PodView, cluster: ClusterView) -> Decision:
         if cluster is not self._cluster:
-            self._follow(cluster)
+            self._set_cluster(cluster)
         shape = self._shape_of.get(pod)
         if shape is None:
-            if len(self._shape_of) > _MOST_VIEWS + len(cluster.waiting):
+            if len(self._shape_of) > _MAX_CACHED_VIEWS + len(cluster.waiting):
                 self._shape_of.clear()
-            shape = self._shape_of[pod] = self._shapes[self.scheduler.shape(pod)]
+            shape = self._shape_of[pod] = self._shapes[self.scheduler.equivalence_key(pod)]
         old, new = shape.state, self._state
         if old is new:
             return shape.decision
@@ -262,7 +262,7 @@ class Memory(Decisions):
         shape.state = new
         return shape.decision
 
-    def _follow(self, cluster: ClusterView) -> None:
+    def _set_cluster(self, cluster: ClusterView) -> None:
         """Record `cluster` as the current cluster state."""
         nodes, lowest = self._state.nodes, self._state.lowest_priority
         if self._cluster is None or self._cluster.nodes is not cluster.nodes:
@@ -277,27 +277,33 @@ class Memory(Decisions):
     def _depends_on_node_alone(self, pod: PodView, cluster: ClusterView) -> bool:
         return not (
             is_one_per_node(pod.pod)  # the next one looks at another node
-            or self.scheduler.held(pod, cluster) is not None
-            or self.scheduler.looks_elsewhere(pod, cluster)
+            or self.scheduler.hold_verdict(pod, cluster) is not None
+            or self.scheduler.reads_beyond_node(pod, cluster)
         )
 
     def _decide(self, pod: PodView, cluster: ClusterView, spec: str) -> Decision:
         # A nominated pod loses its node if preemption finds nobody to evict.
         dry_runs = pod.is_nominated or self._state.lowest_priority < pod.priority
-        known = self._updated(pod, cluster, spec) if spec else None
+        rejections = self._update_rejections(pod, cluster, spec) if spec else None
         decision = None
-        if known is not None and not known.fits:
-            decision = self._preempt(pod, cluster, known) if dry_runs else known.refusal()
-        elif known is not None and not known.unsure:
-            decision = self._placed(pod, cluster, known)
+        if rejections is not None and not rejections.fits:
+            decision = (
+                self._preempt(pod, cluster, rejections)
+                if dry_runs
+                else rejections.unschedulable_decision()
+            )
+        elif rejections is not None and not rejections.not_checked:
+            decision = self._place(pod, cluster, rejections)
         if decision is not None:
             return decision
-        self.looked_at += len(cluster.nodes)
+        self.node_evaluations += len(cluster.nodes)
         return decision_of(
             self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
         )
 
-    def _updated(self, pod: PodView, cluster: ClusterView, spec: str) -> _Rejections | None:
+    def _update_rejections(
+        self, pod: PodView, cluster: ClusterView, spec: str
+    ) -> _Rejections | None:
         """Update and return the cached filter results for a pod spec.
 
         Returns None if the filters depend on more than the spec, the node and the nominations.
@@ -311,36 +317,44 @@ class Memory(Decisions):
             known, nodes = self._rejections[spec], self._state.nodes
             if known is not None:
                 changes = self._differences.between(known.nodes, nodes)
-                self.looked_at += known.update(pod, cluster, nodes, changes)
+                self.node_evaluations += known.update(pod, cluster, nodes, changes)
         except CycleError:
             known = self._rejections[spec] = None
         return known
 
-    def _preempt(self, pod: PodView, cluster: ClusterView, known: _Rejections) -> Decision:
-        dry_runs = known.dry_runs
+    def _preempt(self, pod: PodView, cluster: ClusterView, rejections: _Rejections) -> Decision:
+        dry_runs = rejections.dry_runs
         dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget))
         before = dry_runs.count
-        filters = known.filters.again(pod, cluster)
-        result = preempt(filters, cluster, known.outcomes(), dry_runs.make)
-        self.looked_at += dry_runs.count - before
-        return replace(known.refusal(), preemption=result, doubt=result.error or result.doubt)
+        filters = rejections.filters.reuse_for(pod, cluster)
+        result = preempt(filters, cluster, rejections.outcomes(), dry_runs.make)
+        self.node_evaluations += dry_runs.count - before
+        return replace(
+            rejections.unschedulable_decision(),
+            preemption=result,
+            unknown_reason=result.error or result.unknown_reason,
+        )
 
-    def _placed(self, pod: PodView, cluster: ClusterView, known: _Rejections) -> Decision | None:
+    def _place(
+        self, pod: PodView, cluster: ClusterView, rejections: _Rejections
+    ) -> Decision | None:
         """Return the decision for a pod that fits some nodes, or None if it needs a full cycle."""
-        if len(known.fits) == 1:
-            return Decision(tuple(known.fits), node_count=len(cluster.nodes))
-        profile = known.filters.profile
+        if len(rejections.fits) == 1:
+            return Decision(tuple(rejections.fits), node_count=len(cluster.nodes))
+        profile = rejections.filters.profile
         if not profile.scores_known:
             return None
-        feasible = [node for name, node in cluster.nodes.items() if name in known.fits]
-        self.looked_at += len(feasible)
+        feasible = [node for name, node in cluster.nodes.items() if name in rejections.fits]
+        self.node_evaluations += len(feasible)
         try:
             winners = top_scorers(score_nodes(profile, pod, cluster, feasible))
         except CycleError:
             return None
         # The nominated node is tried first and wins without a score.
-        own = pod.pod.status.nominated_node_name
-        return Decision((own,) if own in known.fits else winners, node_count=len(cluster.nodes))
+        nominated = pod.pod.status.nominated_node_name
+        return Decision(
+            (nominated,) if nominated in rejections.fits else winners, node_count=len(cluster.nodes)
+        )
 
 
 def _lowest_priority(nodes: Sequence[NodeView]) -> float:
