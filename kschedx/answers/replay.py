@@ -297,15 +297,15 @@ class Replay:
             return None
         if Ability.FILTER_NODE not in self.scheduler.abilities:
             return None
-        supposition = self.scheduler.hypothetical_rules(attempt.pod, self.cluster)
-        return also_blocked(supposition, attempt.pod, self.cluster, with_nodes=with_nodes)
+        hypothetical = self.scheduler.hypothetical_rules(attempt.pod, self.cluster)
+        return also_blocked(hypothetical, attempt.pod, self.cluster, with_nodes=with_nodes)
 
     def node_report(self, pod: Pod, node: NodeView) -> PodOnNode:
         """Evaluate each rule for one pod on one node. A pod that has a node is treated as new."""
         self.scheduler.require(Ability.FILTER_NODE)
         view, cluster = self.as_new_pod(self._as_schedulable(pod))
-        supposition = self.scheduler.hypothetical_rules(view, cluster)
-        report = node_report(view, cluster.nodes[node.name], cluster, supposition)
+        hypothetical = self.scheduler.hypothetical_rules(view, cluster)
+        report = node_report(view, cluster.nodes[node.name], cluster, hypothetical)
         if self.scheduler.hold_verdict(self.cluster.view(pod), self.cluster) is not None:
             report = replace(report, supposes=("the scheduler tries the pod", *report.supposes))
         if report.error:

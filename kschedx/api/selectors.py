@@ -86,7 +86,7 @@ _NEEDS_INTEGER: Final = "for 'Gt', 'Lt' operators, the value must be an integer"
 def _requirement_errors(key: str, operator: str, values: tuple[str, ...]) -> list[str]:
     """Return the errors that labels.NewRequirement reports, in the same order."""
     if operator not in _OPERATORS:
-        return [_unsupported(operator, _OPERATORS)]
+        return [_unsupported_operator_error(operator, _OPERATORS)]
     complaints = []
     if complaint := label_key_error(key):
         complaints.append(invalid_value_error("key", key, complaint))
@@ -114,7 +114,7 @@ def _operator_errors(operator: str, values: tuple[str, ...]) -> list[str]:
     ]
 
 
-def _unsupported(operator: str, supported: tuple[str, ...]) -> str:
+def _unsupported_operator_error(operator: str, supported: tuple[str, ...]) -> str:
     names = ", ".join(map(go_quote, supported))
     return f"operator: Unsupported value: {go_quote(operator)}: supported values: {names}"
 
@@ -273,7 +273,7 @@ class NodeTerm:
 
 def _field(requirement: NodeSelectorRequirement) -> tuple[str, bool, str]:
     if requirement.operator not in (IN, NOT_IN):
-        raise SelectorError(_unsupported(requirement.operator, (IN, NOT_IN)))
+        raise SelectorError(_unsupported_operator_error(requirement.operator, (IN, NOT_IN)))
     if len(requirement.values) != 1:
         raise SelectorError(
             invalid_value_error("values", requirement.values or None, "must have one element")

@@ -92,8 +92,8 @@ class NodeGroup(Record):
         if self.in_backoff:
             code = self.status.scale_up.backoff_info.error_code
             return f"in backoff, since the cloud refused it a node{f': {code}' if code else ''}"
-        most = format_count(self.status.health.max_size, "node")
-        return f"at its maximum of {most}" if self.full else ""
+        maximum = format_count(self.status.health.max_size, "node")
+        return f"at its maximum of {maximum}" if self.full else ""
 
     def templates(self) -> dict[str, list[NodeView]]:
         """Return, by zone, one ready node of each size and set of taints.

@@ -130,11 +130,11 @@ def _arithmetic_operator(function: str) -> Callable[[object, object], object]:
 def _comparison_operator(
     function: str, accept: Callable[[int], bool]
 ) -> Callable[[object, object], object]:
-    def ordered(a: object, b: object) -> object:
+    def apply_operator(a: object, b: object) -> object:
         check_first_operand(function, a)
         return accept(compare(a, b))
 
-    return ordered
+    return apply_operator
 
 
 def _different(a: object, b: object) -> bool:
@@ -164,7 +164,7 @@ BINARY: Final[dict[str, Callable[[object, object], object]]] = {
 }
 
 
-def _negated(value: object) -> object:
+def _negate(value: object) -> object:
     check_first_operand("-_", value)
     if isinstance(value, float):
         return -value
@@ -179,7 +179,7 @@ def _opposite(value: object) -> object:
     return not value
 
 
-UNARY: Final[dict[str, Callable[[object], object]]] = {"-_": _negated, "!_": _opposite}
+UNARY: Final[dict[str, Callable[[object], object]]] = {"-_": _negate, "!_": _opposite}
 
 
 def convert(value: object, to: str) -> object:

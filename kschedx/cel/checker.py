@@ -99,7 +99,7 @@ class Checker:
             case Name():
                 if node.name in names:
                     return names[node.name]
-                return self.report_error(node, _undeclared(node.name))
+                return self.report_error(node, _undeclared_error(node.name))
             case Select():
                 name = _qualified_name(node)
                 if name in names:
@@ -155,7 +155,7 @@ class Checker:
             else:
                 args = (self.visit(target, names), *args)
         if function not in FUNCTIONS or self.minor < SINCE.get(function, 0):
-            return self.report_error(node, _undeclared(function))
+            return self.report_error(node, _undeclared_error(function))
         if function in (tree.AND, tree.OR):
             return self.check_logical_operator(node, args)
         return self.resolve_overloads(node, function, args, method=target is not None)
@@ -298,7 +298,7 @@ class Checker:
                 return
 
 
-def _undeclared(name: str) -> str:
+def _undeclared_error(name: str) -> str:
     return f"undeclared reference to '{name}' (in container '')"
 
 

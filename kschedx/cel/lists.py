@@ -35,13 +35,13 @@ def is_sorted(items: list[object]) -> bool:
 
 
 def sum_from(zero: object) -> Callable[[list[object]], object]:
-    def added(items: list[object]) -> object:
+    def add_all(items: list[object]) -> object:
         total = zero
         for item in items:
             total = BINARY["_+_"](total, item)
         return total
 
-    return added
+    return add_all
 
 
 def greatest(items: list[object]) -> object:

@@ -234,7 +234,7 @@ class _Parser:
         first, token = self.next, self.token
         self.next += 1
         if token.kind == "name":
-            return self.named(first, token)
+            return self.parse_name(first, token)
         if token.kind == "operator":
             match token.text:
                 case "(":
@@ -251,13 +251,13 @@ class _Parser:
                     return Literal(self.place(first, token.start), _number(number, "-"))
                 case "." if self.token.kind == "name":
                     self.next += 1
-                    return self.named(first, self.tokens[self.next - 1])
+                    return self.parse_name(first, self.tokens[self.next - 1])
         if token.kind in ("operator", "end", "escaped"):
             self.next -= 1
             raise self.mismatch(_AN_EXPRESSION)
         return Literal(self.place(first, token.start), _constant(token))
 
-    def named(self, first: int, token: _Token) -> Expr:
+    def parse_name(self, first: int, token: _Token) -> Expr:
         if token.text in _RESERVED:
             raise SourceError(token.start, f"reserved identifier: {token.text}")
         bracket = self.take("(")

@@ -67,9 +67,9 @@ def find(text: str, pattern: str) -> str:
         raise EvaluationError(f"Illegal regex: {error}") from None
 
 
-def find_all(text: str, pattern: str, most: int = -1) -> list[str]:
+def find_all(text: str, pattern: str, limit: int = -1) -> list[str]:
     try:
-        return regex.find_all(pattern, text, most)
+        return regex.find_all(pattern, text, limit)
     except regex.PatternError as error:
         raise EvaluationError(f"Illegal regex: {error}") from None
 
@@ -111,20 +111,20 @@ def last_index_of(text: str, part: str, start: int | None = None) -> int:
     return -1 if start >= len(text) else text.rfind(part, 0, start + len(part))
 
 
-def replace(text: str, old: str, new: str, most: int = -1) -> str:
+def replace(text: str, old: str, new: str, limit: int = -1) -> str:
     count = text.count(old)
-    count = count if most < 0 else min(count, most)
+    count = count if limit < 0 else min(count, limit)
     _check_length(len(text) + count * (len(new) - len(old)))
     return text.replace(old, new, count)
 
 
-def split(text: str, separator: str, most: int = -1) -> list[str]:
-    if most == 0:
+def split(text: str, separator: str, limit: int = -1) -> list[str]:
+    if limit == 0:
         return []
     if separator:
-        return text.split(separator, most - 1 if most > 0 else -1)
-    if 0 < most < len(text):
-        return [*text[: most - 1], text[most - 1 :]]
+        return text.split(separator, limit - 1 if limit > 0 else -1)
+    if 0 < limit < len(text):
+        return [*text[: limit - 1], text[limit - 1 :]]
     return list(text)
 
 

@@ -91,14 +91,14 @@ class Bindings:
         """Return the types with their type variables replaced by fresh ones."""
         fresh: dict[Type, Type] = {}
 
-        def renamed(kind: Type) -> Type:
+        def rename(kind: Type) -> Type:
             if kind.variable:
                 return fresh.setdefault(kind, self.fresh())
             if not kind.parameters:
                 return kind
-            return Type(kind.name, tuple(map(renamed, kind.parameters)))
+            return Type(kind.name, tuple(map(rename, kind.parameters)))
 
-        return tuple(map(renamed, kinds))
+        return tuple(map(rename, kinds))
 
     def resolve(self, kind: Type, *, final: bool = False) -> Type:
         """Replace the bound type variables in a type. With `final`, unbound ones become dyn."""

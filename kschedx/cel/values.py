@@ -217,10 +217,10 @@ def _version_number(part: str, digits: str) -> int:
     if len(digits) > 1 and digits[0] == "0":
         name = part.capitalize()
         raise EvaluationError(f"{name} number must not contain leading zeroes {go_quote(digits)}")
-    return _unsigned(digits)
+    return _parse_unsigned(digits)
 
 
-def _unsigned(digits: str) -> int:
+def _parse_unsigned(digits: str) -> int:
     if len(digits) > 20 or int(digits) >= 1 << 64:  # noqa: PLR2004 - digits of 2^64
         raise EvaluationError(f"strconv.ParseUint: parsing {go_quote(digits)}: value out of range")
     return int(digits)
@@ -233,7 +233,7 @@ def _pre_release(word: str) -> tuple[bool, int, str]:
         if len(word) > 1 and word[0] == "0":
             problem = "Numeric PreRelease version must not contain leading zeroes"
             raise EvaluationError(f"{problem} {go_quote(word)}")
-        return False, _unsigned(word), ""
+        return False, _parse_unsigned(word), ""
     if not _ALPHANUMERIC.issuperset(word):
         raise EvaluationError(f"Invalid character(s) found in prerelease {go_quote(word)}")
     return True, 0, word

@@ -83,8 +83,8 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
     from kschedx.fixes.edits.edit import Step
     from kschedx.reports.printable import replace_parts
 
-    def changed(step: Step) -> Step:
+    def add_options(step: Step) -> Step:
         command, first = (with_options(each, options) for each in (step.command, step.prerequisite))
         return replace(step, command=command, prerequisite=first)
 
-    return replace_parts(report, Step, changed)
+    return replace_parts(report, Step, add_options)

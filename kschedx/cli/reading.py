@@ -81,12 +81,12 @@ def read(
         base = live.read(display, _required_kinds(need), tried)
     _require_kinds(base, need)
     with reading_bar(added, display) as on_read:
-        supposed = apply_what_if(base, added, without, limit, on_read, namespace=default)
+        what_if = apply_what_if(base, added, without, limit, on_read, namespace=default)
     removed = [base.get(Pod, key) for kind, key in without if kind is Pod]
-    supposed = release_devices(filter(None, removed), supposed)
+    what_if = release_devices(filter(None, removed), what_if)
     if need is Need.REPLAY:
-        require_nodes(supposed, sources)
-    snapshot = apply_server_defaults(supposed, lambda stated: release_of(request, stated))
+        require_nodes(what_if, sources)
+    snapshot = apply_server_defaults(what_if, lambda stated: release_of(request, stated))
     never_created = [pod for pod in snapshot.all(Pod).values() if not pod.metadata.uid]
     snapshot = create_device_claims(never_created, snapshot)
     maps = snapshot.all(ConfigMap).values()

@@ -205,17 +205,17 @@ def _largest(seen: _ContainerWithStatus) -> dict[str, int]:
     return requests
 
 
-def _allocated(seen: _ContainerWithStatus) -> dict[str, int]:
+def _allocated_requests(seen: _ContainerWithStatus) -> dict[str, int]:
     if seen.status is not None and seen.status.allocated_resources:
         return thousandths(seen.status.allocated_resources)
     return {} if seen.infeasible else _spec(seen)
 
 
-def _actuated(seen: _ContainerWithStatus) -> dict[str, int]:
+def _actuated_requests(seen: _ContainerWithStatus) -> dict[str, int]:
     resources = seen.status.resources if seen.status is not None else None
     if resources is not None and resources.requests:
         return thousandths(resources.requests)
-    return _allocated(seen)
+    return _allocated_requests(seen)
 
 
 class _Sum(Record):
@@ -329,8 +329,8 @@ def _with_statuses(pod: Pod, accounting: Accounting, default_requests: Amounts) 
     ):
         _take_maximum(total, _reported_for_pod(pod, accounting))
     else:
-        _take_maximum(total, sums.of(pod, _actuated))
-        _take_maximum(total, sums.of(pod, _allocated))
+        _take_maximum(total, sums.of(pod, _actuated_requests))
+        _take_maximum(total, sums.of(pod, _allocated_requests))
     return total
 
 

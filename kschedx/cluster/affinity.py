@@ -108,7 +108,9 @@ def _parse_terms(shape: _AffinityShape) -> AffinityTerms:
     together, apart = shape.affinity.pod_affinity, shape.affinity.pod_anti_affinity
     complaints: list[str] = []
 
-    def parsed(name: str, terms: Iterable[tuple[PodAffinityTerm, int]]) -> tuple[AffinityTerm, ...]:
+    def parse_term(
+        name: str, terms: Iterable[tuple[PodAffinityTerm, int]]
+    ) -> tuple[AffinityTerm, ...]:
         try:
             return tuple(AffinityTerm(term, shape.namespace, weight) for term, weight in terms)
         except SelectorError as refused:
@@ -116,19 +118,19 @@ def _parse_terms(shape: _AffinityShape) -> AffinityTerms:
             return ()
 
     terms = (
-        parsed("requiredAffinityTerms", _required(together)),
-        parsed("requiredAntiAffinityTerms", _required(apart)),
-        parsed("preferredAffinityTerms", _preferred(together)),
-        parsed("preferredAntiAffinityTerms", _preferred(apart)),
+        parse_term("requiredAffinityTerms", _required_terms(together)),
+        parse_term("requiredAntiAffinityTerms", _required_terms(apart)),
+        parse_term("preferredAffinityTerms", _preferred_terms(together)),
+        parse_term("preferredAntiAffinityTerms", _preferred_terms(apart)),
     )
     return AffinityTerms(*terms, error=join_errors(complaints) if complaints else "")
 
 
-def _required(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:
+def _required_terms(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:
     return ((term, 0) for term in side.required) if side else ()
 
 
-def _preferred(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:
+def _preferred_terms(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:
     return ((w.pod_affinity_term, w.weight) for w in side.preferred) if side else ()
 
 

@@ -15,7 +15,7 @@ from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node
 from kschedx.api.pod import Container, Pod, Toleration
 from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
-from kschedx.cluster.placement import RequiredNodeAffinity, untolerated
+from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.views import ClusterView, NodeView
 
 _PREFIX: Final = "node.kubernetes.io/"
@@ -55,7 +55,7 @@ class DaemonNodes:
         if self._name not in ("", node.name):
             return False
         taints = node.node.spec.taints
-        return self._required.matches(node) and not untolerated(taints, self._tolerations)
+        return self._required.matches(node) and not untolerated_taints(taints, self._tolerations)
 
 
 def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod]:

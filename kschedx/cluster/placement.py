@@ -89,7 +89,7 @@ def tolerated(taint: Taint, tolerations: Sequence[Toleration], *, comparing: boo
     return any(tolerates(toleration, taint, comparing=comparing) for toleration in tolerations)
 
 
-def untolerated(
+def untolerated_taints(
     taints: Iterable[Taint],
     tolerations: Sequence[Toleration],
     effects: Sequence[str] = HARD_EFFECTS,

@@ -174,10 +174,10 @@ def _violations(
         elif limit is not None and limit < least:
             yield "min", name, f"{_limits(name, limit)}, the minimum is {quantity}"
     for name, quantity in sorted(item.max.items()):
-        most, request, limit = milli(quantity), requests.get(name), limits.get(name)
-        if limit is None or limit > most:
+        maximum, request, limit = milli(quantity), requests.get(name), limits.get(name)
+        if limit is None or limit > maximum:
             yield "max", name, f"{_limits(name, limit)}, the maximum is {quantity}"
-        elif request is not None and request > most:
+        elif request is not None and request > maximum:
             yield "max", name, f"{_requests(name, request)}, the maximum is {quantity}"
     for name, quantity in sorted(item.max_limit_request_ratio.items()):
         request, limit = requests.get(name), limits.get(name)
@@ -238,8 +238,8 @@ def quota_refusals(
             else:
                 used = sum(_use(other, resource) for other in covered)
             if need and used + need > hard and resource not in required:
-                in_use, most, more = show_each(name, used, hard, need)
-                problem = f": {in_use} of {most} {resource} used, the next pod needs {more}"
+                in_use, maximum, more = show_each(name, used, hard, need)
+                problem = f": {in_use} of {maximum} {resource} used, the next pod needs {more}"
                 yield _refusal(quota, resource, problem, used, need)
 
 

@@ -170,7 +170,7 @@ class Scheduler:
         """
         raise NotImplementedError
 
-    # PLAY
+    # SIMULATE
 
     def queue(self, rank: Rank) -> SimulatedQueue:
         """Return an empty scheduling queue for one simulation run."""

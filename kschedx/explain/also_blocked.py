@@ -138,10 +138,10 @@ class AlsoBlocked(Record):
 
 
 def also_blocked(
-    supposition: HypotheticalRules, pod: PodView, cluster: ClusterView, *, with_nodes: bool = False
+    hypothetical: HypotheticalRules, pod: PodView, cluster: ClusterView, *, with_nodes: bool = False
 ) -> AlsoBlocked:
     """Run the remaining filter rules on every node to find what else would block the pod."""
-    rules, resolved = supposition.rules, supposition.resolved
+    rules, resolved = hypothetical.rules, hypothetical.resolved
     assumed = dict(state for ignored in resolved for state in _assumed_states(ignored))
     claims = {
         claim: _is_about_device_claim(ignored) for ignored in resolved for claim in ignored.claims
@@ -157,7 +157,7 @@ def also_blocked(
         device_claims=tuple(claim for claim, devices in claims.items() if devices),
         rejection=causes_of(ignored.rejection for ignored in resolved[1:]),
         node_count=len(cluster.nodes),
-        error=supposition.error,
+        error=hypothetical.error,
     )
     if rules is None:
         return next_up

@@ -323,7 +323,7 @@ def explain_recorded(pod: Pod, scheduler: str, *, forbidden: bool) -> Explanatio
     return Explanation(
         pods=(PodReference.of(pod),),
         situation=Situation.NOT_CHECKED,
-        state=state(Situation.NOT_CHECKED, pod, supposed=False),
+        state=state(Situation.NOT_CHECKED, pod, has_what_if_changes=False),
         predicate=predicate,
         scheduler=scheduler,
         node_count=0,
@@ -358,7 +358,7 @@ def explain(
         return Explanation(
             pods=(PodReference.of(pod),),
             situation=situation,
-            state=state(situation, pod, supposed=has_what_if_changes),
+            state=state(situation, pod, has_what_if_changes=has_what_if_changes),
             predicate=volumes[0].message
             if volumes
             else predicate(situation, attempt, (), (), None),
@@ -386,7 +386,7 @@ def explain(
     return Explanation(
         pods=(PodReference.of(pod),),
         situation=situation,
-        state=state(situation, pod, supposed=has_what_if_changes),
+        state=state(situation, pod, has_what_if_changes=has_what_if_changes),
         predicate=predicate(situation, attempt, grouped, rejection, nomination),
         scheduler=attempt.scheduler,
         node_count=attempt.node_count,

@@ -86,19 +86,19 @@ class PodOnNode(Record):
 
 
 def node_report(
-    pod: PodView, node: NodeView, cluster: ClusterView, supposition: HypotheticalRules
+    pod: PodView, node: NodeView, cluster: ClusterView, hypothetical: HypotheticalRules
 ) -> PodOnNode:
     """Check every rule on the node, assuming that causes which reject all nodes are fixed."""
-    rejections = tuple(each.rejection for each in supposition.resolved)
+    rejections = tuple(each.rejection for each in hypothetical.resolved)
     report = PodOnNode(
         node=node.name,
         fits=False,
         room=node_usage(pod, node, cluster),
         rules=(),
-        supposes=tuple(text for each in supposition.resolved for text in assumptions(each)),
-        error=supposition.error,
+        supposes=tuple(text for each in hypothetical.resolved for text in assumptions(each)),
+        error=hypothetical.error,
     )
-    rules = supposition.rules
+    rules = hypothetical.rules
     if rules is None:
         return report
     try:

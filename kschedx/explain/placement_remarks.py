@@ -294,12 +294,12 @@ def _emptiest_domain(
     }
     cordoned = all(any(map(_is_cordon, on_node)) for on_node in others)
     tainted = all(any(isinstance(c, UntoleratedTaint) for c in on_node) for on_node in others)
-    most = skew.minimum + skew.max_skew
+    maximum = skew.minimum + skew.max_skew
     message = (
         f"{join_names([node.name for node in nodes])} cannot take the pod "
         f"({join_names([cause.subject() for cause in others[0] if not is_cordon_taint(cause)])}) but "
         f"{'counts' if len(nodes) == 1 else 'count'} as the domain with the fewest matching pods "
-        f"({skew.minimum}), so no domain may have more than {most}"
+        f"({skew.minimum}), so no domain may have more than {maximum}"
     )
     if tainted and "Ignore" in policies:
         message += "; it counts because nodeTaintsPolicy is Ignore"
@@ -314,7 +314,7 @@ def _emptiest_domain(
         topology_key=skew.topology_key,
         domain=skew.minimum_domain,
         minimum=skew.minimum,
-        most_per_domain=most,
+        most_per_domain=maximum,
         node_count=len(nodes),
         closed_by=[cause.code for cause in others[0]],
         node_taints_policies=sorted(policies),

@@ -60,7 +60,7 @@ def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
             *_unknown_fields(attempt),
             *_requests(attempt.pod, causes),
             *_partners(attempt.pod, cluster, causes),
-            *(_paused(attempt.pod, cluster) if causes.by_node else ()),
+            *(_paused_remark(attempt.pod, cluster) if causes.by_node else ()),
             *placement_remarks(attempt.pod, cluster, causes),
             *_never_tried(attempt, cluster),
             *_preemption(attempt, cluster),
@@ -109,7 +109,7 @@ def _partners(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Re
         )
 
 
-def _paused(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
+def _paused_remark(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
     """Yield a remark if the pod's Deployment is paused, so template changes would not apply."""
     workload = template_owner(pod.pod, cluster.snapshot)
     if workload is not None and workload.paused:
@@ -233,7 +233,7 @@ def _preemption(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
         return
     violated = sorted({key for keys in chosen.violated.values() for key in keys})
     budgets = {key: cluster.snapshot.all(PodDisruptionBudget)[key] for key in violated}
-    allowed = join_names([_allowed(key, budget) for key, budget in budgets.items()])
+    allowed = join_names([_describe_budget(key, budget) for key, budget in budgets.items()])
     message = (
         "preemption tries to respect disruption budgets but may violate them; "
         f"{allowed} (status.disruptionsAllowed, which may lag behind when many pods are evicted)"
@@ -257,7 +257,7 @@ def _outdated(budget: PodDisruptionBudget) -> bool:
     return budget.status.observed_generation < budget.metadata.generation
 
 
-def _allowed(key: str, budget: PodDisruptionBudget) -> str:
+def _describe_budget(key: str, budget: PodDisruptionBudget) -> str:
     outdated = ", according to an outdated status," if _outdated(budget) else ""
     return f"{key}{outdated} allows {format_count(budget.status.disruptions_allowed, 'disruption')}"
 

@@ -155,10 +155,10 @@ class Fragmentation(Record):
         total = self.free_in_total
         if self.resource == CPU and total >= _ROUND_TO_CORES_FROM_MILLI:
             total -= total % 1000
-        need, most = show(self.resource, self.need), show(self.resource, self.most_on_one_node)
+        need, largest = show(self.resource, self.need), show(self.resource, self.most_on_one_node)
         return (
             f"needs {need} {self.resource}; the {self.node_count} nodes that only lack room have "
-            f"{show(self.resource, total)} free in total, but at most {most} on one node "
+            f"{show(self.resource, total)} free in total, but at most {largest} on one node "
             f"({self.node})"
         )
 
@@ -176,8 +176,8 @@ def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentatio
             max(0, node.allocatable.get(resource, 0) - node.requested.get(resource, 0))
             for node in nodes
         ]
-        most = max(free, default=0)
-        if most < need <= sum(free):
-            name = nodes[free.index(most)].name
-            fragmented.append(Fragmentation(resource, need, sum(free), most, name, len(nodes)))
+        largest = max(free, default=0)
+        if largest < need <= sum(free):
+            name = nodes[free.index(largest)].name
+            fragmented.append(Fragmentation(resource, need, sum(free), largest, name, len(nodes)))
     return tuple(fragmented)

@@ -58,10 +58,10 @@ _NO_LABEL: Final = (SpreadLabelMissing.code, AffinityLabelMissing.code)
 _CONTROL_PLANE: Final = "node-role.kubernetes.io/control-plane"
 
 
-def state(situation: Situation, pod: Pod, *, supposed: bool) -> str:
+def state(situation: Situation, pod: Pod, *, has_what_if_changes: bool) -> str:
     """Return the pod's state for the headline, such as "is Pending".
 
-    `supposed` is true if the snapshot has what-if changes.
+    `has_what_if_changes` is true if the snapshot has what-if changes.
     """
     match situation:
         case Situation.FINISHED:
@@ -73,7 +73,7 @@ def state(situation: Situation, pod: Pod, *, supposed: bool) -> str:
         case Situation.FITS_NOW:
             if not pod.metadata.uid:
                 return "fits"
-            return "is Pending but would fit" if supposed else "is Pending but fits now"
+            return "is Pending but would fit" if has_what_if_changes else "is Pending but fits now"
         case Situation.NOT_CHECKED if not pod.metadata.uid:
             return "may be Pending"
         case _:
@@ -103,7 +103,7 @@ def predicate(
                 return f"{why}; so the scheduler gives up, even if other nodes fit"
             return f"the scheduler fails with an internal error: {attempt.error}"
         case Situation.NOT_CHECKED:
-            return f"not checked, because {_undecided(attempt, blockers, rejection)}"
+            return f"not checked, because {_describe_undecided(attempt, blockers, rejection)}"
         case Situation.BEING_DELETED:
             since = attempt.pod.pod.metadata.deletion_timestamp
             return f"it is being deleted since {since}, so the scheduler ignores it"
@@ -132,7 +132,7 @@ def _no_node(attempt: Attempt) -> str:
     return f"it fits none of {attempt.node_count} nodes"
 
 
-def _undecided(
+def _describe_undecided(
     attempt: Attempt, blockers: Sequence[Blocker], rejection: Sequence[ReportedCause]
 ) -> str:
     if attempt.winners:
@@ -175,13 +175,17 @@ def summary(situation: Situation, evidence: Evidence) -> str:
     if nomination is not None and nomination.victims:
         return ""
     if situation in _SOLUTIONS:
-        return "; ".join([*_SOLUTIONS[situation](evidence), *_causes(situation, evidence, most=1)])
+        return "; ".join(
+            [*_SOLUTIONS[situation](evidence), *_causes(situation, evidence, max_causes=1)]
+        )
     if situation not in _PROBLEMS:
         return ""
     apart = _conflicting_volumes(evidence)
     if apart:
         return apart
-    causes = "; ".join(_causes(situation, evidence, most=_MAX_CAUSES)) or _missing_nodes(evidence)
+    causes = "; ".join(_causes(situation, evidence, max_causes=_MAX_CAUSES)) or _missing_nodes(
+        evidence
+    )
     first = evidence.blockers[0] if evidence.blockers else None
     if (
         first is not None
@@ -291,14 +295,14 @@ _SOLUTIONS: Final[Mapping[Situation, Callable[[Evidence], Iterator[str]]]] = {
 }
 
 
-def _causes(situation: Situation, evidence: Evidence, *, most: int) -> Iterator[str]:
+def _causes(situation: Situation, evidence: Evidence, *, max_causes: int) -> Iterator[str]:
     blockers = [b for b in evidence.blockers if b.cause.code != NodesNotSatisfying.code]
     if situation in (Situation.FULL_NOW, Situation.TOO_SMALL):
         blockers.sort(key=lambda blocker: blocker.cause.code not in CAPACITY_CODES)
-    for blocker in blockers[:most]:
+    for blocker in blockers[:max_causes]:
         yield _PHRASES.get(blocker.cause.code, _plain)(blocker, evidence)
-    if len(blockers) > most > 1:
-        yield f"and {format_count(len(blockers) - most, 'more cause')}"
+    if len(blockers) > max_causes > 1:
+        yield f"and {format_count(len(blockers) - max_causes, 'more cause')}"
 
 
 # One phrase for each cause. They differ from the cause's own message, which is about one node.
@@ -343,9 +347,9 @@ def _resource(blocker: Blocker, evidence: Evidence) -> str:
         largest = max(
             nodes, key=lambda node: (_max_for_one_pod(node, resource), node.name in alone)
         )
-        most = _max_for_one_pod(largest, resource)
-        needed, total = show_each(resource, need, most)
-        missing, have = show_shortfall(resource, need - most, most), f"has only {total}"
+        maximum = _max_for_one_pod(largest, resource)
+        needed, total = show_each(resource, need, maximum)
+        missing, have = show_shortfall(resource, need - maximum, maximum), f"has only {total}"
         held = _in_use_suffix(largest, blocker, evidence, residents=True)
         if held:
             have += f" of {show(resource, largest.allocatable.get(resource, 0))} for such pods"
@@ -402,7 +406,7 @@ def _too_many_pods(blocker: Blocker, evidence: Evidence) -> str:
     return f"{_nodes(blocker, 'has', 'have')} reached the maximum number of pods ({numbers})"
 
 
-def _cordoned(blocker: Blocker, evidence: Evidence) -> str:
+def _describe_cordoned(blocker: Blocker, evidence: Evidence) -> str:
     return f"{_nodes(blocker, 'is', 'are')} cordoned"
 
 
@@ -520,7 +524,7 @@ def _volume(blocker: Blocker, evidence: Evidence) -> str:
     return f"{accessible}, not from {_nodes(blocker)}"
 
 
-def _provisioned(blocker: Blocker, evidence: Evidence) -> str:
+def _describe_provisioning(blocker: Blocker, evidence: Evidence) -> str:
     node = blocker.cause.facts["node"]
     gone = ", which does not exist" if node not in evidence.cluster.nodes else ""
     return f"{blocker.cause.message}{gone}"
@@ -552,7 +556,7 @@ def _no_volume(blocker: Blocker, evidence: Evidence) -> str:
 _PHRASES: Final[Mapping[str, Callable[[Blocker, Evidence], str]]] = {
     InsufficientResource.code: _resource,
     TooManyPods.code: _too_many_pods,
-    NodeCordoned.code: _cordoned,
+    NodeCordoned.code: _describe_cordoned,
     UntoleratedTaint.code: _taint,
     NodeAffinityMismatch.code: _affinity,
     SpreadLabelMissing.code: _no_label,
@@ -566,7 +570,7 @@ _PHRASES: Final[Mapping[str, Callable[[Blocker, Evidence], str]]] = {
     ClaimInUse.code: lambda blocker, _: blocker.cause.message,
     DevicesElsewhere.code: lambda blocker, _: blocker.cause.message,
     SearchTooLong.code: lambda blocker, _: blocker.cause.message,
-    ProvisionedElsewhere.code: _provisioned,
+    ProvisionedElsewhere.code: _describe_provisioning,
     NoDevices.code: _devices,
     NoVolumeToBind.code: _no_volume,
 }

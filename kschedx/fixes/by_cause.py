@@ -347,11 +347,11 @@ def _device_edits(cause: NoDevices, on: PodAndRejectingNode) -> Iterator[Edit]:
         if each.pods
     ]
 
-    def freed(pods: list[PodView]) -> int:
+    def count_freed(pods: list[PodView]) -> int:
         names = {pod.key for pod in pods}
         return sum(number for users, number in held if users <= names)
 
-    yield from _deletions_that_free(on, freed, request.missing)
+    yield from _deletions_that_free(on, count_freed, request.missing)
 
 
 # Neighbours

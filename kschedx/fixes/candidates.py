@@ -19,7 +19,7 @@ from kschedx.api.storage import (
 )
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.new_nodes import lasting_taints
-from kschedx.cluster.placement import HOSTNAME, untolerated
+from kschedx.cluster.placement import HOSTNAME, untolerated_taints
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause
@@ -223,7 +223,7 @@ def _add_node_like(
     node: NodeView, pod: PodView, needed: Mapping[str, str], cluster: ClusterView
 ) -> AddNode:
     """Return the edit that adds a node like this one, adjusted so that the pod can run on it."""
-    reserved = untolerated(lasting_taints(node.node), pod.pod.spec.tolerations)
+    reserved = untolerated_taints(lasting_taints(node.node), pod.pod.spec.tolerations)
     labels = tuple((k, v) for k, v in sorted(needed.items()) if node.labels.get(k) != v)
     return AddNode.of(node, labels, untainted=bool(reserved)).with_capacity_for(
         pod.spec_requests, cluster

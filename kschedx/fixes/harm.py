@@ -16,7 +16,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.words import join_names
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.device_claims import device_claim_name
-from kschedx.cluster.placement import untolerated
+from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.views import ClusterView, PodView
 from kschedx.ecosystem.taints import LEAVING, STARTING
 from kschedx.fixes.edits.claims import MovePodsWithoutClaims, RecreateClaim
@@ -207,7 +207,7 @@ def _device_taint_harm(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView
     A toleration in the pod has no effect on devices, but it shows the owner's intent.
     """
     taint = Taint(edit.key, edit.value, edit.effect)
-    if untolerated([taint], pod.spec.tolerations):
+    if untolerated_taints([taint], pod.spec.tolerations):
         yield "the taint says that something is wrong with the device"
 
 

@@ -136,7 +136,7 @@ def plan_delivery(
     base = None if change.base is None else change.base.written
     applier = Applier(cluster, manifests.written, server, base, assume_removal)
     delivery = Delivery(cluster, manifests, applier, targets(manifests, applier), release=release)
-    return replace(delivery, pruned=tuple(_pruned(change, last, delivery)))
+    return replace(delivery, pruned=tuple(_pruned_objects(change, last, delivery)))
 
 
 def _applied_last(change: ManifestChange, cluster: Snapshot) -> list[Object]:
@@ -155,7 +155,9 @@ def _applied_last(change: ManifestChange, cluster: Snapshot) -> list[Object]:
     return [item for item in stored if (item.namespace, release_of(item, item)) in releases]
 
 
-def _pruned(change: ManifestChange, last: Sequence[Object], delivery: Delivery) -> Iterator[Object]:
+def _pruned_objects(
+    change: ManifestChange, last: Sequence[Object], delivery: Delivery
+) -> Iterator[Object]:
     for item in last:
         kind, key = type(item), key_of(item)
         stored = delivery.before.get(kind, key)

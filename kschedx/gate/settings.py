@@ -72,7 +72,7 @@ def settings_from(value: Any, name: str) -> CheckSettings:
             raise _wrong(name, f"check.{key} is not known", near[0] if near else None)
     return CheckSettings(
         severities=_severities(check.get("severity", {}), name),
-        disabled=_disabled(check.get("disable", []), name),
+        disabled=_parse_disabled(check.get("disable", []), name),
         fail_on=_fail_on(check.get("failOn", FailOn.ERROR), name),
         baseline=_text(check.get("baseline"), name),
         node_loss=_flag(check.get("nodeLoss", False), name),
@@ -88,7 +88,7 @@ def _severities(value: Any, name: str) -> dict[str, Severity]:
     }
 
 
-def _disabled(value: Any, name: str) -> frozenset[str]:
+def _parse_disabled(value: Any, name: str) -> frozenset[str]:
     if not isinstance(value, list):
         raise _wrong(name, "check.disable is not a list of rules")
     return frozenset(_rule(str(rule), name) for rule in value)
@@ -98,7 +98,9 @@ def _fail_on(value: Any, name: str) -> FailOn:
     try:
         return FailOn(value)
     except ValueError as error:
-        raise _wrong(name, f"check.failOn is {value!r}, not one of {_listed(FailOn)}") from error
+        raise _wrong(
+            name, f"check.failOn is {value!r}, not one of {_join_values(FailOn)}"
+        ) from error
 
 
 def _text(value: Any, name: str) -> str | None:
@@ -129,7 +131,7 @@ def _level(text: str, place: str, error: type[KschedxError] = KschedxError) -> S
     try:
         return Severity(text)
     except ValueError as cause:
-        problem = f"{place}: {text!r} is not one of {_listed(Severity)}"
+        problem = f"{place}: {text!r} is not one of {_join_values(Severity)}"
         raise error("not-a-severity", problem) from cause
 
 
@@ -144,7 +146,7 @@ def _rule(text: str, place: str, error: type[KschedxError] = KschedxError) -> st
     )
 
 
-def _listed(values: Iterable[str]) -> str:
+def _join_values(values: Iterable[str]) -> str:
     return ", ".join(str(value) for value in values)
 
 

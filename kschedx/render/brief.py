@@ -99,8 +99,8 @@ def render_proof(report: BriefReport, pointer: str) -> str:
                 f"this answer has no proof {pointer[:80]!r}",
                 hint="use the proof of a statement of the same answer",
             ) from None
-    for most in _LENGTHS:
-        text = _encode({"proof": pointer, "value": _shorten(value, most)})
+    for max_length in _LENGTHS:
+        text = _encode({"proof": pointer, "value": _shorten(value, max_length)})
         if len(text) <= MAX_ANSWER_LENGTH:
             return text
     names = value if isinstance(value, Mapping) else range(len(value))
@@ -126,12 +126,14 @@ def _plain(statement: BriefStatement) -> dict[str, Any]:
     return {**value, "proof": statement.proof}
 
 
-def _shorten(value: Any, most: int) -> Any:
+def _shorten(value: Any, max_length: int) -> Any:
     if isinstance(value, Mapping):
-        return {name: _shorten(part, most) for name, part in value.items()}
+        return {name: _shorten(part, max_length) for name, part in value.items()}
     if isinstance(value, list | tuple):
-        parts = [_shorten(part, most) for part in value[:most]]
-        return parts if len(value) <= most else [*parts, f"and {len(value) - most} more"]
+        parts = [_shorten(part, max_length) for part in value[:max_length]]
+        return (
+            parts if len(value) <= max_length else [*parts, f"and {len(value) - max_length} more"]
+        )
     return _cut(value) if isinstance(value, str) else value
 
 

@@ -93,7 +93,7 @@ def _value(value: Any) -> Any:
     if isinstance(value, Mapping):
         return {str(key): _value(item) for key, item in value.items()}
     if isinstance(value, tuple) and hasattr(value, "_asdict"):
-        return _named(value._asdict())
+        return _convert_mapping(value._asdict())
     if isinstance(value, tuple | list):
         return [_value(item) for item in value]
     if isinstance(value, frozenset | set):
@@ -111,10 +111,10 @@ def _object(item: Any) -> dict[str, Any]:
             published_values[count_key(key)] = len(value)
             published_values[key] = list(value[:MAX_NODE_NAMES])
         else:
-            published_values[key] = _named(value) if marker == NAMED else _value(value)
+            published_values[key] = _convert_mapping(value) if marker == NAMED else _value(value)
     return published_values
 
 
-def _named(values: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_mapping(values: Mapping[str, Any]) -> dict[str, Any]:
     """Convert a mapping into plain JSON values, with its keys in camelCase."""
     return {camel_case(name): _value(value) for name, value in values.items()}

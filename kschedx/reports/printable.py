@@ -24,7 +24,7 @@ def printable_report(report: Value) -> Value:
 def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:
     """Return the report with `change` applied to every value of one type, at any depth."""
 
-    def changed(value: Any) -> Any:
+    def apply_change(value: Any) -> Any:
         """Apply the change recursively. Return the same object if nothing in it changes."""
         if isinstance(value, enum.Enum):
             return value
@@ -32,16 +32,16 @@ def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part
             return change(value)
         if isinstance(value, Record):
             fields = ((name, getattr(value, name)) for name in value.__struct_fields__)
-            new = {name: after for name, old in fields if (after := changed(old)) is not old}
+            new = {name: after for name, old in fields if (after := apply_change(old)) is not old}
             return replace(value, **new) if new else value
         if isinstance(value, Mapping):
-            items = {changed(key): changed(item) for key, item in value.items()}
+            items = {apply_change(key): apply_change(item) for key, item in value.items()}
             return value if items == value else items
         if isinstance(value, tuple | list | frozenset):
-            parts = [change(item) if type(item) is kind else changed(item) for item in value]
+            parts = [change(item) if type(item) is kind else apply_change(item) for item in value]
             if parts == list(value):
                 return value
             return value._make(parts) if hasattr(value, "_make") else type(value)(parts)
         return value
 
-    return changed(report)  # type: ignore[no-any-return]
+    return apply_change(report)  # type: ignore[no-any-return]

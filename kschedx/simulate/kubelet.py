@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from kschedx.api.node import NO_EXECUTE
 from kschedx.api.quantity import show_each
-from kschedx.cluster.placement import RequiredNodeAffinity, untolerated
+from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.views import HostPorts, NodeView
 from kschedx.simulate.events import ATTACHED, GONE, STARTED, STOPPED
 from kschedx.simulate.live_pod import LivePod
@@ -37,7 +37,7 @@ def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
     if any(taken.holder(wanted) is not None for wanted in live.view.host_ports):
         return "NodePorts", "its host port is in use"
     effects = (NO_EXECUTE,)
-    if untolerated(node.node.spec.taints, live.pod.spec.tolerations, effects):
+    if untolerated_taints(node.node.spec.taints, live.pod.spec.tolerations, effects):
         return "TaintToleration", "it does not tolerate a NoExecute taint"
     return None
 

@@ -23,7 +23,7 @@ from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.autoscalers.karpenter.market import DaemonOverheadGroup
 from kschedx.autoscalers.karpenter.relaxation import without_first_term
 from kschedx.autoscalers.karpenter.requirements import Requirements, of_labels, of_pod
-from kschedx.autoscalers.karpenter.topology import untolerated
+from kschedx.autoscalers.karpenter.topology import untolerated_taints
 from kschedx.ecosystem.karpenter_labels import well_known
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -43,7 +43,7 @@ class DaemonPods:
             owner = pod.metadata.controller
             if owner is not None and owner.kind == "DaemonSet":
                 newest = by_owner.get(owner.uid)
-                if newest is None or _created(pod) > _created(newest):
+                if newest is None or _creation_time(pod) > _creation_time(newest):
                     by_owner[owner.uid] = pod
         self._pods = [
             _pod_of(daemon_set, by_owner.get(daemon_set.metadata.uid))
@@ -64,7 +64,7 @@ class DaemonPods:
             here = [
                 self._pods[index]
                 for index in range(len(self._pods))
-                if not untolerated(taints, self._add_toleration(index).spec.tolerations)
+                if not untolerated_taints(taints, self._add_toleration(index).spec.tolerations)
                 and self._runs_on(index, machine, requirements, well_known(node_pool.provider))
             ]
             key = tuple(sorted(pod.key for pod in here))
@@ -104,13 +104,13 @@ class DaemonPods:
             *(
                 room.requests_of(pod)
                 for pod in self._pods
-                if not untolerated(node.taints, pod.spec.tolerations)
+                if not untolerated_taints(node.taints, pod.spec.tolerations)
                 and mismatch(labels, of_pod(pod, preferences=False)) is None
             )
         )
 
 
-def _created(pod: Pod) -> str:
+def _creation_time(pod: Pod) -> str:
     return pod.metadata.creation_timestamp or ""
 
 

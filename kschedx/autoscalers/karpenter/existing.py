@@ -25,7 +25,7 @@ from kschedx.autoscalers.karpenter.requirements import (
     of_labels,
 )
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
-from kschedx.autoscalers.karpenter.topology import Topology, untolerated
+from kschedx.autoscalers.karpenter.topology import Topology, untolerated_taints
 from kschedx.autoscalers.karpenter.volumes import (
     attachment_limits,
     claims_by_driver,
@@ -233,7 +233,7 @@ class ExistingNode:
         pod = request.pod
         if (
             not room.fits(request.needs, self._room)
-            or untolerated(self.taints, pod.spec.tolerations)
+            or untolerated_taints(self.taints, pod.spec.tolerations)
             or self._too_many_volumes(request)
             or self._ports.conflict(pod)
             or mismatch(self._requirements, request.requirements) is not None

@@ -32,7 +32,7 @@ from kschedx.autoscalers.karpenter.requirements import (
 )
 from kschedx.autoscalers.karpenter.reservations import Reservations
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
-from kschedx.autoscalers.karpenter.topology import Topology, untolerated
+from kschedx.autoscalers.karpenter.topology import Topology, untolerated_taints
 from kschedx.autoscalers.karpenter.volumes import ClaimsByDriver, merge_claims
 from kschedx.ecosystem.karpenter_labels import (
     CAPACITY_TYPE,
@@ -135,7 +135,7 @@ class PlannedNode:
         If `relax_min_values` is set, minValues is treated as best effort.
         """
         pod = request.pod
-        taints = untolerated(self._taints, pod.spec.tolerations)
+        taints = untolerated_taints(self._taints, pod.spec.tolerations)
         if taints:
             return Untolerated(taints)
         machines = self._with_volumes(request.volumes)

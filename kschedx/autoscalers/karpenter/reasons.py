@@ -177,13 +177,13 @@ def _too_large(
     daemons = [group for group in template.daemons if not group.machines.isdisjoint(machines)]
     for name in sorted(request.needs):
         need = request.needs[name]
-        most = max(instance_type.allocatable.get(name, 0) for instance_type in machines)
+        largest = max(instance_type.allocatable.get(name, 0) for instance_type in machines)
         taken = min((group.needs.get(name, 0) for group in daemons), default=0)
-        if need + taken <= most:
+        if need + taken <= largest:
             continue
-        if not most:
+        if not largest:
             return f"none of its instance types is known to have {name}"
-        asked, has = room.format_amount(name, need), room.format_amount(name, most)
+        asked, has = room.format_amount(name, need), room.format_amount(name, largest)
         beside = f", and DaemonSets {room.format_amount(name, taken)}" if taken else ""
         return f"the pod needs {asked} {name}{beside}; the largest type has {has} for pods"
     return "no instance type has enough of everything"

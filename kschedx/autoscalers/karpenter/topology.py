@@ -45,7 +45,9 @@ AFFINITY: Final = "pod affinity"
 ANTI_AFFINITY: Final = "pod anti-affinity"
 
 
-def untolerated(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> tuple[Taint, ...]:
+def untolerated_taints(
+    taints: Sequence[Taint], tolerations: Sequence[Toleration]
+) -> tuple[Taint, ...]:
     """Return the taints that the tolerations do not cover, including PreferNoSchedule ones."""
     return tuple(taint for taint in taints if not tolerated(taint, tolerations, comparing=True))
 
@@ -70,7 +72,7 @@ class TopologyNodeFilter(Record):
 
     def counts(self, taints: Sequence[Taint], requirements: Requirements) -> bool:
         """Return whether the constraint counts a node with these taints and requirements."""
-        if self.taints == HONOR and untolerated(taints, self.tolerations):
+        if self.taints == HONOR and untolerated_taints(taints, self.tolerations):
             return False
         return (
             self.affinity == IGNORE
@@ -459,7 +461,7 @@ class Domains:
         """Register with the rule the domains of new nodes that the pod may use; return the rule."""
         for domain, groups in self._taints_by_domain(rule.label).items():
             if rule.filter.taints != HONOR or any(
-                not untolerated(taints, pod.spec.tolerations) for taints in groups
+                not untolerated_taints(taints, pod.spec.tolerations) for taints in groups
             ):
                 rule.register(domain)
         return rule

@@ -88,7 +88,7 @@ class FailedRequirement(NamedTuple):
     found: str | None
     """The node's value for the label; None if the node lacks the label."""
 
-    def wanted(self) -> str:
+    def describe_requirement(self) -> str:
         return show_requirement(NodeSelectorRequirement(self.key, self.operator, self.values))
 
     def actual_label(self) -> str:
@@ -98,7 +98,7 @@ class FailedRequirement(NamedTuple):
 def _requires(failed: Sequence[FailedRequirement]) -> str:
     if not failed:
         return "has no valid node affinity term"
-    return f"requires {' and '.join(requirement.wanted() for requirement in failed)}"
+    return f"requires {' and '.join(requirement.describe_requirement() for requirement in failed)}"
 
 
 def _node_has(failed: Sequence[FailedRequirement]) -> str:

@@ -82,19 +82,19 @@ def largest_request(
         return None
     before = amount(resource, quantity)
 
-    def lowered(after: int) -> LowerRequest:
+    def lower_request(after: int) -> LowerRequest:
         return LowerRequest(container.name, resource, before, after)
 
-    if before <= 0 or not fits(lowered(0).apply_to_pod(pod)):
+    if before <= 0 or not fits(lower_request(0).apply_to_pod(pod)):
         return None
     low, high = 0, before
     while high - low > 1:
         middle = (low + high) // 2
-        if fits(lowered(middle).apply_to_pod(pod)):
+        if fits(lower_request(middle).apply_to_pod(pod)):
             low = middle
         else:
             high = middle
-    return lowered(round_down(resource, low)) if low > 0 else None
+    return lower_request(round_down(resource, low)) if low > 0 else None
 
 
 class LowerPodRequest(PodEdit):

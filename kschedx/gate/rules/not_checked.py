@@ -37,7 +37,7 @@ class NotChecked(CheckRule):
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
         yield from self._new_pods(context.new_pods)
-        yield from self._unmodelled(context.new_pods.applied)
+        yield from self._report_unmodelled(context.new_pods.applied)
         yield from self._rollouts(context)
         yield from self._volcano_jobs(context.volcano_jobs)
         yield from self._input(context.unchecked_input)
@@ -57,7 +57,7 @@ class NotChecked(CheckRule):
             if blocked.volume.driver:
                 yield blocked.finding(self.code)
 
-    def _unmodelled(self, applied: Applied) -> Iterator[Finding]:
+    def _report_unmodelled(self, applied: Applied) -> Iterator[Finding]:
         """Report unmodelled kinds and plugins, unknown classes, and a simulation that does not end."""
         for target in applied.targets:
             if reason := target.why_not_simulated:

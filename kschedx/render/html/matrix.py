@@ -29,10 +29,10 @@ class _Row(Record):
     """The detail for each cause, or None if that cause does not block these nodes."""
 
 
-def matrix(result: Explanation | AlsoBlocked, *, most_names: int) -> Markup:
+def matrix(result: Explanation | AlsoBlocked, *, max_names: int) -> Markup:
     """Render the table of nodes and causes, or nothing if no node is blocked.
 
-    `most_names` limits the node names that one row can expand to.
+    `max_names` limits the node names that one row can expand to.
     """
     causes = result.blockers[:_MAX_CAUSES]
     if not causes:
@@ -54,7 +54,7 @@ def matrix(result: Explanation | AlsoBlocked, *, most_names: int) -> Markup:
             for blocker in causes
         ),
     )
-    body = tag("tbody", *(_line(row, result, causes, most_names) for row in rows[:_MAX_ROWS]))
+    body = tag("tbody", *(_line(row, result, causes, max_names) for row in rows[:_MAX_ROWS]))
     more = sum(len(row.nodes) for row in rows[_MAX_ROWS:])
     return concatenate(
         (
@@ -76,22 +76,22 @@ def _filter() -> Markup:
 
 
 def _line(
-    row: _Row, result: Explanation | AlsoBlocked, causes: Sequence[Blocker], most_names: int
+    row: _Row, result: Explanation | AlsoBlocked, causes: Sequence[Blocker], max_names: int
 ) -> Markup:
     free = all(cell is None for cell in row.cells) and set(row.nodes) <= set(result.feasible)
     verdict = ""
     if free:
         chosen = isinstance(result, Explanation) and set(row.nodes) <= set(result.winners)
         verdict = tag("small", "fits, would be chosen" if chosen else "fits", class_="right")
-    name = names(row.nodes, f"{row.nodes[0]} and {len(row.nodes) - 1} more", most_names)
+    name = names(row.nodes, f"{row.nodes[0]} and {len(row.nodes) - 1} more", max_names)
     cells = (
-        tag("td") if cell is None else _blocked(blocker, cell)
+        tag("td") if cell is None else _blocked_cell(blocker, cell)
         for blocker, cell in zip(causes, row.cells, strict=True)
     )
     return tag("tr", tag("th", name, verdict, scope="row"), *cells)
 
 
-def _blocked(blocker: Blocker, missing: str) -> Markup:
+def _blocked_cell(blocker: Blocker, missing: str) -> Markup:
     mark = tag("b", "✕", aria_hidden="true")
     words = tag("span", missing or blocker.subject, class_="" if missing else "unseen")
     return tag("td", mark, " ", words, class_="blocked")

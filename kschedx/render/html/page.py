@@ -112,12 +112,12 @@ def scrollable(name: str, content: str) -> Markup:
     return tag("div", content, class_="wide", role="group", aria_label=name, tabindex="0")
 
 
-def names(nodes: Sequence[str], shown: str, most: int) -> Markup:
-    """Render node names. A long list is collapsed behind `shown` and cut to `most` names."""
+def names(nodes: Sequence[str], shown: str, max_names: int) -> Markup:
+    """Render node names. A long list is collapsed behind `shown` and cut to `max_names` names."""
     if len(nodes) <= _FEW:
         return Markup(" ".join(tag("span", node, class_="name") for node in nodes))
-    rest = len(nodes) - most
-    listed = ", ".join(nodes[:most]) + (f", … {rest} more" if rest > 0 else "")
+    rest = len(nodes) - max_names
+    listed = ", ".join(nodes[:max_names]) + (f", … {rest} more" if rest > 0 else "")
     return tag("details", tag("summary", shown), tag("p", listed, class_="name"))
 
 

@@ -42,9 +42,9 @@ def render_why(report: WhyReport) -> str:
             more=report.recorded,
         )
     shown = report.explanations[:_MAX_GROUPS]
-    most = _MAX_NAMES if len(shown) == 1 else _MAX_NAMES // (_ROWS * max(1, len(shown)))
+    max_names = _MAX_NAMES if len(shown) == 1 else _MAX_NAMES // (_ROWS * max(1, len(shown)))
     groups = [
-        _group(report, each, most, folded=len(shown) > _MAX_EXPANDED_GROUPS) for each in shown
+        _group(report, each, max_names, folded=len(shown) > _MAX_EXPANDED_GROUPS) for each in shown
     ]
     rest = [
         (join_names([pod.key for pod in each.pods]), each.predicate_for_all)
@@ -70,7 +70,7 @@ def _one(report: WhyReport, explanation: Explanation) -> Iterator[str]:
     if explanation.fixes is not None:
         yield fixes_section(explanation.fixes, explanation.waiting)
     if explanation.recorded is not None:
-        yield _recorded(explanation.recorded)
+        yield _render_recorded(explanation.recorded)
     yield from _causes(explanation, _MAX_NAMES, level=2)
     otherwise = explanation.otherwise
     if otherwise is not None:
@@ -78,31 +78,31 @@ def _one(report: WhyReport, explanation: Explanation) -> Iterator[str]:
         yield section(f"If it were tried: {otherwise.predicate}", inside)
 
 
-def _causes(explanation: Explanation, most_names: int, *, level: int) -> Iterator[str]:
+def _causes(explanation: Explanation, max_names: int, *, level: int) -> Iterator[str]:
     """Yield the sections on blocked nodes, resource usage, the autoscaler and details."""
-    yield section("Node by node", matrix(explanation, most_names=most_names), level=level)
+    yield section("Node by node", matrix(explanation, max_names=max_names), level=level)
     yield usage_section(explanation, level=level)
     next_up = explanation.also_blocked
     if next_up is not None and next_up.blockers:
         heading = f"Node by node, {next_up.condition}"
-        yield section(heading, matrix(next_up, most_names=most_names), level=level)
+        yield section(heading, matrix(next_up, max_names=max_names), level=level)
         yield usage_section(next_up, level=level)
     if explanation.scale_up is not None:
         yield _scale_up(explanation.scale_up, level)
     yield section("Explanation", paragraphs(explanation.details()), level=level)
 
 
-def _group(report: WhyReport, explanation: Explanation, most_names: int, *, folded: bool) -> Markup:
+def _group(report: WhyReport, explanation: Explanation, max_names: int, *, folded: bool) -> Markup:
     """Render the section for a group of pods with the same causes."""
     owners = sorted({pod.owner for pod in explanation.pods if pod.owner})
     names = join_names([pod.key for pod in explanation.pods])
     tone = tones.of_situation(explanation.situation)
-    causes = concatenate(_causes(explanation, most_names, level=3))
+    causes = concatenate(_causes(explanation, max_names, level=3))
     return section(
         f"{names} ({join_names(owners)})" if owners else names,
         tag("p", explanation.predicate_for_all, class_=f"verdict {tone}"),
         paragraphs(explanation.place()),
-        _recorded(explanation.recorded) if explanation.recorded is not None else "",
+        _render_recorded(explanation.recorded) if explanation.recorded is not None else "",
         fixes_section(
             explanation.fixes, explanation.waiting, report.numbers(explanation.fixes), level=3
         )
@@ -119,7 +119,7 @@ def _collapsed_causes(explanation: Explanation, causes: str) -> Iterator[str]:
     yield tag("details", tag("summary", "Node by node"), causes)
 
 
-def _recorded(recorded: RecordedMessage) -> Markup:
+def _render_recorded(recorded: RecordedMessage) -> Markup:
     """Render the message of the cluster's own scheduler, with one row for each reason."""
     rows = [(each.message, str(each.nodes or ""), each.look_at) for each in recorded.reasons]
     columns = ["reason", "nodes", "look at"]

@@ -34,7 +34,7 @@ def render_drain(report: DrainReport, style: Style) -> str:
     events = [(format_duration(e.at_seconds), e.message, e.detail) for e in run.timeline]
     if events:
         page.gap()
-    page.timeline(events, most=_MAX_EVENTS)
+    page.timeline(events, max_events=_MAX_EVENTS)
     _write_budgets(page, run.budgets)
     assumed = [("Assumed", text) for text in report.assumptions]
     page.block([*assumed, ("Simulated", report.search.message)])

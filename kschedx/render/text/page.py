@@ -133,16 +133,16 @@ class Page:
             self.gap()
             self.paragraphs(paragraphs)
 
-    def timeline(self, events: Sequence[tuple[str, str, str]], *, most: int) -> None:
-        """Write events as (time, message, detail). Beyond `most`, omit those in the middle."""
+    def timeline(self, events: Sequence[tuple[str, str, str]], *, max_events: int) -> None:
+        """Write events as (time, message, detail). Beyond `max_events`, omit those in the middle."""
         if not events:
             return
         grid = Table.grid(padding=(0, 2, 0, 0))
         grid.add_column(justify="right", style="quiet", no_wrap=True)
         grid.add_column(overflow="fold")
         grid.add_column(overflow="fold", style="quiet")
-        left_out = max(0, len(events) - most)
-        half = most // 2 if left_out else len(events)
+        left_out = max(0, len(events) - max_events)
+        half = max_events // 2 if left_out else len(events)
         for when, message, detail in events[:half]:
             grid.add_row(f"t+{when}", message, detail)
         if left_out:

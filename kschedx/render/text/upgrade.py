@@ -54,7 +54,7 @@ def _write_rollout(page: Page, report: RolloutReport) -> None:
 
 def _write_timeline(page: Page, events: Sequence[TimelineEntry]) -> None:
     rows = [(format_time(event.at_seconds), event.message, event.detail) for event in events]
-    page.timeline(rows, most=_MAX_EVENTS)
+    page.timeline(rows, max_events=_MAX_EVENTS)
 
 
 def _write_policies(page: Page, policies: Sequence[PolicyOutcome]) -> None:

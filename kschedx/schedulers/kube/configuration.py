@@ -160,7 +160,7 @@ _ARGS: Final[Mapping[str, FieldSchema]] = {
 """The schema of each plugin's arguments. Upstream accepts any arguments for other plugins."""
 
 
-class UnknownField(Record):
+class UnknownConfigurationField(Record):
     """An unknown configuration field, which the real scheduler rejects."""
 
     path: str
@@ -168,12 +168,12 @@ class UnknownField(Record):
     """Valid fields with similar names, the most similar first."""
 
 
-def unknown_fields(configuration: Mapping[str, Any]) -> Iterator[UnknownField]:
+def unknown_fields(configuration: Mapping[str, Any]) -> Iterator[UnknownConfigurationField]:
     """Yield the unknown fields of a configuration, in the order in which they appear."""
     return _unknown(configuration, _CONFIGURATION, "")
 
 
-def _unknown(value: object, shape: FieldSchema, place: str) -> Iterator[UnknownField]:
+def _unknown(value: object, shape: FieldSchema, place: str) -> Iterator[UnknownConfigurationField]:
     if isinstance(shape, tuple) and isinstance(value, list):
         for index, entry in enumerate(value):
             yield from _unknown(entry, shape[0], f"{place}[{index}]")
@@ -185,7 +185,7 @@ def _unknown(value: object, shape: FieldSchema, place: str) -> Iterator[UnknownF
             if name in shape:
                 yield from _unknown(inside, shape[name], path)
             else:
-                yield UnknownField(path, tuple(difflib.get_close_matches(name, shape)))
+                yield UnknownConfigurationField(path, tuple(difflib.get_close_matches(name, shape)))
 
 
 class _UnreadableError(Exception):

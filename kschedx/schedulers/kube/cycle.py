@@ -32,11 +32,11 @@ from kschedx.schedulers.kube.configuration import (
 from kschedx.schedulers.kube.decision_cache import DecisionCache
 from kschedx.schedulers.kube.devices.binding import claims_once_bound
 from kschedx.schedulers.kube.filtering import Filters
+from kschedx.schedulers.kube.hypothetical_rules import assume_resolved
 from kschedx.schedulers.kube.preemption import post_filter_message, preempt
 from kschedx.schedulers.kube.profile import Profile, assumed_profile, build_profile
 from kschedx.schedulers.kube.queue import SchedulingQueue
 from kschedx.schedulers.kube.scoring import nodes_sought, score_nodes, top_scorers
-from kschedx.schedulers.kube.supposition import suppose_resolved
 from kschedx.schedulers.kube.wording import NO_NODES, fit_error, text_of, texts_of
 
 TESTED_MINORS: Final = range(34, 39)
@@ -123,7 +123,7 @@ class KubeScheduler(PodByPodScheduler):
 
         Raises KeyError if no profile serves the pod.
         """
-        return suppose_resolved(
+        return assume_resolved(
             self.profiles[pod.pod.spec.scheduler_name], pod, cluster, self.profiles
         )
 

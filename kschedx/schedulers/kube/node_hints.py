@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.api.node import Node
 from kschedx.api.release import Release
-from kschedx.cluster.placement import RequiredNodeAffinity, untolerated
+from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.views import NodeView, PodView
 from kschedx.engine.queue import NodeEvent
 
@@ -73,7 +73,7 @@ def _hint(plugin: str, event: NodeEvent, waiting: PodView) -> bool:
 
 
 def _tolerates(pod: PodView, node: Node) -> bool:
-    return not untolerated(node.spec.taints, pod.pod.spec.tolerations)
+    return not untolerated_taints(node.spec.taints, pod.pod.spec.tolerations)
 
 
 def _matches_node_affinity(pod: PodView, node: Node) -> bool:

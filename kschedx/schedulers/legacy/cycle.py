@@ -17,12 +17,12 @@ from kschedx.engine.queue import Rank
 from kschedx.engine.rules import HypotheticalRules
 from kschedx.engine.scheduler import Ability, PodByPodScheduler
 from kschedx.engine.verdict import Verdict
+from kschedx.schedulers.legacy.hypothetical_rules import assume_resolved
 from kschedx.schedulers.legacy.policy import ResolvedPolicy
 from kschedx.schedulers.legacy.preemption import preempt
 from kschedx.schedulers.legacy.queue import LegacyQueue
 from kschedx.schedulers.legacy.rules import PredicateRules
 from kschedx.schedulers.legacy.scoring import score_nodes, top_scorers
-from kschedx.schedulers.legacy.supposition import suppose_resolved
 from kschedx.schedulers.legacy.unknown_fields import unknown_fields
 from kschedx.schedulers.legacy.wording import (
     NO_NODES,
@@ -66,7 +66,7 @@ class LegacyScheduler(PodByPodScheduler):
         return PredicateRules(self.policy, pod, cluster, self.scheduler_names)
 
     def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
-        return suppose_resolved(self.policy, pod, cluster, self.scheduler_names)
+        return assume_resolved(self.policy, pod, cluster, self.scheduler_names)
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         return any(rule.reads_beyond_node(pod, cluster) for rule in self.policy.predicates)

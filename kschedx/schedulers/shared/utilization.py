@@ -21,14 +21,14 @@ class UtilizationShape(Record):
     points: tuple[tuple[int, int], ...]
     """Pairs of (utilization in percent, score), in order of rising utilization."""
 
-    def valid(self, most: int) -> bool:
-        """Return whether utilizations rise within 0 to 100 and scores lie within 0 to `most`."""
+    def valid(self, max_score: int) -> bool:
+        """Return whether utilizations rise within 0 to 100 and scores lie within 0 to `max_score`."""
         utilizations = [utilization for utilization, _ in self.points]
         return (
             bool(self.points)
             and utilizations == sorted(set(utilizations))
             and 0 <= utilizations[0] <= utilizations[-1] <= MAX_UTILIZATION
-            and all(0 <= score <= most for _, score in self.points)
+            and all(0 <= score <= max_score for _, score in self.points)
         )
 
     def at(self, utilization: int) -> int:

@@ -21,7 +21,7 @@ from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.placement import RequiredNodeAffinity, untolerated
+from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.simulate.controllers.deletion_order import MAX_EQUAL_PODS, DeletionOrder
 from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix, template_hash
@@ -88,7 +88,7 @@ def _stays_on(world: World, item: DaemonSet, node: str) -> bool:
         view is not None
         and spec.node_name in ("", node)
         and RequiredNodeAffinity.of(Pod(spec=spec)).matches(view)
-        and not untolerated(view.node.spec.taints, all_tolerations(item), (NO_EXECUTE,))
+        and not untolerated_taints(view.node.spec.taints, all_tolerations(item), (NO_EXECUTE,))
     )
 
 

@@ -62,7 +62,7 @@ class DeletionOrder:
                 )
         if len(pod_by_effect) < 2:
             return equals[0]
-        # Least favourable: strangers can use the most of it, and the successor nothing.
+        # The least favourable first: the most other pending pods fit, and the replacement does not.
         options = sorted(
             pod_by_effect, key=lambda fits: (-sum(fits[0]), fits[1], pod_by_effect[fits].key)
         )

@@ -112,7 +112,7 @@ def _read_braced(document: Document, builder: SnapshotBuilder) -> None:
     except msgspec.DecodeError as error:
         if "trailing characters" in str(error) and _read_several(document, builder):
             return
-        if _unclosed(content) > _MAX_UNCLOSED:  # Python 3.14 has no fixed limit of its own
+        if _count_unclosed(content) > _MAX_UNCLOSED:  # Python 3.14 has no fixed limit of its own
             raise _too_deep(document) from error
         if not document.name.lower().removesuffix(".gz").endswith((".yaml", ".yml")):
             raise _not_json(document, error) from error
@@ -121,7 +121,7 @@ def _read_braced(document: Document, builder: SnapshotBuilder) -> None:
         raise _too_deep(document) from error
 
 
-def _unclosed(content: bytes) -> int:
+def _count_unclosed(content: bytes) -> int:
     return sum(map(content.count, (b"{", b"["))) - sum(map(content.count, (b"}", b"]")))
 
 
@@ -208,7 +208,7 @@ def _item_decoder(
 
     implied_names = implied[0].encode(), implied[1].encode()
 
-    def typed(raw: msgspec.Raw) -> tuple[Kind, Object] | None:
+    def decode_typed(raw: msgspec.Raw) -> tuple[Kind, Object] | None:
         head = _ITEM_HEAD.match(raw)
         kind = kind_of(*(implied_names if head is None else head.groups()))
         if kind is None:
@@ -220,7 +220,7 @@ def _item_decoder(
         except (msgspec.DecodeError, UnicodeDecodeError):
             return None  # a null, for example: plain values are read tolerantly
 
-    return typed
+    return decode_typed
 
 
 def read_long_file(path: str, max_bytes: int, builder: SnapshotBuilder) -> bool:
@@ -237,13 +237,13 @@ def read_long_file(path: str, max_bytes: int, builder: SnapshotBuilder) -> bool:
             packed = file.read(len(GZIP_MAGIC)) == GZIP_MAGIC
             file.seek(0)
             stream = gzip.GzipFile(fileobj=file) if packed else file
-            blocks = _at_most(max_bytes, iter(partial(stream.read, PART_BYTES), b""))
+            blocks = _limit_size(max_bytes, iter(partial(stream.read, PART_BYTES), b""))
             return _read_in_parts(Document(path, b""), blocks, builder, max_bytes)
     except (OSError, EOFError, zlib.error, ValueError, NotInPartsError):
         return False
 
 
-def _at_most(max_bytes: int, blocks: Iterable[bytes]) -> Iterator[bytes]:
+def _limit_size(max_bytes: int, blocks: Iterable[bytes]) -> Iterator[bytes]:
     for block in blocks:
         max_bytes -= len(block)
         if max_bytes < 0:

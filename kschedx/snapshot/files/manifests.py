@@ -115,11 +115,11 @@ class Manifests(Record, dict=True):
         They point to its first line, because the lines of the file differ from those of the input.
         """
 
-        def moved(source: Source) -> Source:
+        def move_source(source: Source) -> Source:
             return Source(file, 1, 1) if source.file == STDIN_NAME else source
 
-        sources = {key: moved(source) for key, source in self.written.sources.items()}
-        custom = tuple(replace(item, source=moved(item.source)) for item in self.custom)
+        sources = {key: move_source(source) for key, source in self.written.sources.items()}
+        custom = tuple(replace(item, source=move_source(item.source)) for item in self.custom)
         return replace(self, written=replace(self.written, sources=sources), custom=custom)
 
     def source(self, item: Object) -> Source | None:

@@ -12,7 +12,7 @@ from typing import Final
 from kschedx.schedulers.kube.devices.holdings import Holdings
 from kschedx.schedulers.kube.devices.published import PublishedDevice
 from kschedx.schedulers.kube.devices.requests import AbortedError, WantedClaim
-from kschedx.schedulers.kube.devices.taints import untolerated
+from kschedx.schedulers.kube.devices.taints import untolerated_taint
 
 _MIN_STEPS_TO_CACHE: Final = 100
 """Minimum number of steps of a dead end worth caching. A lookup costs about ten steps."""
@@ -84,7 +84,7 @@ class DeadEnds:
                 *(
                     request.matches(device)
                     and holdings.fits(request, device)
-                    and not untolerated(device, request)
+                    and not untolerated_taint(device, request)
                     for request in self._requests
                 ),
                 *(_value(device, attribute) for attribute in self._attributes),

@@ -39,7 +39,7 @@ from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 from kschedx.schedulers.kube.devices.published import PublishedDevice
 from kschedx.schedulers.kube.devices.requests import AbortedError, WantedClaim, WantedRequest
 from kschedx.schedulers.kube.devices.search import DeviceSearch, TooLongError
-from kschedx.schedulers.kube.devices.taints import untolerated
+from kschedx.schedulers.kube.devices.taints import untolerated_taint
 
 C = TypeVar("C", bound=TooFewDevices)
 PARTITIONS: Final = "DRAPartitionableDevices"
@@ -115,12 +115,12 @@ class _Findings:
             short = self._capacity(request, device) if features.shares else None
         except AbortedError:  # of a device in use, which the scheduler never asks
             short = None
-        taint = untolerated(device, request) if features.taints else None
+        taint = untolerated_taint(device, request) if features.taints else None
         return (
             self._in_use(place, request, device)
             or short
             or self._counter(device)
-            or (_tainted(*taint) if taint is not None else None)
+            or (_taint_obstacle(*taint) if taint is not None else None)
             or self._constraint(place, request, device)
         )
 
@@ -228,7 +228,7 @@ def _not_selected(request: WantedRequest, device: PublishedDevice) -> NotSelecte
     raise AssertionError(f"{device} matches {request.full_name}")
 
 
-def _tainted(taint: DeviceTaint, rule: str) -> Tainted:
+def _taint_obstacle(taint: DeviceTaint, rule: str) -> Tainted:
     return Tainted(taint.key, taint.value, taint.effect, rule)
 
 

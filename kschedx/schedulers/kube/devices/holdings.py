@@ -26,7 +26,7 @@ from kschedx.schedulers.kube.devices.published import (
     PublishedDevice,
 )
 from kschedx.schedulers.kube.devices.requests import AbortedError, WantedRequest
-from kschedx.schedulers.kube.devices.taints import untolerated
+from kschedx.schedulers.kube.devices.taints import untolerated_taint
 
 
 class ChosenDevice(Record):
@@ -139,7 +139,7 @@ class Holdings:
         reserved = self.needs_counters(device)
         if reserved and not self._reserve(device):
             return False
-        fits = not (features.taints and untolerated(device, request))
+        fits = not (features.taints and untolerated_taint(device, request))
         if fits and not self._constrain(place, request, device):
             if request.takes_all:
                 raise AbortedError(ConstraintBlocksAll(request.claim, request.name, str(device)))

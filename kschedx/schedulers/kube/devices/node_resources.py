@@ -157,12 +157,12 @@ def _too_small(
     for name, amount in thousandths(whole_pod.requests).items():
         if supported_at_pod_level(name) and requests[name] > amount:
             yield PodLevelTooSmall(name, "request")
-    most = thousandths(whole_pod.limits)
-    for name, amount in most.items():
+    pod_limits = thousandths(whole_pod.limits)
+    for name, amount in pod_limits.items():
         if name.startswith(_HUGEPAGES) and limits[name] > amount:
             yield PodLevelTooSmall(name, "limit")
     for container in taken.containers.spec.containers:
         for name, amount in thousandths(container.resources.limits).items():
             charged = amount + taken.once[name]
-            if name in most and charged > most[name] and not name.startswith(_HUGEPAGES):
+            if name in pod_limits and charged > most[name] and not name.startswith(_HUGEPAGES):
                 yield PodLevelTooSmall(name, "limit", container.name)

@@ -73,13 +73,13 @@ class PodDevices(Record, eq=False, dict=True):
         self,
         wanted: Sequence[WantedClaim],
         node: NodeView,
-        most_steps: int,
+        max_steps: int,
         on_dead_end: OnDeadEnd = lambda place, request: None,
     ) -> DeviceSearch:
         """Create a search for devices for these claims on one node."""
         pools = self.inventory.pools(node)
         supply = Supply(node, pools, self.allocated, self.features)
-        return DeviceSearch(wanted, supply, most_steps, on_dead_end)
+        return DeviceSearch(wanted, supply, max_steps, on_dead_end)
 
     def holders_on(self, node: NodeView) -> tuple[object, ...]:
         """Return the claims that hold each device in the node's pools, for use as a cache key."""

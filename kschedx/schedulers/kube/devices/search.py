@@ -62,7 +62,7 @@ class DeviceSearch:
         self,
         claims: Sequence[WantedClaim],
         supply: Supply,
-        most_steps: int,
+        max_steps: int,
         on_dead_end: OnDeadEnd = lambda place, request: None,
     ) -> None:
         """Set up the search.
@@ -76,7 +76,7 @@ class DeviceSearch:
         self.holdings = Holdings(len(claims), supply)
         self.steps = 0
         self._node = supply.node
-        self._most_steps = most_steps
+        self._max_steps = max_steps
         self._on_dead_end = on_dead_end
         self.candidates = [
             device
@@ -279,5 +279,5 @@ class DeviceSearch:
     def _step(self, steps: int = 1) -> None:
         self.steps += steps
         self._work += 1
-        if self.steps > self._most_steps or self._work > MAX_SEARCH_WORK:
+        if self.steps > self._max_steps or self._work > MAX_SEARCH_WORK:
             raise TooLongError

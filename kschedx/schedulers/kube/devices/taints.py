@@ -30,7 +30,9 @@ def tolerates(toleration: DeviceToleration, taint: DeviceTaint) -> bool:
     )
 
 
-def untolerated(device: PublishedDevice, request: WantedRequest) -> tuple[DeviceTaint, str] | None:
+def untolerated_taint(
+    device: PublishedDevice, request: WantedRequest
+) -> tuple[DeviceTaint, str] | None:
     """Return the first blocking taint that the request does not tolerate, or None.
 
     The taint comes with the name of the DeviceTaintRule that adds it.

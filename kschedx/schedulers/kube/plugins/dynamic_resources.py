@@ -111,7 +111,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
             claims = claims_of(pod.pod, snapshot)
         except UnusableError as error:
             return Prepared(rejects=(error.cause,))
-        extended = self._extended(pod, cluster)
+        extended = self._extended_resources(pod, cluster)
         if not claims and extended is None:
             return SKIP
         unread = _unread(cluster)
@@ -156,7 +156,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
         self._latest[:] = [latest]
         return latest
 
-    def _extended(self, pod: PodView, cluster: ClusterView) -> ExtendedResources | None:
+    def _extended_resources(self, pod: PodView, cluster: ClusterView) -> ExtendedResources | None:
         """Return the pod's extended resources, or None if no DeviceClass provides any of them."""
         if not self.release.enabled("DRAExtendedResource"):
             return None

@@ -12,7 +12,7 @@ from typing import Any, ClassVar
 
 from kschedx.api.node import PREFER_NO_SCHEDULE, Taint
 from kschedx.api.pod import Toleration
-from kschedx.cluster.placement import COMPARISON_GATE, tolerated, untolerated
+from kschedx.cluster.placement import COMPARISON_GATE, tolerated, untolerated_taints
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import UntoleratedTaint
@@ -67,7 +67,7 @@ def _causes(
 
     The result is cached, because the nodes of a pool have the same taints.
     """
-    left = untolerated(taints, tolerations, comparing=comparing)
+    left = untolerated_taints(taints, tolerations, comparing=comparing)
     return tuple(
         UntoleratedTaint(taint.key, taint.value, taint.effect, (left[0].key, left[0].value))
         for taint in left

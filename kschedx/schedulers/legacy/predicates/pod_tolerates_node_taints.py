@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import ClassVar
 
 from kschedx.api.pod import Toleration
-from kschedx.cluster.placement import untolerated
+from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import UntoleratedTaint
@@ -27,7 +27,7 @@ class PodToleratesNodeTaints(NodeFilter):
 
     def filter(self, state: Sequence[Toleration], node: NodeView) -> Iterator[Cause]:
         taints = node.node.spec.taints
-        left = untolerated(taints, state) if taints else []
+        left = untolerated_taints(taints, state) if taints else []
         for taint in left:
             reported = (left[0].key, left[0].value)
             yield UntoleratedTaint(taint.key, taint.value, taint.effect, reported)

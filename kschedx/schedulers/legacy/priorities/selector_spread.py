@@ -66,12 +66,12 @@ class SelectorSpread(PriorityFunction):
         in_zone: dict[tuple[str, str], int] = {}
         for name, zone in state.zones.items():
             in_zone[zone] = in_zone.get(zone, 0) + scores[name]
-        most, most_in_zone = max(scores.values(), default=0), max(in_zone.values(), default=0)
+        max_on_node, max_in_zone = max(scores.values(), default=0), max(in_zone.values(), default=0)
         rated = {}
         for name, count in scores.items():
-            rating = _rating(count, most)
+            rating = _rating(count, max_on_node)
             if name in state.zones:
-                zone_rating = _rating(in_zone[state.zones[name]], most_in_zone)
+                zone_rating = _rating(in_zone[state.zones[name]], max_in_zone)
                 rating = rating * (1 - _ZONE_SHARE) + _ZONE_SHARE * zone_rating
             rated[name] = int(rating)
         return rated
@@ -98,6 +98,6 @@ def _selector_of(controller: _Controller) -> Selector:
         return NOTHING
 
 
-def _rating(count: int, most: int) -> float:
-    """Return 10 for a count of 0, down to 0 for `most`, in upstream's floating point."""
-    return MAX_PRIORITY * ((most - count) / most) if most else float(MAX_PRIORITY)
+def _rating(count: int, maximum: int) -> float:
+    """Return 10 for a count of 0, down to 0 for `maximum`, in upstream's floating point."""
+    return MAX_PRIORITY * ((maximum - count) / maximum) if maximum else float(MAX_PRIORITY)

@@ -11,7 +11,7 @@ from typing import Any, ClassVar
 
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Toleration
-from kschedx.cluster.placement import untolerated
+from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.plugin import default_normalize
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
@@ -28,7 +28,7 @@ class TaintToleration(PriorityFunction):
         return pod.pod.spec.tolerations
 
     def score(self, state: Sequence[Toleration], node: NodeView) -> int:
-        return len(untolerated(node.node.spec.taints, state, (PREFER_NO_SCHEDULE,)))
+        return len(untolerated_taints(node.node.spec.taints, state, (PREFER_NO_SCHEDULE,)))
 
     def normalize(self, state: Any, scores: Mapping[str, int]) -> Mapping[str, int]:
         return default_normalize(scores, reverse=True, highest=MAX_PRIORITY)

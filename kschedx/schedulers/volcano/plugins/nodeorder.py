@@ -59,12 +59,12 @@ class NodeOrder(VolcanoPlugin):
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
 
-        def weighed(scores: _Scores) -> list[tuple[int, ScorePlugin]]:
+        def with_weights(scores: _Scores) -> list[tuple[int, ScorePlugin]]:
             found = ((arguments.integer(key, weight), plugin) for key, weight, plugin in scores)
             return [(weight, plugin) for weight, plugin in found if weight]
 
-        self._of_node = weighed(_NODE_SCORES)
-        self._compared = weighed(_BATCH_SCORES)
+        self._of_node = with_weights(_NODE_SCORES)
+        self._compared = with_weights(_BATCH_SCORES)
         self._states: dict[str, tuple[Any, ...]] = {}
         """The prepared state of each per-node score plugin, by task UID."""
         self._images: dict[Hashable, Any] = {}

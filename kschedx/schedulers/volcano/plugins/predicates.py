@@ -53,15 +53,15 @@ class Predicates(VolcanoPlugin):
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
 
-        def enabled(plugins: tuple[tuple[Any, str], ...]) -> list[FilterPlugin]:
+        def enabled_plugins(plugins: tuple[tuple[Any, str], ...]) -> list[FilterPlugin]:
             return [
                 plugin.from_args({}, KUBERNETES)
                 for plugin, switch in plugins
                 if not switch or arguments.boolean(switch, default=True)
             ]
 
-        self._stable = enabled(_STABLE)
-        self._others = enabled(_OTHERS)
+        self._stable = enabled_plugins(_STABLE)
+        self._others = enabled_plugins(_OTHERS)
         self._reserves = any(plugin.name == VolumeBinding.name for plugin in self._others)
         self._of_node = {
             plugin.name

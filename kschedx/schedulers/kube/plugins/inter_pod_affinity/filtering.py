@@ -179,7 +179,7 @@ class AffinityState(Record):
         for check, needed in (
             (self._not_near, self.near),
             (self._not_apart, self.apart),
-            (self._repelled, self.repelling.keys or self.perhaps_repelling),
+            (self._anti_affinity_causes, self.repelling.keys or self.perhaps_repelling),
         ):
             causes = list(check(labels)) if needed else []
             if causes and causes[0].outcome > Outcome.NOT_CHECKED:
@@ -225,7 +225,7 @@ class AffinityState(Record):
         if lacking and not causes:
             yield SnapshotLacks("Namespace", "the namespaceSelector of the pod's anti-affinity")
 
-    def _repelled(self, labels: Mapping[str, str]) -> Iterator[Cause]:
+    def _anti_affinity_causes(self, labels: Mapping[str, str]) -> Iterator[Cause]:
         causes = list(conflicts(RepelledByPod, self.repelling, self.repelling.keys, labels))
         yield from causes
         perhaps = any(labels.get(key) == value for key, value in self.perhaps_repelling)

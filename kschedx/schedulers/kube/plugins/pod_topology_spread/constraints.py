@@ -21,7 +21,7 @@ from kschedx.api.service import Service
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.replicationcontroller import ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
-from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated
+from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.services import services_of
 from kschedx.cluster.views import NodeView, PodView
 from kschedx.snapshot.snapshot import Snapshot
@@ -71,7 +71,7 @@ class SpreadConstraint(Record):
         return not (
             self.honors_taints
             and node.node.spec.taints
-            and untolerated(node.node.spec.taints, pod.pod.spec.tolerations)
+            and untolerated_taints(node.node.spec.taints, pod.pod.spec.tolerations)
         )
 
     def count_matching(self, node: NodeView, pods: Sequence[PodView]) -> int:

@@ -14,7 +14,7 @@ from kschedx.schedulers.legacy.policy import ResolvedPolicy
 from kschedx.schedulers.legacy.rules import PredicateRules
 
 
-def suppose_resolved(
+def assume_resolved(
     policy: ResolvedPolicy, pod: PodView, cluster: ClusterView, served: Collection[str]
 ) -> HypotheticalRules:
     """Assume each claim error fixed in turn, and return the predicates that remain.

@@ -18,7 +18,7 @@ from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.profile import Profile
 
 
-def suppose_resolved(
+def assume_resolved(
     profile: Profile, pod: PodView, cluster: ClusterView, served: Collection[str]
 ) -> HypotheticalRules:
     """Assume each PreFilter rejection fixed in turn, and return the filters that remain.
