@@ -164,5 +164,9 @@ def _too_small(
     for container in taken.containers.spec.containers:
         for name, amount in thousandths(container.resources.limits).items():
             charged = amount + taken.once[name]
-            if name in pod_limits and charged > most[name] and not name.startswith(_HUGEPAGES):
+            if (
+                name in pod_limits
+                and charged > pod_limits[name]
+                and not name.startswith(_HUGEPAGES)
+            ):
                 yield PodLevelTooSmall(name, "limit", container.name)
