@@ -1,5 +1,6 @@
 """A rollout that stops by its own rules: recognised, and proven to go on otherwise."""
 
+from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -150,6 +151,21 @@ def test_fix_deletes_the_pod_of_an_abandoned_revision() -> None:
         "StatefulSet db recreates it with revision db-r2, which fits n1, and the rollout completes"
     )
     assert first.steps[0].command == "kubectl delete pod -n default db-0"
+
+
+def test_partition_counts_from_the_first_ordinal(tmp_path: Path) -> None:
+    text = (CASES / "statefulset-stuck-on-a-bad-revision" / "cluster.yaml").read_text()
+    settings = "ordinals: {start: 5}\n  updateStrategy: {rollingUpdate: {partition: 1}}"
+    text = text.replace("db-0", "db-5").replace("replicas: 3", f"replicas: 3\n  {settings}")
+    (tmp_path / "cluster.yaml").write_text(text)
+    held = load([str(tmp_path / "cluster.yaml")], complete=True, release=Release(35))
+
+    report = why(held, WhyQuestion("default/db-5", with_fixes=True), setup_of(Release(35)))
+
+    assert [edit.message for edit in report.explanations[0].fixes.items[0].edits] == [
+        "set partition 0 in StatefulSet default/db",
+        "delete default/db-5, to be recreated by the controller",
+    ]
 
 
 def test_no_fix_changes_a_paused_deployment() -> None:

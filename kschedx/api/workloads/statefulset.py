@@ -114,6 +114,10 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         return bool(status.update_revision) and status.update_revision != status.current_revision
 
     @property
+    def first_ordinal(self) -> int:
+        return self.spec.ordinals.start if self.spec.ordinals is not None else 0
+
+    @property
     def partition(self) -> int:
         """The number of pods, from the first ordinal on, that keep the old revision."""
         rolling = self.spec.update_strategy.rolling_update

@@ -58,7 +58,7 @@ def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
         # Only an absent type is defaulted together with its partition.
         rolling = RollingUpdateStatefulSet(partition=0)
     return SetSpec(
-        start=spec.ordinals.start if spec.ordinals is not None else 0,
+        start=item.first_ordinal,
         replicas=item.replicas,
         ordered=spec.pod_management_policy in ("", ORDERED_READY),
         strategy=strategy.type or ROLLING_UPDATE,

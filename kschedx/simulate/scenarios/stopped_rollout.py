@@ -36,7 +36,7 @@ from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.world import SchedulingPolicy, World
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.snapshot.snapshot import Snapshot, key_of
 
 MAX_LOOKS_FOR_FIX: Final = 500_000
 """Maximum node evaluations when simulating the rollout of a fix (500 pods on 1,000 nodes)."""
@@ -116,10 +116,10 @@ def simulate_recreation(
     current = item.status.update_revision if item is not None else ""
     if item is None or not revision or not current or revision == current:
         return None
-    key, pod_ordinal, partition = pod.key, ordinal(pod), item.partition
-    held = pod_ordinal is not None and pod_ordinal < partition
-    if pod_ordinal is not None and held:
-        item = LowerPartition(f"{item.namespace}/{item.name}", pod_ordinal).apply_to_workload(item)
+    key, index, partition = pod.key, _index_of(pod, item), item.partition
+    held = index is not None and index < partition
+    if index is not None and held:
+        item = LowerPartition(key_of(item), index).apply_to_workload(item)
     rollout = Rollout(control_plane, snapshot, [item])
     if not held and outcome_of(rollout.simulate()) is not RolloutOutcome.DEADLOCK:
         return None
@@ -133,6 +133,12 @@ def simulate_recreation(
     )
 
 
+def _index_of(pod: Pod, item: StatefulSet) -> int | None:
+    """Return the pod's position in its StatefulSet, which is what a partition counts."""
+    number = ordinal(pod)
+    return None if number is None else number - item.first_ordinal
+
+
 def recreation_fix(outdated_pod: Outdated, pod: Pod, cluster: ClusterView) -> Fix:
     """Return the fix that deletes the pod, so that it is recreated from the current template."""
     result = (
@@ -143,12 +149,10 @@ def recreation_fix(outdated_pod: Outdated, pod: Pod, cluster: ClusterView) -> Fi
     if outdated_pod.rollout_completes:
         result += ", and the rollout completes"
     edits: Edits = (RecreatePods((pod.key,)),)
-    pod_ordinal, name = (
-        ordinal(pod),
-        f"{outdated_pod.workload.namespace}/{outdated_pod.workload.name}",
-    )
-    if outdated_pod.partition and pod_ordinal is not None:
-        edits = (LowerPartition(name, pod_ordinal), *edits)
+    name = f"{outdated_pod.workload.namespace}/{outdated_pod.workload.name}"
+    index = _index_of(pod, cluster.snapshot.all(StatefulSet)[name])
+    if outdated_pod.partition and index is not None:
+        edits = (LowerPartition(name, index), *edits)
     return Fix(edits, result, outdated_pod.nodes, steps=steps(edits, pod, cluster))
 
 
