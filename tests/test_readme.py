@@ -1,6 +1,7 @@
 """The README shows what the command prints, its commands work, and the documentation is complete."""
 
 import re
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,8 @@ from kschedx.cli.main import COMMANDS, run
 from kschedx.schedulers.kube.profile import PLUGINS
 
 ROOT = Path(__file__).parents[1]
+PACKAGE = ROOT / "kschedx"
+PAGES = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]
 README = (ROOT / "README.md").read_text()
 COMMAND = "why prod/api-7 -f example:pending"
 DEVICES = (Path(__file__).parents[1] / "docs" / "devices.md").read_text()
@@ -53,7 +56,7 @@ def test_every_plugin_is_named() -> None:
 
 def test_no_link_in_the_docs_is_dead() -> None:
     dead = []
-    for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]:
+    for page in PAGES:
         for file, heading in LINK.findall(page.read_text()):
             target = page.parent / file
             titles = re.findall(r"^#+ (.+)", target.read_text(), re.M) if heading else []
@@ -62,6 +65,44 @@ def test_no_link_in_the_docs_is_dead() -> None:
                 dead.append(f"{page.name}: {file}#{heading}")
 
     assert dead == []
+
+
+def test_layers_in_the_docs_are_those_of_the_import_contract() -> None:
+    contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]
+    (layers,) = (c["layers"] for c in contracts["contracts"] if c["type"] == "layers")
+    picture = (ROOT / "docs/architecture.md").read_text()
+    decision = (ROOT / "docs/decisions/0001-layers-and-libraries.md").read_text()
+
+    assert re.findall(r"[┌│└] (\w+)", picture) == layers
+    assert f"`{' > '.join(layers)}`" in decision
+
+
+def test_source_files_in_the_docs_exist() -> None:
+    missing = [
+        f"{page.name}: {file}"
+        for page in PAGES
+        for file in re.findall(r"`(\w+/[\w/]*(?:\.py|\.sh|/))`", page.read_text())
+        if file != "dist/" and not any((folder / file).exists() for folder in (ROOT, PACKAGE))
+    ]
+
+    assert missing == []
+
+
+def test_names_in_the_docs_are_defined_in_the_file_beside_them() -> None:
+    """Checks phrases such as "`search` in `fixes/search.py`"."""
+    places = [
+        (name, PACKAGE / file.removeprefix("kschedx/"))
+        for page in PAGES
+        for name, file in re.findall(r"`(\w+)`\s+in\s+`([\w/]+\.py)`", page.read_text())
+    ]
+    missing = [
+        f"{name} in {path.name}"
+        for name, path in places
+        if not re.search(rf"^(def |class )?{name}\b", path.read_text(), re.M)
+    ]
+
+    assert places
+    assert missing == []
 
 
 def test_start_page_links_to_every_page() -> None:
