@@ -17,7 +17,7 @@ from tests.simulate.clusters import node, pod
 
 TOY = Path(__file__).parent / "toy"
 API_VERSION = "apps.example.com/v1"
-NO_CONTROLLER = "the controller of CloneSet is not simulated"
+NO_CONTROLLER = "the controller of ToySet is not simulated"
 
 
 def add_to_table(path, start, import_line, row):
@@ -30,37 +30,37 @@ def add_to_table(path, start, import_line, row):
 
 def package_with_toy(folder, *, controller):
     package = Path(shutil.copytree(Path(kschedx.__file__).parent, folder / "kschedx"))
-    shutil.copy(TOY / "cloneset_type.py", package / "api/workloads/cloneset.py")
-    import_type = "from kschedx.api.workloads.cloneset import CloneSet"
-    row = 'Kind(CloneSet, ("apps.example.com",), "clonesets", custom=True)'
+    shutil.copy(TOY / "toyset_type.py", package / "api/workloads/toyset.py")
+    import_type = "from kschedx.api.workloads.toyset import ToySet"
+    row = 'Kind(ToySet, ("apps.example.com",), "toysets", custom=True)'
     add_to_table(package / "snapshot/kinds.py", "Kind(Job,", import_type, row)
     if controller:
-        shutil.copy(TOY / "cloneset_controller.py", package / "simulate/controllers/cloneset.py")
-        imports = "from kschedx.simulate.controllers.cloneset import CloneSet, CloneSetController"
-        row = "CloneSet: CloneSetController"
+        shutil.copy(TOY / "toyset_controller.py", package / "simulate/controllers/toyset.py")
+        imports = "from kschedx.simulate.controllers.toyset import ToySet, ToySetController"
+        row = "ToySet: ToySetController"
         add_to_table(package / "simulate/controllers/kinds.py", "DaemonSet:", imports, row)
     return folder
 
 
-def clone_set(replicas, cpu, name="web", image="web:1"):
+def toy_set(replicas, cpu, name="web", image="web:1"):
     labels = {"app": name}
     container = {"name": "c", "image": image, "resources": {"requests": {"cpu": cpu}}}
     template = {"metadata": {"labels": labels}, "spec": {"containers": [container]}}
     return {
         "apiVersion": API_VERSION,
-        "kind": "CloneSet",
+        "kind": "ToySet",
         "metadata": {"name": name, "namespace": "default"},
         "spec": {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template},
     }
 
 
 def cluster(cpu, *nodes):
-    """Two nodes of 4 cpu, and a CloneSet with one pod for each name; "" is a Pending pod."""
-    owner = {"apiVersion": API_VERSION, "kind": "CloneSet", "name": "web", "controller": True}
+    """Two nodes of 4 cpu, and a ToySet with one pod for each name; "" is a Pending pod."""
+    owner = {"apiVersion": API_VERSION, "kind": "ToySet", "name": "web", "controller": True}
     pods = [pod(f"web-{n}", cpu, on=name, labels={"app": "web"}) for n, name in enumerate(nodes)]
     for item in pods:
         item["metadata"]["ownerReferences"] = [owner]
-    return [node("n1", "4"), node("n2", "4"), clone_set(len(pods), cpu), *pods]
+    return [node("n1", "4"), node("n2", "4"), toy_set(len(pods), cpu), *pods]
 
 
 @pytest.fixture(scope="module")
@@ -96,20 +96,20 @@ def findings(report):
 
 
 def test_why_explains_the_pods_and_patches_the_template(complete):
-    _, report = ask(complete, "why cloneset/web", cluster("5", ""))
+    _, report = ask(complete, "why toyset/web", cluster("5", ""))
 
-    assert (report["workload"]["kind"], report["workload"]["pending"]) == ("CloneSet", 1)
+    assert (report["workload"]["kind"], report["workload"]["pending"]) == ("ToySet", 1)
     (explanation,) = report["explanations"]
     assert explanation["situation"] == "too-small"
-    assert "kubectl patch cloneset" in json.dumps(explanation["fixes"])
+    assert "kubectl patch toyset" in json.dumps(explanation["fixes"])
 
 
 CHECKS = {
-    "new and small": (clone_set(3, "1", "new"), []),
-    "new and too large": (clone_set(3, "64", "new"), ["unschedulable"]),
-    "new, without capacity for a rollout": (clone_set(2, "3", "new"), ["can-never-roll"]),
-    "a new image": (clone_set(2, "1", image="web:2"), []),
-    "requests that no node has": (clone_set(2, "5"), ["rollout-deadlock"]),
+    "new and small": (toy_set(3, "1", "new"), []),
+    "new and too large": (toy_set(3, "64", "new"), ["unschedulable"]),
+    "new, without capacity for a rollout": (toy_set(2, "3", "new"), ["can-never-roll"]),
+    "a new image": (toy_set(2, "1", image="web:2"), []),
+    "requests that no node has": (toy_set(2, "5"), ["rollout-deadlock"]),
 }
 
 
@@ -122,7 +122,7 @@ def test_check_simulates_the_kind(complete, manifest, rules):
 
 @pytest.mark.parametrize(("cpu", "outcome"), [("1", "completes"), ("3", "deadlock")])
 def test_simulate_upgrade_rolls_out_the_kind(complete, cpu, outcome):
-    _, report = ask(complete, "simulate-upgrade cloneset/web", cluster(cpu, "n1", "n2"))
+    _, report = ask(complete, "simulate-upgrade toyset/web", cluster(cpu, "n1", "n2"))
 
     assert (report["outcome"], report["strategy"]) == (outcome, "one more pod at a time")
 
@@ -144,7 +144,7 @@ def test_snapshot_keeps_the_kind(complete):
         env={**os.environ, "PYTHONPATH": str(complete)},
     )
 
-    (item,) = (item for item in json.loads(saved)["items"] if item["kind"] == "CloneSet")
+    (item,) = (item for item in json.loads(saved)["items"] if item["kind"] == "ToySet")
     assert (item["apiVersion"], item["spec"]["replicas"]) == (API_VERSION, 1)
 
 
@@ -156,7 +156,7 @@ def test_check_without_a_controller_is_not_checked(half_added, manifest):
     assert (status, findings(report)) == (1, [("not-checked", NO_CONTROLLER)])
 
 
-@pytest.mark.parametrize("command", ["simulate-upgrade cloneset/web", "simulate-drain n1"])
+@pytest.mark.parametrize("command", ["simulate-upgrade toyset/web", "simulate-drain n1"])
 def test_simulation_without_a_controller_is_not_checked(half_added, command):
     _, report = ask(half_added, command, cluster("1", "n1", "n2"))
 

@@ -1,4 +1,4 @@
-"""CloneSet: a toy kind with replicas and a template."""
+"""ToySet: a toy kind with replicas and a template."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from kschedx.api.pod import PodTemplate
 from kschedx.api.workloads.workload import Rollable, Scalable
 
 
-class CloneSetSpec(Struct, frozen=True):
+class ToySetSpec(Struct, frozen=True):
     replicas: Int32 | None = None
     selector: LabelSelector | None = None
     template: PodTemplate = PodTemplate()
 
 
-class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
-    spec: CloneSetSpec = CloneSetSpec()
+class ToySet(Scalable, Rollable, frozen=True, kw_only=True):
+    spec: ToySetSpec = ToySetSpec()
 
     @property
     def surge_pods(self) -> int:

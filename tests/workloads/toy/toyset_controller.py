@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from kschedx.api.workloads.cloneset import CloneSet
+from kschedx.api.workloads.toyset import ToySet
 
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.templates import template_hash
 
 
-class CloneSetController(RevisionController[CloneSet]):
-    def initial_revisions(self, item: CloneSet) -> Revisions:
+class ToySetController(RevisionController[ToySet]):
+    def initial_revisions(self, item: ToySet) -> Revisions:
         return Revisions("first", "first", {"first": item.template})
 
     def sync(self) -> None:
