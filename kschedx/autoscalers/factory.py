@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import cache, partial
+from functools import cache, partial, reduce
 from typing import Final
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP, AutoscalerStatus
@@ -22,6 +22,8 @@ from kschedx.snapshot.files.coverage import lacks_node_pools
 from kschedx.snapshot.group_members import group_creator
 from kschedx.snapshot.snapshot import Snapshot
 
+AutoscalerFactory = Callable[[ClusterView], Autoscaler]
+"""A function that makes the model of an autoscaler for one state of its cluster."""
 _OUTDATED_SECONDS: Final = 3600
 """The age at which Cluster Autoscaler's status is considered stale.
 
@@ -34,32 +36,40 @@ def autoscaler_of(
     scheduler: Scheduler,
     settings: AutoscalerSettings,
     on_progress: OnProgress = no_progress,
-) -> Callable[[ClusterView], Autoscaler] | None:
+) -> AutoscalerFactory | None:
     """Return a factory for the model of the snapshot's autoscaler; None if there is none.
 
     The factory accepts any state of that cluster.
     """
     if settings.ignored:
         return None
-    status = _status(snapshot)
-    node_groups = None
-    if Ability.FILTER_NODE in scheduler.abilities and (
-        status is not None or _has_cluster_autoscaler_signs(snapshot)
-    ):
-        from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers
+    detected = (detect(snapshot, scheduler, settings, on_progress) for detect in DETECTORS)
+    factories = [factory for factory in detected if factory is not None]
+    return reduce(_combine, factories) if factories else None
 
-        node_groups = partial(NodeGroupAnswers, scheduler=scheduler, status=status)
-    karpenter = _karpenter(snapshot, scheduler, settings, on_progress)
-    if karpenter is None or node_groups is None:
-        return karpenter or node_groups
+
+def _combine(first: AutoscalerFactory, second: AutoscalerFactory) -> AutoscalerFactory:
     from kschedx.autoscalers.combined import TwoAutoscalers
 
-    return partial(TwoAutoscalers, karpenter, node_groups)
+    return partial(TwoAutoscalers, first, second)
+
+
+def _cluster_autoscaler(
+    snapshot: Snapshot, scheduler: Scheduler, settings: AutoscalerSettings, on_progress: OnProgress
+) -> AutoscalerFactory | None:
+    if Ability.FILTER_NODE not in scheduler.abilities:
+        return None
+    status = _status(snapshot)
+    if status is None and not _has_cluster_autoscaler_signs(snapshot):
+        return None
+    from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers
+
+    return partial(NodeGroupAnswers, scheduler=scheduler, status=status)
 
 
 def _karpenter(
     snapshot: Snapshot, scheduler: Scheduler, settings: AutoscalerSettings, on_progress: OnProgress
-) -> Callable[[ClusterView], Autoscaler] | None:
+) -> AutoscalerFactory | None:
     if not snapshot.all(NodePool):
         if not lacks_node_pools(snapshot):
             return None
@@ -81,6 +91,13 @@ def _karpenter(
         )
 
     return karpenter
+
+
+DETECTORS: Final = (_karpenter, _cluster_autoscaler)
+"""One function for each autoscaler, which returns None if the snapshot shows no sign of it.
+
+If a cluster has several autoscalers, the earlier one is asked first.
+"""
 
 
 def _has_cluster_autoscaler_signs(snapshot: Snapshot) -> bool:
