@@ -34,9 +34,10 @@ def check(
     settings: CheckSettings | None = None,
     accepted: Sequence[Finding] = (),
 ) -> CheckReport:
-    """Check a change against a cluster, leaving out findings that the base or the baseline has.
+    """Check what problems a change to the manifests would cause in a cluster.
 
-    Raises KschedxError for a scheduler configuration that cannot be read.
+    A finding is left out if the previous manifests (--base) already have it, or if the baseline
+    `accepted` lists it. Raises KschedxError if a scheduler configuration cannot be read.
     """
     control_plane = control_plane_of(setup, snapshot)
 

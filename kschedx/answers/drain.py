@@ -1,4 +1,7 @@
-"""Simulation of a drain or node upgrade in several orders of events, with its report."""
+"""Simulation of a drain or a node upgrade, and the report of its result.
+
+Events can happen in different orders, so several orders are simulated.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,10 @@ from kschedx.simulate.scenarios.rollout.report import Search
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_NODES_FOR_ORDER_SEARCH: Final = 10
-"""Maximum number of nodes for which more than one order of events is simulated."""
+"""Maximum number of drained nodes for which both the best and worst case are sought.
+
+For a larger drain, only the worst order of events is simulated.
+"""
 
 
 class DrainPlan(Record):

@@ -26,7 +26,7 @@ class UpgradeSettings(Record):
     like: str = ""
     """The managed service to imitate: gke, eks or aks. Empty for a manual upgrade."""
     surge: int | str | None = None
-    """The extra nodes that are added first, as a number or a percentage of the nodes."""
+    """How many extra nodes to add before draining: a number, or a percentage like "10%"."""
     max_unavailable: int | None = None
     allocatable: tuple[tuple[str, int], ...] = ()
     """The change in an upgraded node's allocatable amount, by resource."""

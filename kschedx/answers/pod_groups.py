@@ -34,9 +34,10 @@ _MAX_FIXES: Final = 3
 def why_group_or_queue(
     snapshot: Snapshot, question: WhyQuestion, setup: Setup, on_progress: OnProgress = no_progress
 ) -> PodGroupReport | QueueReport | None:
-    """Explain the target if it is a queue, a PodGroup, a Volcano Job or a group's pending pod.
+    """Explain a queue, a PodGroup, a Volcano Job, or a pending pod that is in a PodGroup.
 
-    Return None for any other target. Raises KschedxError unless exactly one object has the name.
+    Return None if `question` is about anything else. Raises KschedxError unless exactly one object
+    has the given name.
     """
     if question.target is None or question.node is not None:
         return None

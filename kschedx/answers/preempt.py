@@ -1,4 +1,7 @@
-"""The `preempt` command's answer: whether preemption helps a pod, and the fate of its victims."""
+"""The `preempt` command's answer: whether preemption gets a pod a node.
+
+It also says where the replacements of the evicted pods would run.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,10 @@ def preempt(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup
 def _reschedule_victims(
     attempt: Attempt, cluster: ClusterView, setup: Setup
 ) -> Iterator[EvictedPod]:
-    """Yield each victim with the nodes that its replacement would get, highest priority first."""
+    """Yield each evicted pod, with the nodes where its replacement would be scheduled.
+
+    Pods with a higher priority come first.
+    """
     preemption = attempt.preemption
     if preemption is None or not preemption.best:
         return

@@ -11,7 +11,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def queues(snapshot: Snapshot, setup: Setup, on_progress: OnProgress = no_progress) -> QueuesReport:
-    """Return the report of all queues. Raises KschedxError if the scheduler has no queues."""
+    """Return a report of all queues. Raises KschedxError if no scheduler supports queues."""
     scheduler = setup.batch_scheduler
     require_batch_kinds(snapshot)
     batch = scheduler.batch(ClusterView.of(snapshot, scheduler.accounting), on_progress)

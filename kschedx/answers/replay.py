@@ -48,7 +48,10 @@ if TYPE_CHECKING:
 
 
 class Explained(Record):
-    """The explanation and replay result of one pod, without the large traces of every node."""
+    """The explanation of one pod and a summary of its replay.
+
+    The detailed results for each node are left out, because they are large.
+    """
 
     replayed: Replayed
     explanation: Explanation
@@ -72,10 +75,10 @@ class Replay:
         self._on_progress = on_progress
         self.cluster = ClusterView.of(snapshot, scheduler.accounting)
         self.is_batch = Ability.BATCH in scheduler.abilities
-        """Whether the scheduler is a batch scheduler.
+        """Whether the scheduler is a batch scheduler, such as Volcano.
 
-        Per-pod what-ifs are then skipped, because each would rerun the whole batch. The answer
-        about the pod's group has them instead.
+        If so, what-if scenarios are skipped for single pods, because each scenario would schedule
+        all pods again. The answer about the pod's PodGroup has these scenarios instead.
         """
 
     def as_new_pod(self, pod: Pod) -> tuple[PodView, ClusterView]:
@@ -142,7 +145,10 @@ class Replay:
         return self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False).winners
 
     def _fixes(self, attempt: Attempt, *, thorough: bool) -> Fixes | None:
-        """Search for fixes if every node rejects the pod, or if it has no usable claim."""
+        """Search for fixes for a pod that fits no node; None if no edit could help.
+
+        `thorough` searches for more than the first few fixes.
+        """
         if not is_fixable(attempt):
             return None
         pod = attempt.pod.pod
@@ -159,7 +165,10 @@ class Replay:
         return rolls_out(edits, pod, workload, self.cluster, self._control_plane)
 
     def _simulate_recreation(self, attempt: Attempt) -> Outdated | None:
-        """Return the result of recreating an unschedulable StatefulSet pod, if that helps."""
+        """Simulate deleting a stuck StatefulSet pod that still has an old revision.
+
+        Return the result if the recreated pod would get a node, and otherwise None.
+        """
         pod = attempt.pod.pod
         owner = pod.metadata.controller
         if owner is None or owner.kind != "StatefulSet":
@@ -173,7 +182,7 @@ class Replay:
         return simulate_recreation(pod, owner.name, self.snapshot, self._control_plane)
 
     def _with_rollout(self, fixes: Fixes, alternatives: WhatIf, pod: Pod) -> Fixes:
-        """Return the fixes, preceded by a fix for the pod's whole rollout if that is stuck."""
+        """Return the fixes. If the pod's rollout is stuck, put a fix for the rollout first."""
         items, first = fixes.items, None
         if alternatives.outdated is not None:
             from kschedx.simulate.scenarios.stopped_rollout import recreation_fix
@@ -240,7 +249,10 @@ class Replay:
         return replace(placement, drift=causes_of(certain))
 
     def _nomination(self, view: PodView) -> Nomination | None:
-        """Return the pod's nominated node, and whether the pod fits once its victims are gone."""
+        """Return the node that preemption has nominated for the pod; None if there is none.
+
+        The result also says whether the pod fits there once the evicted pods are gone.
+        """
         name = view.pod.status.nominated_node_name
         if not name:
             return None
@@ -267,7 +279,10 @@ class Replay:
         return replace(nomination, fits_after=not verdicts, then=causes_of(verdicts))
 
     def _explain_if_tried(self, attempt: Attempt, *, with_nodes: bool) -> Explanation | None:
-        """Explain what would happen to a gated or unserved pod if the scheduler tried it."""
+        """Explain what would happen if the scheduler tried a pod that it now ignores.
+
+        Such a pod has scheduling gates, or names a scheduler that does not exist.
+        """
         pod = attempt.pod.pod
         if attempt.held is None or pod.terminating or self.is_batch:
             return None
@@ -285,14 +300,20 @@ class Replay:
         return replace(explanation, state="if it were tried", agreement=None, retry="")
 
     def _as_schedulable(self, pod: Pod) -> Pod:
-        """Return the pod without scheduling gates and with a schedulerName that is served."""
+        """Return a copy of the pod that this scheduler would try to schedule.
+
+        The copy has no scheduling gates, and its `schedulerName` selects this scheduler.
+        """
         name, served = pod.spec.scheduler_name, self.scheduler.scheduler_names
         if name not in served:
             name = served[0]
         return pod.with_spec(scheduling_gates=(), scheduler_name=name)
 
     def _also_blocked(self, attempt: Attempt, *, with_nodes: bool) -> AlsoBlocked | None:
-        """Return the node-level causes that would also block a pod which PreFilter rejects."""
+        """Return what would still keep the pod off the nodes if it passed PreFilter.
+
+        Return None if PreFilter did not reject the pod.
+        """
         if attempt.prefilter is None or attempt.pod.pod.terminating:
             return None
         if Ability.FILTER_NODE not in self.scheduler.abilities:
@@ -341,7 +362,7 @@ class AllReplays:
 
     @property
     def version_assumed(self) -> bool:
-        """Whether the answer uses the main scheduler and that scheduler's version is a guess."""
+        """Whether the answer relies on a guess of the main scheduler's version."""
         uses_main_scheduler = [
             replay.scheduler is self.setup.scheduler for replay in self._cache.values()
         ]

@@ -22,7 +22,7 @@ _LACKS_A_NODE: Final = frozenset(
         Situation.PREEMPTION_BY_HAND,
     }
 )
-"""The situations in which neither the scheduler nor waiting will get the pod a node."""
+"""The situations in which a pod stays without a node, however long it waits."""
 
 
 def with_scale_up(explanation: Explanation, pod: Pod, autoscaler: Autoscaler | None) -> Explanation:

@@ -12,10 +12,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def other_names(snapshot: Snapshot) -> Iterator[KubeBasedName]:
-    """Yield the cluster's other scheduler names that are based on kube-scheduler.
+    """Yield the non-default scheduler names that stand for a variant of kube-scheduler.
 
-    They are recognized from a list of known schedulers, or by the messages that they have recorded
-    on pods.
+    A name counts if it is in a list of known schedulers, or if its pods have messages like those of
+    kube-scheduler.
     """
     labels = {label for node in snapshot.all(Node).values() for label in node.labels}
     by_name: dict[str, list[Pod]] = {

@@ -1,4 +1,4 @@
-"""Setup: the schedulers, autoscaler and API server release with which a command replays."""
+"""Setup: the schedulers, autoscaler settings and API server release that a command uses."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ if TYPE_CHECKING:  # few answers need the simulation: it is loaded for them alon
 
 
 class Setup(Record):
-    """The schedulers, autoscaler settings and API server release that a command replays."""
+    """The schedulers, autoscaler settings and API server release that a command uses."""
 
     server: Release
     """The Kubernetes release of the API server and its controllers."""
     scheduler: Scheduler
-    """The main scheduler, which handles every pod that no scheduler in `others` serves."""
+    """The main scheduler. It handles all pods except those that select one of `others`."""
     others: Mapping[str, Scheduler] = field(default_factory=dict)
     """Further schedulers, by the schedulerName with which pods select them."""
     version_assumed: bool = False
@@ -44,7 +44,10 @@ class Setup(Record):
 
     @property
     def configured_texts(self) -> frozenset[str]:
-        """Names and labels in the schedulers' configuration, which redaction must not change."""
+        """The names and labels that occur in the schedulers' configuration.
+
+        Redaction must leave them unchanged.
+        """
         texts = (scheduler.configured_texts for scheduler in self.others.values())
         return self.scheduler.configured_texts.union(self.others, *texts)
 

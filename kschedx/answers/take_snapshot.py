@@ -37,9 +37,10 @@ class TakenSnapshot(Record):
 
     snapshot: Snapshot
     content: Iterator[bytes]
-    """The file's bytes in chunks.
+    """The bytes of the file, in chunks.
 
-    Iterating raises KschedxError before any private text would be yielded.
+    If a redacted file still contains private text, iterating raises KschedxError before that text
+    is yielded.
     """
     report: SnapshotReport
 
@@ -55,9 +56,10 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
 ) -> TakenSnapshot:
     """Prepare the snapshot for writing, and redact it if `redact` is set.
 
-    The scheduler in `setup` checks the redaction. `plain` turns off the compact tables that a large
-    snapshot otherwise gets. `on_pod` is called with the number of replayed Pending pods and their
-    total. Raises KschedxError if redaction would change a verdict.
+    To check the redaction, the Pending pods are replayed with the schedulers in `setup`. `on_pod`
+    is called with the number of pods replayed so far and their total. A large snapshot is stored as
+    compact tables, unless `plain` is set. Raises KschedxError if redaction would change a
+    scheduling result.
     """
     replayed = dropped = 0
     with_tables = not plain and len(snapshot.all(Pod)) > LARGE_PODS
@@ -102,10 +104,11 @@ def _check_redaction(
     setup: Setup,
     on_pod: Callable[[int, int], None] | None,
 ) -> tuple[dict[str, str], int, int]:
-    """Replay the Pending pods before and after redaction, and check that the results are equal.
+    """Replay the Pending pods before and after redaction, and compare the results.
 
-    Return the scheduler's message for each redacted pod, the number of replayed pods and the number
-    of dropped messages. Raises KschedxError if the redaction changes a verdict.
+    Return the scheduler's message for each redacted pod, the number of replayed pods, and the
+    number of dropped messages. A recorded message is dropped if the replay does not reproduce it.
+    Raises KschedxError if the results differ.
     """
     before = ClusterView.of(snapshot, setup.scheduler.accounting)
     after = ClusterView.of(redaction.snapshot, setup.scheduler.accounting)
@@ -149,7 +152,10 @@ class _Session(Record):
     attempts: Mapping[str, Attempt]
     """The scheduling attempt of each pod, by the pod's key."""
     groups: Sequence[object]
-    """The outcome of each PodGroup, without any names, in the snapshot's order."""
+    """The outcome of each PodGroup, in the snapshot's order.
+
+    It contains no names, so it can be compared before and after redaction.
+    """
 
 
 def _run_session(cluster: ClusterView, setup: Setup) -> _Session:
@@ -205,11 +211,11 @@ def _differences(
 
 
 def _reorders_equal_pods(node: NodeView, redaction: Redaction) -> bool:
-    """Whether redaction changes the name order of pods with equal priority and start time.
+    """Whether redaction would change the order in which this node's pods are preempted.
 
-    The replay evicts such pods in name order, the real scheduler in any order. Redaction cannot
-    keep the order of all names, because they are of different sorts and public ones such as
-    "default" stay.
+    Among pods with equal priority and start time, kschedx evicts in name order, while the real
+    scheduler uses any order. Redaction cannot keep all names in order, because there are different
+    sorts of names, and public names such as "default" stay unchanged.
     """
     equals: dict[object, list[str]] = {}
     for pod in sorted(node.pods, key=lambda pod: pod.key):
@@ -235,7 +241,10 @@ def _differences_by_node(old: Attempt, new: Attempt, redaction: Redaction) -> It
 
 
 def _comparable_verdict(verdict: Verdict | None) -> object:
-    """Return the parts of a verdict that redaction must keep: plugin, causes, outcomes, numbers."""
+    """Return the parts of a verdict that redaction must not change.
+
+    These are the plugin, and the code, outcome and numbers of each cause.
+    """
     if verdict is None:
         return None
     return verdict.plugin, sorted(
@@ -260,10 +269,10 @@ def _comparable_preemption(
     node: Callable[[str], str],
     pod: Callable[[str], str],
 ) -> object:
-    """Return the parts of a preemption result that redaction must keep.
+    """Return the parts of a preemption result that redaction must not change.
 
-    `tied` names the nodes whose victims depend on chance. If there are any, the choice of the node
-    is left out too.
+    `node` and `pod` translate names. `tied` lists the nodes on which chance decides which pods are
+    evicted. Their victims are left out. If there is such a node, the chosen node is left out too.
     """
     if preemption is None:
         return None

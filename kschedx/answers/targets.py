@@ -63,10 +63,10 @@ def find_target(snapshot: Snapshot, target: str, namespace: str | None) -> Pod |
 
 
 def kind_meant(snapshot: Snapshot, target: str, namespace: str | None) -> Kind | None:
-    """Return the kind that the word before the slash names; None if it is not meant as a kind.
+    """Return the kind in a target such as "deploy/web"; None if the target names no kind.
 
-    A namespace may be named like a kind, such as "jobs". If both readings match an object, the kind
-    wins, and "pod/jobs/x" names the pod.
+    "jobs/x" could mean the Job x, or the pod x in the namespace "jobs". If both exist, it means the
+    Job. The user can name the pod with "pod/jobs/x".
     """
     word, _, name = target.partition("/")
     kind = find_kind(word) if name else None
@@ -192,13 +192,20 @@ def find_named(snapshot: Snapshot, kind: Kind, name: str, namespace: str | None)
 def matches_by_name(
     snapshot: Snapshot, items: Iterable[Item], name: str, namespace: str | None
 ) -> list[Item]:
-    """Return the items with this name, preferring those in the kubeconfig context's namespace."""
+    """Return the items with this name, in one namespace or (for None) in all.
+
+    If one of them is in the namespace of the current kubeconfig context, return only that one.
+    """
     matches = [i for i in items if i.metadata.name == name and namespace in (None, i.namespace)]
     return [i for i in matches if i.namespace == snapshot.context_namespace] or matches
 
 
 def _only_match(code: str, noun: str, matches: Sequence[Item], name: str) -> Item | None:
-    """Return the only match, or None. Raises KschedxError if several namespaces have a match."""
+    """Return the single item in `matches`, or None if there is none.
+
+    If there are several, raise KschedxError with this `code`. `noun` and `name` are for its
+    message, such as "2 pods are named web".
+    """
     if len(matches) > 1:
         keys = join_names([f"{item.namespace}/{item.name}" for item in matches])
         raise KschedxError(

@@ -67,22 +67,26 @@ class UpgradeOptions(Record):
     never_ready: bool = False
     """Whether to assume that pods of the new revision never become Ready."""
     also: tuple[Workload, ...] = ()
-    """Workloads that are applied at the same time, in this order.
+    """Workloads that are applied together with the simulated one, in this order.
 
-    The workload under test may be among them.
+    The list may include the simulated workload itself.
     """
     assumptions: tuple[str, ...] = ()
     """Assumptions that were made in preparing the change, as sentences for the report."""
     order: str = "both"
-    """The orders of events to simulate: worst, best or both."""
+    """Which order of events to simulate: the "worst" case, the "best" case or "both"."""
     new_pods: bool = True
-    """Whether to search for a pod that would block the rollout if it were created meanwhile."""
+    """Whether to check if a pod that is created during the rollout could block it."""
     undo: bool = True
     """Whether to simulate restoring the old template if the rollout gets stuck."""
     fixes: bool = True
     """Whether to search for fixes if the rollout gets stuck."""
     policies: bool = True
-    """Whether a search for fixes also simulates the proposed queue policies hold and reserve."""
+    """Whether the search for fixes also tries two hypothetical scheduler policies.
+
+    With "hold", upgraded pods are scheduled first. With "reserve", an old pod's capacity is kept
+    for its replacement.
+    """
     spread: ParallelMap = map_sequentially
     """The function that distributes the rollouts of many workloads over processors."""
 
@@ -96,8 +100,9 @@ def simulate_upgrade(
 ) -> RolloutReport:
     """Simulate the rollout of one workload, and search for fixes if it gets stuck.
 
-    Each of the `steps` is applied once the cluster is idle. Passing the `control_plane` of earlier
-    rollouts reuses its caches. Raises KschedxError if the workload is not in the snapshot.
+    `steps` are successive versions of the workload. Each is applied once the cluster is idle. Pass
+    the `control_plane` of an earlier simulation to reuse its caches. Raises KschedxError if the
+    workload is not in the snapshot.
     """
     options = options or UpgradeOptions()
     control_plane = control_plane or control_plane_of(setup, snapshot)

@@ -164,7 +164,11 @@ def _outcomes(answer: Answer) -> dict[ObjectName, RolloutOutcome]:
 def _differences(
     keeping: Answer, removing: Answer, refused: str
 ) -> Iterator[tuple[ObjectName, str]]:
-    """Yield the rollouts whose result depends on whether the apply removes what manifests omit."""
+    """Yield each workload whose rollout has an uncertain result, with the reason.
+
+    An apply may keep or remove what the manifests omit. `keeping` and `removing` are the results of
+    these two cases. `refused` says why the API server may reject the apply, or is empty.
+    """
     others = _outcomes(removing)
     for name, outcome in _outcomes(keeping).items():
         if refused:
@@ -175,7 +179,7 @@ def _differences(
 
 
 def _mark_not_checked(answer: Answer, reasons: Mapping[ObjectName, str]) -> Answer:
-    """Return the answer with the workloads in `reasons` marked as not checked."""
+    """Return the answer with the outcome "not checked" for each workload in `reasons`."""
     unknown = RolloutOutcome.NOT_CHECKED
     if isinstance(answer, RolloutList):
         rollouts = (

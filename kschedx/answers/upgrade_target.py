@@ -28,15 +28,21 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class RequestedChange(Record):
-    """The change that the user requests. If it is empty, only a template annotation changes."""
+    """The change to a workload that the user wants to simulate.
+
+    An empty change means a restart, as with `kubectl rollout restart`.
+    """
 
     images: Sequence[tuple[str, str]] = ()
-    """New images as (container, image) pairs. The name may be empty for the only container."""
+    """New images as (container name, image) pairs.
+
+    The container name may be empty if the pod has only one container.
+    """
     requests: Sequence[tuple[str, Mapping[str, str]]] = ()
     """New resource requests as (container, requests) pairs."""
     replicas: int | None = None
     to: ManifestChange | None = None
-    """The manifests of --to and --base."""
+    """The new manifests from --to, and the previous manifests from --base."""
 
     @property
     def has_edits(self) -> bool:
@@ -109,10 +115,10 @@ def simulate_change(
     change: RequestedChange,
     options: UpgradeOptions,
 ) -> RolloutReport | RolloutList:
-    """Simulate the rollout of a changed workload, and of all that change with it.
+    """Simulate the rollout of a changed workload, with any others that --to changes.
 
-    `workload` is a (name, namespace) pair. Without a name, all workloads that --to changes are
-    simulated. Raises KschedxError if there is no such workload.
+    `workload` is a (name, namespace) pair. If the name is None, report on all workloads that --to
+    changes. Raises KschedxError if the named workload does not exist.
     """
     name, namespace = workload
     old = None if name is None else find_workload(snapshot, name, namespace)

@@ -150,7 +150,10 @@ class _Verifier:
         return self._shared_rules(pod).drift_on(node, removed=(pod,))
 
     def _shared_rules(self, pod: PodView) -> Rules:
-        """Return the pod's scheduling rules, reusing those of the previous pod if it is alike."""
+        """Return the pod's scheduling rules.
+
+        If the scheduler treats this pod like the previous one, the previous rules are reused.
+        """
         view = self.cluster.view(pod.pod.with_spec(node_name=""))
         shape = self._scheduler.equivalence_key(view)
         if self._shared is None or self._shared[0] != shape:
@@ -180,7 +183,6 @@ def _workload_sort_key(pod: Pod) -> tuple[str, str, str]:
 def _has_claims(pod: Pod) -> bool:
     """Whether the pod has a volume that is backed by a PersistentVolumeClaim.
 
-    A claim counts once however many pods use it, so the shortcut of subtracting one pod does not
-    work for it.
+    Pods can share a claim, so a node's volume count cannot be updated by just subtracting this pod.
     """
     return any(v.persistent_volume_claim or v.ephemeral for v in pod.spec.volumes)

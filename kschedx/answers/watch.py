@@ -147,7 +147,11 @@ def _new_node_helps(
 
 
 def _new_nodes(explanation: Explanation, nodes: Mapping[str, NodeView]) -> Iterator[AddNode]:
-    """Yield one new node for each size and zone of the nodes that are only full or unhealthy."""
+    """Yield new nodes to try for the pod, as copies of existing nodes.
+
+    There is one for each combination of size and zone. A node is not copied if its copy would
+    reject the pod for the same reason, such as a missing label.
+    """
     unsuitable = {name for b in explanation.blockers if _affects_new_node(b) for name in b.nodes}
     tried = set()
     for name, node in nodes.items():
@@ -158,7 +162,10 @@ def _new_nodes(explanation: Explanation, nodes: Mapping[str, NodeView]) -> Itera
 
 
 def _affects_new_node(blocker: Blocker) -> bool:
-    """Whether a new node like the blocked ones would have the same cause."""
+    """Whether this cause would also keep the pod off a new copy of the rejected nodes.
+
+    That is true for a missing label, for example, but not for a full or cordoned node.
+    """
     cause = blocker.cause
     is_temporary = cause.code == NodeCordoned.code or (
         cause.code == UntoleratedTaint.code and cause.facts["key"].startswith(TEMPORARY)

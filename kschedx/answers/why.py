@@ -42,7 +42,7 @@ class WhyQuestion(Record):
     """The namespace to look in; None for all namespaces."""
     selector: Selector = EVERYTHING
     node: str | None = None
-    """The name of the only node on which the pod is explained; None for all nodes."""
+    """The name of one node to check the pod against; None to check all nodes."""
     with_nodes: bool = False
     """Whether to list every node with its causes."""
     with_fixes: bool = False
@@ -124,9 +124,9 @@ def _why_workload(
 def _explain_all(
     replays: AllReplays, pods: Iterable[Pod], question: WhyQuestion
 ) -> list[tuple[Pod, Explained]]:
-    """Return each of these pods that is Pending, with its explanation.
+    """Return (pod, explanation) for each of the given pods that is Pending.
 
-    Pods that all rules treat alike are replayed only once.
+    If the scheduler treats several pods alike, only one of them is replayed.
     """
     waiting: list[tuple[Pod, tuple[str, str]]] = []
     for pod in pods:

@@ -1,8 +1,8 @@
 """API types of dynamic resource allocation (DRA): devices and resource claims.
 
 Upstream: api/resource/v1 (v1.37.3).
-Differences: without the configuration of drivers, which may hold anything, and the data that they
-report about allocated devices.
+Differences: driver configuration is left out, because it may contain anything. So is the data that
+drivers report about allocated devices.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from kschedx.api.selectors import NodeSelector
 EXACT_COUNT: Final = "ExactCount"
 ALL_DEVICES: Final = "All"
 IMPLICIT_PREFIX: Final = "deviceclass.resource.kubernetes.io/"
-"""Prefix of the extended resource that every DeviceClass provides; the class name follows."""
+"""Every DeviceClass provides an extended resource named this prefix plus the class name."""
 EXTENDED_RESOURCE_CLAIM: Final = "resource.kubernetes.io/extended-resource-claim"
 """Annotation on a ResourceClaim that the scheduler created for a pod's extended resources."""
 

@@ -55,7 +55,7 @@ _WITH_DIGEST: Final = re.compile(r"([^@]*@sha256:[0-9a-f]{12})[0-9a-f]{52}")
 def short_name(image: str) -> str:
     """Shorten the digest in an image name to 12 digits.
 
-    Large snapshots store the unused images of nodes in this form.
+    Large snapshots use this form for images that a node has cached but that nothing uses.
     """
     match = _WITH_DIGEST.fullmatch(image)
     return image if match is None else match[1]

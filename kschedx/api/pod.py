@@ -31,7 +31,7 @@ class ResourceClaimUse(Struct, frozen=True):
 
 @lru_cache(maxsize=16384, typed=True)
 def _amounts(*parts: str | float) -> dict[str, str | int | float]:
-    """Build a resource map from all resource names followed by all their quantities.
+    """Build a resource map from arguments such as ("cpu", "memory", "1", "2Gi").
 
     Equal maps share one object, because large clusters repeat them often.
     """
@@ -378,7 +378,10 @@ class ContainerExtendedResourceRequest(Struct, frozen=True):
 
 
 class PodExtendedResourceClaimStatus(Struct, frozen=True):
-    """The ResourceClaim generated for a pod's extended resources that a DeviceClass provides."""
+    """The ResourceClaim that was generated for a pod's requests of extended resources.
+
+    It covers the extended resources that are provided by a DeviceClass.
+    """
 
     request_mappings: tuple[ContainerExtendedResourceRequest, ...] = ()
     resource_claim_name: str = ""
@@ -405,7 +408,10 @@ class PodStatus(Struct, frozen=True):
     extended_resource_claim_status: PodExtendedResourceClaimStatus | None = None
 
     def __post_init__(self) -> None:
-        """Drop the conditions that Ready implies. This saves memory, as most pods are Ready."""
+        """If the pod is Ready, drop the conditions that follow from that, such as Initialized.
+
+        This saves memory, because most pods are Ready.
+        """
         for own in self.conditions:
             if own.type == "Ready" and own.status == "True":
                 kept = [other for other in self.conditions if other.type not in _PART_OF_READY]

@@ -1,6 +1,6 @@
 """Markers that control how a type appears in JSON reports.
 
-By default, reports include every field and no property.
+By default, a report includes all fields of a class, but none of its properties.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 else:
 
     class published(property):  # noqa: N801  # used like `property`
-        """A property that JSON reports include like a field."""
+        """A decorator like `property`, whose value is also included in JSON reports."""
 
 
 T = TypeVar("T")
@@ -25,6 +25,6 @@ HIDDEN: Final = "hidden"
 NodeNames = Annotated[tuple[str, ...], SHORTENED]
 """A list of node names that JSON reports shorten to the first few and the total count."""
 Facts = Annotated[Mapping[str, Any], NAMED]
-"""A map keyed by Python field names, which JSON reports convert to camelCase."""
+"""A map with snake_case keys. JSON reports convert the keys to camelCase."""
 Hidden = Annotated[T, HIDDEN]
 """A field that JSON reports leave out."""

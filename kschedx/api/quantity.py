@@ -40,9 +40,9 @@ _MIN_INT64: Final = -(2**63)
 _SMALL_DIGITS: Final = 18
 """Number of decimal digits that always fit into 64 bits."""
 _BINARY_DIGITS: Final = 14
-"""Number of digits before a binary suffix that always fit into 64 bits.
+"""Maximum number of digits for which a quantity such as "512Mi" surely fits in 64 bits.
 
-Subtract about three for each factor of 1024 in the suffix.
+The limit is about three digits lower for each factor of 1024 in the suffix.
 """
 _MAX_EXACT_LENGTH: Final = 7
 """Maximum length of an amount that is shown without rounding, such as "99999Mi"."""
@@ -99,7 +99,7 @@ def nano(quantity: Quantity) -> int:
 
 
 def _truncate_digits(integer: str, fraction: str, exponent: int) -> tuple[str, str]:
-    """Apply the exponent, and return the digits before and after the decimal point.
+    """Multiply a number by 10^exponent, and return its (integer, fraction) digits.
 
     Each part is cut to at most _MAX_DIGITS + 1 digits.
     """
@@ -170,8 +170,9 @@ def whole(quantity: Quantity) -> int:
 def amount(resource: str, quantity: Quantity) -> int:
     """Return the quantity as the scheduler counts it: cpu in millicores, others in whole units.
 
-    If the value overflows 64 bits, the result matches upstream's. That is 0 for a quantity that
-    upstream stores as a 64-bit number with a power of ten, and otherwise the low 64 bits.
+    A value that overflows 64 bits gives the same result as in Kubernetes. If Kubernetes stores the
+    quantity as a 64-bit number times a power of ten, the result is 0. Otherwise it is the low 64
+    bits of the value.
     """
     value = milli(quantity) if resource == CPU else whole(quantity)
     if _MIN_INT64 <= value <= _MAX_INT64:
@@ -220,7 +221,10 @@ def exact(resource: str, value: int) -> str:
 
 
 def round_down(resource: str, value: int) -> int:
-    """Round an amount of bytes down to whole Mi or whole huge pages, if it is at least one."""
+    """Round an amount of bytes down to whole Mi, or to whole pages for huge pages.
+
+    An amount below one Mi or one page is returned unchanged.
+    """
     unit = 1 << 20 if _in_bytes(resource) else 1
     page = resource.removeprefix("hugepages-")
     if page != resource and is_quantity(page):
@@ -237,7 +241,10 @@ def show_each(resource: str, *values: int) -> list[str]:
 
 
 def show_shortfall(resource: str, missing: int, of: int) -> str:
-    """Format a missing amount. Use plain bytes if it is less than one percent of `of`."""
+    """Format the amount of a resource that is missing from the total `of`.
+
+    An amount of bytes below one percent of the total is shown exactly, such as "512 bytes".
+    """
     if _in_bytes(resource) and missing * 100 < of:
         return f"{missing} bytes"
     return show(resource, missing)

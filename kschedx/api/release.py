@@ -28,7 +28,7 @@ class Release(Record):
     """Patch version. None means the newest patch release."""
     overrides: Mapping[str, bool] = field(default_factory=dict)
     instead_of: str = ""
-    """The unsupported version that was requested and that this release replaces, if any."""
+    """The version that was requested, if it is unsupported and this release is used instead."""
 
     def enabled(self, gate: str) -> bool:
         """Return whether a feature gate is on.

@@ -1,4 +1,4 @@
-"""The Policy file of kube-scheduler until 1.22.
+"""The Policy file that configured kube-scheduler up to and including 1.22.
 
 Upstream: pkg/scheduler/api/v1/types.go (v1.11.10).
 Differences: only fields that affect a decision. Unknown fields are ignored, as upstream does.

@@ -8,7 +8,11 @@ RECREATE_OBJECT: Final = "cannot be changed; recreate the object"
 
 
 class InvalidField(NamedTuple):
-    """A field that the API server rejects, and the rest of the sentence that says why."""
+    """A field that the API server rejects, and why.
+
+    The two parts form a sentence, such as "spec.strategy.type" + "must be RollingUpdate or
+    Recreate".
+    """
 
     field: str
     why: str

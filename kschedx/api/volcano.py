@@ -1,8 +1,8 @@
 """PodGroups, queues and jobs of the Volcano batch scheduler, and its ConfigMap.
 
 Upstream: volcano-sh/apis scheduling/v1beta1 and batch/v1alpha1 (v1.15).
-Differences: a queue without a weight has 1 and one without `reclaimable` is reclaimable, as Volcano's
-webhook decides.
+Differences: a queue's `weight` defaults to 1 and `reclaimable` to true. In Volcano, a webhook sets
+these defaults.
 """
 
 from __future__ import annotations
@@ -69,7 +69,11 @@ class PodGroupSpec(Struct, frozen=True):
     queue: str = ""
     priority_class_name: str = ""
     min_resources: ResourceList | None = None
-    """Minimum resources of the group. None skips the queue's checks; an empty map does not."""
+    """The minimum resources that the group needs to run.
+
+    If it is None, the queue admits the group without checking its resources. An empty map is still
+    checked.
+    """
     network_topology: NetworkTopology | None = None
     sub_group_policy: tuple[SubGroupPolicy, ...] = ()
 

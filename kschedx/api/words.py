@@ -28,10 +28,10 @@ CI_COMMAND: Final = re.compile(
     r":(?=:(error|warning|notice|debug|group|endgroup|echo|[a-z]+-[a-z-]+)\b)|#(?=#\w*\[)",
     re.IGNORECASE,
 )
-"""Pattern for the start of a command that CI servers read from logs, even in mid-line.
+"""Matches the start of a command that a CI server would run if it appeared in a log.
 
-Examples are ::error:: and ##[error] on GitHub, ##vso[task.setvariable] on Azure, and
-##teamcity[...].
+Such a command can start in the middle of a line. Examples are ::error:: and ##[error] on GitHub,
+##vso[task.setvariable] on Azure, and ##teamcity[...].
 """
 
 
@@ -52,9 +52,10 @@ def format_count(count: int, noun: str) -> str:
 
 
 def printable(text: str) -> str:
-    r"""Escape untrusted text so that it cannot control a terminal, or forge or reorder a line.
+    r"""Escape untrusted text so that it is safe to print.
 
-    Such characters become visible: "\x1b", "\n", "\u202e". A CI server finds no command in it.
+    Characters that could control a terminal, start a new line or reorder text are shown as escapes,
+    such as "\x1b" or "\u202e". Commands for CI servers, such as ::error::, are escaped too.
     """
     if not text.isprintable():
         text = "".join(map(_visible, text))

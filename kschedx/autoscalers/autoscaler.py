@@ -31,7 +31,7 @@ class AddedNode(Record):
 
     node: Node
     like: Node
-    """An existing node with the same static pods, or the new node itself if there is none."""
+    """An existing node whose static pods the new node gets; otherwise the new node itself."""
     pods: tuple[str, ...]
     """The keys of the pending pods for which the node is added."""
 

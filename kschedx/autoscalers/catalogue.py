@@ -44,10 +44,11 @@ def catalogue(
     ec2: Callable[[], Iterable[InstanceType]],
     given: Sequence[InstanceType] = (),
 ) -> Catalogue:
-    """Build the catalogue from the user's list, the EC2 table, or the existing nodes' types.
+    """Build the catalogue of instance types that Karpenter can choose from.
 
-    The first of these sources that applies is used; the EC2 table applies only on AWS. Capacity
-    that existing nodes report overrides the table's.
+    The user's list `given` is used if it is not empty. Otherwise, NodePools on AWS use the EC2
+    table that `ec2` returns, and other NodePools use the types of existing nodes. If an existing
+    node reports its capacity, that overrides the capacity in the table.
     """
     node_pools = snapshot.all(NodePool).values()
     on_ec2: dict[tuple[Ec2Types, tuple[str, ...]], list[str]] = {}
@@ -102,7 +103,7 @@ def _is_offered(item: InstanceType, sold: Ec2Types) -> bool:
 
 
 def _with_provider_settings(item: InstanceType, sold: Ec2Types) -> InstanceType:
-    """Return the instance type with the provider's label names and pod limit applied."""
+    """Return the instance type with the label names and the pod limit of provider `sold`."""
     if sold.max_pods is not None and item.allocatable is not None:
         pods = min(whole(item.allocatable.get("pods", sold.max_pods)), sold.max_pods)
         item = replace(item, allocatable={**item.allocatable, "pods": pods})
@@ -110,7 +111,10 @@ def _with_provider_settings(item: InstanceType, sold: Ec2Types) -> InstanceType:
 
 
 def _with_label_domains(item: InstanceType, domains: Collection[str]) -> InstanceType:
-    """Return the instance type with its EC2 label keys rewritten for these label domains."""
+    """Return the instance type with "karpenter.k8s.aws" in its label keys replaced.
+
+    Each such label is repeated once for each of the `domains`.
+    """
     if set(domains) <= {AWS}:
         return item
     requirements = (
@@ -161,7 +165,7 @@ def _types_in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
 
 
 def _labels(node: Node) -> Iterable[NodeSelectorRequirement]:
-    """Yield the requirements of a node's instance type, derived from the node's labels.
+    """Yield the labels that describe a node's instance type, as requirements.
 
     Optional labels that the node lacks, such as those for GPUs, are left out.
     """

@@ -1,8 +1,9 @@
 """Predicts whether Cluster Autoscaler, or another scaler of node groups, adds a node for a pod.
 
-Upstream: cluster-autoscaler core/scaleup/orchestrator: kube-scheduler's filters are asked about one
-blank node of each group.
-Differences: a group over several zones is asked in each of them, since its next node may come in any.
+Upstream: cluster-autoscaler core/scaleup/orchestrator, which runs kube-scheduler's filters on one
+empty node of each group.
+Differences: a group that spans several zones is checked in each zone, because its next node may
+start in any of them.
 """
 
 from __future__ import annotations
@@ -54,7 +55,10 @@ class NodeGroup(Record):
     """A group of similar nodes, with the status that the autoscaler reports for it."""
 
     name: str
-    """The pool's name, followed by the zone if the pool has one group for each zone."""
+    """The name of the node pool, such as "web".
+
+    If the pool has one group per zone, the zone is added: "web in us-east-1a".
+    """
     pool: str
     nodes: tuple[NodeView, ...]
     size: int
@@ -109,7 +113,10 @@ class NodeGroup(Record):
 
 
 def node_groups(cluster: ClusterView, status: AutoscalerStatus | None) -> list[NodeGroup]:
-    """Return all node groups that a label or the autoscaler's status names, sorted by name."""
+    """Return all node groups, sorted by name.
+
+    They are found in the labels of nodes and in the autoscaler's status.
+    """
     nodes = (view.node for view in cluster.nodes.values())
     all_members = group_members(nodes, status.node_groups if status is not None else ())
     all_known = status is not None and all(
@@ -132,7 +139,10 @@ def node_groups(cluster: ClusterView, status: AutoscalerStatus | None) -> list[N
 
 
 def _with_status(group: NodeGroup, members: Members, status: NodeGroupStatus) -> NodeGroup:
-    """Return the group with the size and status of one of its entries in the autoscaler's status."""
+    """Return the group with `status` attached, and with its size updated to match.
+
+    `status` is one of the entries that the autoscaler reports for the group.
+    """
     target = status.health.cloud_provider_target
     of_others = target_of(members.statuses) - target
     size = max(target, len(members.nodes) - of_others)
@@ -191,7 +201,10 @@ class NodeGroupAnswers:
             yield GroupAnswer(OTHERS, why, decided=False)
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
-        """Return the nodes that the autoscaler adds for these pods, filling each before the next."""
+        """Return the nodes that the autoscaler would add for these pods.
+
+        A further node is added only for a pod that fits none of those added so far.
+        """
         cluster, groups = self._cluster, list(self._groups)
         ordered: list[AddedNode] = []
         names = new_names(cluster)
@@ -284,7 +297,7 @@ class NodeGroupAnswers:
         return GroupAnswer(group.name, "")
 
     def _rejection(self, like: NodeView, pod: Pod) -> str:
-        """Return why a new node like this one would reject the pod; empty if the pod fits."""
+        """Return why a new copy of the node `like` would reject the pod; empty if the pod fits."""
         edit = AddNode.of(like)
         return rejection(pod, edit.name, edit.apply_to_cluster(self._cluster), self._scheduler)
 

@@ -12,7 +12,10 @@ from kschedx.explain.scale_up import ScaleUp
 
 
 class TwoAutoscalers:
-    """Two autoscalers combined; the answer is from the one that comes closer to adding a node."""
+    """A model of two autoscalers in one cluster.
+
+    For each pod, it gives the more promising of their two answers.
+    """
 
     def __init__(
         self,
@@ -37,7 +40,10 @@ class TwoAutoscalers:
         return replace(answer, notes=(*answer.notes, other.headline))
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
-        """Return the nodes that the first autoscaler adds, then the second for remaining pods."""
+        """Return the nodes that both autoscalers would add for these pods.
+
+        The second autoscaler gets only the pods for which the first adds no node.
+        """
         ordered = self._first.plan(pods)
         served = {key for added in ordered for key in added.pods}
         left = [pod for pod in pods if pod.key not in served]
@@ -48,6 +54,9 @@ class TwoAutoscalers:
 
 
 def _closeness(answer: ScaleUp) -> tuple[bool, bool, bool]:
-    """Return a key that ranks answers, highest first: adds a node, may add one, has a fix."""
+    """Return a sort key that is higher for a more promising answer.
+
+    Adding a node ranks highest, then possibly adding one, then having a fix.
+    """
     fixes = any(group.fix is not None for group in answer.answers)
     return answer.adds is True, answer.adds is None, fixes

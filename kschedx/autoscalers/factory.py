@@ -25,9 +25,10 @@ from kschedx.snapshot.snapshot import Snapshot
 AutoscalerFactory = Callable[[ClusterView], Autoscaler]
 """A function that makes the model of an autoscaler for one state of its cluster."""
 _OUTDATED_SECONDS: Final = 3600
-"""The age at which Cluster Autoscaler's status is considered stale.
+"""The age at which the status of Cluster Autoscaler is considered stale.
 
-It is updated every 10 seconds, but stays behind when the autoscaler is uninstalled.
+A running autoscaler updates its status every 10 seconds. An uninstalled one leaves its last status
+in the cluster.
 """
 
 
@@ -37,9 +38,9 @@ def autoscaler_of(
     settings: AutoscalerSettings,
     on_progress: OnProgress = no_progress,
 ) -> AutoscalerFactory | None:
-    """Return a factory for the model of the snapshot's autoscaler; None if there is none.
+    """Return a function that creates a model of the cluster's autoscaler; None without one.
 
-    The factory accepts any state of that cluster.
+    The function takes a view of the cluster, such as a later state in a simulation.
     """
     if settings.ignored:
         return None
@@ -101,9 +102,10 @@ If a cluster has several autoscalers, the earlier one is asked first.
 
 
 def _has_cluster_autoscaler_signs(snapshot: Snapshot) -> bool:
-    """Return whether the snapshot has signs of Cluster Autoscaler other than a readable status.
+    """Return whether the snapshot has indirect signs of Cluster Autoscaler.
 
-    Node pool labels do not count as a sign.
+    Examples are its taints, its running pod, or a status in an old format. Node pool labels alone
+    do not count.
     """
     nodes = snapshot.all(Node).values()
     maps = (

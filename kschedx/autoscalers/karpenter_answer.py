@@ -79,7 +79,10 @@ The later the check that fails, the closer the pod is to getting a node.
 """
 _NO_TYPES: Final = (candidates.NO_INSTANCE_TYPES, candidates.ALL_TYPES_FILTERED_OUT)
 _MAX_WAITING_PODS_FOR_FIXES: Final = 500
-"""Maximum number of pending pods at which fixes are searched. Each replay plans all of them."""
+"""With more pending pods than this, no fixes are searched for.
+
+Testing one fix takes a whole Karpenter pass over all pending pods.
+"""
 
 
 class KarpenterAnswers:
@@ -136,7 +139,10 @@ class KarpenterAnswers:
         return replace(base, answers=tuple(answers))
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
-        """Return the nodes that Karpenter adds for these pods, and starting nodes that fit them."""
+        """Return the nodes that Karpenter would add for these pods.
+
+        This includes nodes that are launched but have not joined yet, if a pod fits on them.
+        """
         snapshot = self._cluster.snapshot
         planned = self._plan(snapshot.with_objects(map(_mark_unschedulable, pods)))
         healthy = {own.name for own in snapshot.all(NodePool).values() if not launch_failure(own)}
@@ -273,7 +279,10 @@ class KarpenterAnswers:
 
 
 class _NodePoolProblem(FixProblem[Trial]):
-    """A NodePool that creates no node for a pod. Each replay is a whole pass of Karpenter."""
+    """The search for NodePool edits that make Karpenter create a node for a pod.
+
+    Testing an edit takes a whole provisioning pass.
+    """
 
     def __init__(
         self,
@@ -312,7 +321,10 @@ def _adds_node(planned: Plan, pod: Pod) -> bool:
 
 
 def _may_offer(resource: str, amount: int, template: Template) -> bool:
-    """Return whether a node may have enough of a resource that the EC2 table does not cover."""
+    """Return whether real nodes may have enough of a resource, although the known types do not.
+
+    An example is ephemeral storage, which depends on the disk size in the node class.
+    """
     machines = template.machines
     if resource == EPHEMERAL_STORAGE:  # the node class sets the size of the disk
         return all(machine.allocatable.get(resource, 0) < amount for machine in machines)
@@ -372,7 +384,7 @@ def _expected_on(planned: Plan, pod: Pod) -> str:
 
 
 def launch_failure(node_pool: NodePool) -> str:
-    """Return how the NodePool's latest machines failed to become nodes; empty if they did not fail.
+    """Return why the NodePool's latest instances did not become nodes; empty if they did.
 
     Upstream: pkg/controllers/nodeclaim/lifecycle/liveness.go updateNodePoolRegistrationHealth.
     """
@@ -420,7 +432,7 @@ def _why_skipped(name: str, why: str, snapshot: Snapshot) -> str:
 def _remedies(
     reason: NodePoolRefusal, template: Template, request: PodToProvision
 ) -> Iterator[NodePoolEdit]:
-    """Yield edits of the NodePool that may remove the rejection, the smallest first."""
+    """Yield edits that may make the NodePool accept the pod, the smallest edit first."""
     if isinstance(reason, LimitReached) and reason.nodes:
         nodes = whole(template.node_pool.spec.limits[room.NODES]) + 1
         yield RaiseNodePoolLimit(template.name, ((room.NODES, str(nodes)),))
@@ -439,7 +451,10 @@ def _remedies(
 def _higher_limits(
     left: ResourceAmounts, template: Template, request: PodToProvision
 ) -> Iterator[NodePoolEdit]:
-    """Yield edits that raise the limits enough for one more machine, the smallest type first."""
+    """Yield edits that raise the NodePool's limits enough for one more node for the pod.
+
+    `left` is what the limits still allow. The edit for the smallest instance type comes first.
+    """
     limits = template.node_pool.spec.limits
     if any(milli(limits[name]) == 0 for name in left):
         return  # somebody has switched the NodePool off

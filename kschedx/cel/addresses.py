@@ -1,8 +1,8 @@
 """CEL functions for IP addresses, networks, URLs and named formats.
 
 Upstream: apiserver pkg/cel/library/ip.go, cidr.go, urls.go, format.go (v0.35.4).
-Differences: errors do not say what is wrong with a text. Unusual URLs, formats other than those of
-names, and what is wrong with a name are not evaluated.
+Differences: errors do not say why a string is invalid. Unusual URLs are not evaluated. Only formats
+for names, such as dns1123Label, are evaluated, and only for valid names.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """CEL's operators and type conversions.
 
 Upstream: cel-go common/stdlib/standard.go, common/types (v0.26.0).
-Differences: hexadecimal texts are no numbers for double().
+Differences: double() does not accept hexadecimal strings.
 """
 
 from __future__ import annotations

@@ -54,7 +54,10 @@ class CheckedExpression:
     types: dict[Expr, Type] = field(default_factory=dict)
     overloads: dict[Expr, tuple[Overload, ...]] = field(default_factory=dict)
     qualified: dict[Expr, str] = field(default_factory=dict)
-    """Field selections that are really one qualified name, such as `a.b.c`, with that name."""
+    """The full name for each node that is a dotted name, such as `a.b.c`.
+
+    Such a node looks like a field selection, but refers to one variable, type or function.
+    """
     mistakes: list[SourceError] = field(default_factory=list)
 
 
@@ -193,7 +196,10 @@ class Checker:
         return result
 
     def join_types(self, before: Type | None, kind: Type) -> Type:
-        """Return the common type of the earlier items of a list or map and the next item."""
+        """Return the common type of two types, or dyn if they have none.
+
+        `before` is the type of a list's or map's items so far, and `kind` is that of the next item.
+        """
         if before is None:
             return kind
         return more_general(before, kind) if self.bindings.accept((kind,), (before,)) else DYN
@@ -271,7 +277,7 @@ class Checker:
             self.check_literals(part, in_format=in_format)
 
     def check_format(self, node: Expr, text: str, items: tuple[Expr, ...]) -> None:
-        """Report errors in a call such as `"%s".check_format([value])`."""
+        """Report errors in a call such as `"%s".format([value])`."""
         letters = strings.format_verbs(text)
         for letter, item in zip(letters, items, strict=False):
             for part in self.members(item) if letter == "s" else [item]:

@@ -2,8 +2,8 @@
 
 Upstream: apiserver pkg/cel/library/cost.go (v0.35.4); cel-go interpreter/runtimecost.go,
 ext/lists.go, ext/sets.go (v0.26.0).
-Differences: calls about networks and named formats cost 1. In 1.37 startsWith() and endsWith() cost
-as much as their argument is long.
+Differences: functions for networks and named formats always cost 1. The cost of startsWith() and
+endsWith() depends on the length of the string; upstream 1.37 uses the length of the argument.
 """
 
 from __future__ import annotations
@@ -123,7 +123,10 @@ def _new_list(function: str, size: int, values: list[object]) -> int:
 
 
 def _overload_cost(function: str, overloads: tuple[Overload, ...], sizes: list[int]) -> int:
-    """Return the cost of a call whose cost depends on the overload; 1 if that is ambiguous."""
+    """Return the cost of a call, for functions whose cost depends on the argument types.
+
+    `sizes` are the sizes of the arguments. The cost is 1 if more than one overload may apply.
+    """
     if len(overloads) != 1:
         return 1
     first = overloads[0].args[0] if overloads[0].args else None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 
 class CelError(Exception):
-    """Base class of the errors of an expression that yields neither true nor false."""
+    """Base class of the errors that keep a CEL expression from giving true or false."""
 
 
 class CompileError(CelError):
@@ -26,7 +26,10 @@ def with_hint(error: str) -> str:
 
 
 class StoppedError(CelError):
-    """The evaluation was aborted, and `&&` or `||` cannot ignore that. Internal to this package."""
+    """An error that aborts the whole evaluation. It is used only inside this package.
+
+    Unlike other errors, it is not ignored when another operand decides a `&&` or `||`.
+    """
 
 
 class NotEvaluatedError(CelError):

@@ -35,9 +35,9 @@ _NEEDS_LIST: Final = frozenset(("sort", "@sortByAssociatedKeys", "distinct"))
 _NO_LIST: Final = (
     "internal error: interface conversion: *types.Err is not traits.Lister: missing method Add"
 )
-"""Upstream's error if the list to sort fails to evaluate.
+"""The error that Kubernetes gives if the list for sort() or distinct() fails to evaluate.
 
-Upstream panics while it counts the cost.
+It comes from a Go panic in the code that computes the cost of the call.
 """
 
 
@@ -92,7 +92,7 @@ def _always(value: object) -> Run:
 
 
 def _look_up(value: object, key: object) -> tuple[object, ...]:
-    """Return a tuple with the item of a map or list at this key, or () if there is none."""
+    """Look up a key in a map, or an index in a list. Return (item,), or () if it is missing."""
     if isinstance(value, dict):
         return find(value, key) or (({},) if isinstance(value, DomainMap) else ())
     if isinstance(value, list):
@@ -138,7 +138,7 @@ class Planner:
         return attribute
 
     def constant(self, node: Expr) -> tuple[object] | None:
-        """Return a tuple with the value of a constant node, or None.
+        """Return (value,) if the node is a constant, and otherwise None.
 
         Empty lists and maps do not count as constants.
         """
@@ -189,7 +189,10 @@ class Planner:
         return self.checked.qualified.get(node) if isinstance(node, Select) else None
 
     def resolve(self, node: Expr) -> Run:
-        """Plan a variable or a path into one, without the cost of reading the variable."""
+        """Return a function that reads a variable, or a path such as `a.b[c]`.
+
+        The function does not add the cost of reading the variable itself.
+        """
         name = self.variable(node)
         if name is not None:
             return lambda scope: _read(scope, name)
@@ -318,7 +321,10 @@ class Planner:
         return _plan_call(function, overloads, args, texts_only=bool(pattern))
 
     def appends_to_accumulator(self, node: Call) -> bool:
-        """Return whether the call appends to a macro's accumulator, which is safe in place."""
+        """Return whether the call appends to the list that a macro such as map() is building.
+
+        That list can safely be changed in place.
+        """
         first = node.args[0] if node.args else None
         is_total = isinstance(first, Name) and first.name == tree.ACCUMULATOR
         return node.function == "_+_" and is_total and isinstance(node.args[1], ListOf)
@@ -415,7 +421,11 @@ def _implementation(function: str, overloads: tuple[Overload, ...]) -> Callable[
 
 
 def _logic(terms: list[Run], *, decisive: bool) -> Run:
-    """Return a function for `&&` or `||`. One decisive operand overrides errors in the others."""
+    """Return a function that evaluates `&&` or `||` on these operands.
+
+    `decisive` is the value that decides the result: false for `&&`, true for `||`. If one operand
+    has that value, errors in the others are ignored.
+    """
 
     def decide(scope: Scope) -> object:
         problem = None
@@ -437,7 +447,7 @@ def _logic(terms: list[Run], *, decisive: bool) -> Run:
 
 
 def _not_false(arg: Run) -> Run:
-    """Return a function for a loop's condition, which treats an error as true."""
+    """Return a function that evaluates a loop's condition. An error counts as true."""
 
     def test(scope: Scope) -> object:
         try:

@@ -2,7 +2,7 @@
 
 Upstream: apiserver pkg/cel/environment/base.go, pkg/cel/library (v0.35.4); cel-go
 common/stdlib/standard.go, cel/library.go, ext/strings.go, ext/lists.go, ext/sets.go (v0.26.0).
-Differences: what stands in NOT_EVALUATED is checked, but not run.
+Differences: functions without an implementation are type-checked, but not evaluated.
 """
 
 from __future__ import annotations
@@ -270,7 +270,10 @@ _UNGUARDED: Final = frozenset(("contains", "startsWith", "endsWith", "matches"))
 
 
 def run(function: str, overloads: tuple[Overload, ...], values: list[object]) -> object:
-    """Call the overload that accepts the values. Not for operators. Raises EvaluationError."""
+    """Call the overload of a function that accepts these values. Raises EvaluationError.
+
+    Operators are not handled here.
+    """
     for overload in overloads:
         if overload.takes(values):
             if overload.run is None:

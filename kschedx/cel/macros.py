@@ -1,4 +1,4 @@
-"""Expands CEL macros into folds, presence tests and calls.
+"""Expands CEL macros, such as all() and has(), into loops, presence tests and calls.
 
 Upstream: cel-go parser/macro.go, ext/comprehensions.go, ext/bindings.go, ext/lists.go,
 cel/library.go (v0.26.0).
@@ -58,14 +58,20 @@ def _has(call: Call) -> Expr:
 
 
 def _expand_bind(place: SourcePosition, name: str, value: Expr, result: Expr) -> Expr:
-    """Expand `cel.bind` into a fold over an empty list, whose accumulator is the bound value."""
+    """Expand `cel.bind(name, value, result)` into a loop over an empty list.
+
+    The loop's accumulator is called `name` and starts as `value`, so that `result` can read it.
+    """
     nothing = ListOf(place, ())
     never = Literal(place, value=False)
     return Fold(place, nothing, "#unused", "", name, value, never, Name(place, name), result)
 
 
 class _Loop:
-    """A builder for the fold of a macro with one or two loop variables."""
+    """Builds the loop that a macro such as all() or map() expands to.
+
+    The loop has one or two variables.
+    """
 
     def __init__(self, call: Call, target: Expr, *, two: bool) -> None:
         self.place = call.place
@@ -99,7 +105,10 @@ class _Loop:
         )
 
     def collect(self, start: Expr, step: Expr, only_if: Expr | None) -> Expr:
-        """Return a fold that applies `step` to each item, skipping items that fail `only_if`."""
+        """Return a loop that begins with the value `start` and applies `step` for each item.
+
+        Items for which `only_if` is false are skipped.
+        """
         if only_if is not None:
             step = self.call(tree.IF, only_if, step, self.total)
         return self.fold(start, self.literal(value=True), step)

@@ -1,7 +1,8 @@
 """The parser, which turns a CEL expression into a syntax tree.
 
 Upstream: cel-go parser/gen/CEL.g4, parser/parser.go, parser/unescape.go (v0.26.0).
-Differences: stops at the first misplaced word, and does not always list all that could stand there.
+Differences: it stops at the first unexpected token, and its error does not always list all expected
+tokens.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ _ESCAPE: Final = re.compile(
 _CONTROL: Final = dict(zip("abfnrtv", "\a\b\f\n\r\t\v", strict=True))
 _LEVELS: Final = (("==", "!=", "<", "<=", ">", ">=", "in"), ("+", "-"), ("*", "/", "%"))
 _LONG: Final = 99
-"""A number of digits that no valid number reaches."""
+"""An integer literal with this many digits or more is out of range, and is not parsed."""
 _CONSTANTS: Final = {"true": True, "false": False, "null": None}
 _RESERVED: Final = frozenset(
     [

@@ -18,7 +18,7 @@ def to_selector_device(driver: str, device: PublishedDevice) -> CelDevice:
 
 
 def attribute_value(attribute: DeviceAttribute) -> bool | int | str | Version | None:
-    """Return an attribute's value, or None for a list or a type unknown to the scheduler."""
+    """Return an attribute's value; None if it is a list or has an unsupported type."""
     if attribute.version_value is not None:
         return Version(attribute.version_value)
     if attribute.string_value is not None:

@@ -16,12 +16,15 @@ from typing import Any, Final
 from kschedx.cel.errors import NotEvaluatedError
 
 _MAX_SIZE: Final = 50_000
-"""Maximum length of a pattern, also with its repetitions written out."""
+"""Maximum length of a pattern. It also applies after expanding `a{3}` to `aaa`."""
 _MAX_REPEATS: Final = 1000
 _MAX_DEPTH: Final = 249
-"""Maximum nesting of groups. Go allows 1,000 levels in a syntax tree, and a group adds up to 4."""
+"""Maximum nesting depth of groups in a pattern.
+
+Go allows a syntax tree of 1,000 levels, and each group can add as many as 4 levels.
+"""
 _MAX_STEPS: Final = 500_000_000
-"""Maximum work for one search, as the size of the program times the bytes of the text."""
+"""Maximum work for one search: the compiled pattern's size times the text's bytes."""
 _TOO_LARGE: Final = "a regular expression is too large for kschedx"
 _MISSING_PARENTHESIS: Final = "missing closing )"
 _INVALID_RANGE: Final = "invalid character class range"
@@ -87,7 +90,10 @@ def compile_pattern(pattern: str) -> Any:
 
 
 def _check_go_syntax(tokens: Iterable[re.Match[str]]) -> None:
-    """Raise Go's error if the first mistake is one that RE2 accepts or reports differently."""
+    """Raise PatternError for syntax that Go rejects but RE2 accepts or reports differently.
+
+    Nothing is raised if the pattern has another mistake earlier, because Go reports only the first.
+    """
     for token in tokens:
         if token.lastgroup == "count":
             low, high = _bounds(token)
@@ -105,7 +111,10 @@ def _bounds(count: re.Match[str]) -> tuple[int, int]:
 
 
 def _expanded_size(tokens: Iterable[re.Match[str]]) -> int:
-    """Count the tokens with repetitions written out. Raises NotEvaluatedError for deep groups."""
+    """Return the number of tokens after expanding repetitions, such as `a{3}` to `aaa`.
+
+    Raises NotEvaluatedError if groups are nested too deeply.
+    """
     size, last_start = 0, 0
     group_starts: list[int] = []
     for token in tokens:
@@ -147,7 +156,11 @@ def _problem_of(pattern: str) -> str | None:
 
 
 def _compile_with_re2(pattern: str, *, only_parse: bool) -> Any:
-    """Compile a pattern, or raise PatternError. Return None if it is too large or only parsed."""
+    """Compile a pattern with RE2. Raises PatternError if it is invalid.
+
+    Return None if the pattern is too large. With `only_parse`, check only the syntax and return
+    None.
+    """
     try:
         import re2
     except ImportError as error:  # the single file on a system that is too old for it

@@ -50,7 +50,8 @@ class Version(Record):
 class CelDevice(Record, dict=True):
     """A device as selectors see it. Create it once per device, because it caches its CEL value.
 
-    Names of attributes and capacities may lack a domain: they then belong to the driver's.
+    If the name of an attribute or capacity has no "domain/" prefix, the driver's name is its
+    domain.
     """
 
     driver: str

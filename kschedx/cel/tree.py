@@ -72,7 +72,10 @@ class MapOf(Expr, eq=False):
 
 
 class Fold(Expr, eq=False):
-    """A loop over `over` with the accumulator `total`. Macros with a loop expand to it."""
+    """A loop, which macros such as all() and map() expand to.
+
+    `over` is the list or map to loop over, and `total` is the name of the accumulator variable.
+    """
 
     over: Expr
     variable: str

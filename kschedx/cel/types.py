@@ -137,9 +137,9 @@ class Bindings:
         return all(map(self._fits, one.parameters, other.parameters))
 
     def _substitutes(self, kind: Type, variable: Type) -> tuple[bool, bool]:
-        """Try to bind a variable to a type.
+        """Try to bind a type variable to the type `kind`.
 
-        Return whether that works, and whether it was bound before.
+        Return (whether that succeeded, whether the variable was already bound).
         """
         if kind == variable:
             return True, True

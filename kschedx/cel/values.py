@@ -1,11 +1,12 @@
 """CEL's values, with their type names, equality and order.
 
-A bool, int, double, string, bytes, null, list or map is Python's own. The other types are here.
+CEL's bool, int, double, string, bytes, null, list and map use Python's built-in types. The other
+types are defined here.
 
-Upstream: cel-go common/types (v0.26.0); apiserver pkg/cel/quantity.go, semver.go;
-apimachinery pkg/api/resource/quantity.go, amount.go (v0.35.4); blang/semver v4.
-Differences: quantities of more than 100 digits are all the same. In 1.35 and 1.36, `q.add(x)` of a
-quantity with a fraction changes q as well; here it does not.
+Upstream: cel-go common/types (v0.26.0); apiserver pkg/cel/quantity.go, semver.go; apimachinery
+pkg/api/resource/quantity.go, amount.go (v0.35.4); blang/semver v4.
+Differences: all quantities of more than 100 digits are treated as equal. In Kubernetes 1.35 and
+1.36, `q.add(x)` also changes q if q has a fraction; here it does not.
 """
 
 from __future__ import annotations
@@ -80,8 +81,8 @@ def fits_int64(number: int) -> bool:
 class Quantity(Record):
     """A Kubernetes quantity.
 
-    `scale` is the power of ten that upstream stores it with, or None if upstream needs a big
-    decimal.
+    Kubernetes usually stores one as a 64-bit number times 10^`scale`. `scale` is None if Kubernetes
+    needs an arbitrary-precision decimal instead.
     """
 
     nano: int
@@ -276,7 +277,7 @@ def type_name(value: object) -> str:
 
 
 def find(box: dict[object, object], key: object) -> tuple[object, ...]:
-    """Return a tuple with the map's value for this key, or () if there is none."""
+    """Look up a key in the map `box`. Return (value,), or () if the key is missing."""
     try:
         found = key in box
     except TypeError:  # a list or map as a key

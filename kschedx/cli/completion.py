@@ -1,6 +1,6 @@
-"""Shell completion of names, read from the files of -f or else from the live cluster.
+"""Shell completion of names, read from the files given with -f or from the live cluster.
 
-Errors and slow answers are ignored: then nothing is offered.
+If reading fails or takes too long, no names are offered.
 """
 
 import re
@@ -59,7 +59,7 @@ def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
 
 
 def _workload_kinds(incomplete: str) -> list[str]:
-    """Return the matching words such as "deploy/"."""
+    """Return the workload prefixes, such as "deploy/", that start with the typed text."""
     from kschedx.snapshot.kinds import WORKLOAD_WORDS
 
     return [f"{word}/" for word in WORKLOAD_WORDS if word.startswith(incomplete)]
@@ -161,9 +161,10 @@ def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
 
 
 def _matching_names(context: typer.Context, names: "Names", incomplete: str) -> list[str]:
-    """Return the matching names within the namespace of -n.
+    """Return the completions for the typed text from these (namespace, name) pairs.
 
-    Without -n, return NAMESPACE/NAME, or plain names if only these match.
+    With -n, return plain names from that namespace. Otherwise return NAMESPACE/NAME, or plain names
+    if no NAMESPACE/NAME matches.
     """
     namespace = context.params.get("namespace")
     if namespace:
@@ -173,7 +174,10 @@ def _matching_names(context: typer.Context, names: "Names", incomplete: str) -> 
 
 
 def _matching(words: Iterable[str], incomplete: str) -> list[str]:
-    """Return the words with this prefix that are safe for a shell, since zsh evaluates them."""
+    """Return the words that start with the typed text.
+
+    Words with special shell characters are left out, because zsh would evaluate them.
+    """
     return sorted(
         word
         for word in set(words)

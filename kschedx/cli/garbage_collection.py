@@ -10,7 +10,10 @@ if TYPE_CHECKING:
     from kschedx.snapshot.snapshot import Snapshot
 
 _MIN_THRESHOLD: Final = 100_000
-"""Minimum allocations between collections. A higher value makes simulations larger and slower."""
+"""Minimum number of allocations between two garbage collections.
+
+A higher value makes simulations use more memory and run slower.
+"""
 
 
 def pause_until_read() -> None:
@@ -19,7 +22,10 @@ def pause_until_read() -> None:
 
 
 def resume_after_reading(snapshot: "Snapshot") -> None:
-    """Turn the collector on, and exclude the snapshot and all other existing objects from it."""
+    """Turn the garbage collector back on, but keep it from scanning the existing objects.
+
+    These include the snapshot.
+    """
     # A frozen cycle keeps the objects until the process ends: freeing them one by one takes long.
     kept: list[object] = [snapshot]
     kept.append(kept)

@@ -98,7 +98,10 @@ _BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": Fal
 
 
 def normalize_arguments(arguments: Sequence[str], commands: Collection[str]) -> list[str]:
-    """Rewrite a command line for typer, with the command first and kubectl's spellings replaced."""
+    """Rewrite a kubectl-style command line so that typer can parse it.
+
+    The subcommand is moved to the front, and options are respelled in the form that typer expects.
+    """
     end = arguments.index("--") if "--" in arguments else len(arguments)
     words = list(_normalize_options(arguments[:end]))
     at = 0

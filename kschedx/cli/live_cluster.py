@@ -49,7 +49,11 @@ class LiveCluster:
     def read(
         self, display: Display, essential: "Collection[type[Object]]", namespaces: Sequence[str]
     ) -> "Snapshot":
-        """Read the cluster into a snapshot, with a progress bar on stderr."""
+        """Read the cluster into a snapshot, with a progress bar on stderr.
+
+        Raises KschedxError if an `essential` kind cannot be read. If listing all pods or nodes is
+        forbidden, `namespaces` are read instead.
+        """
         from kschedx.api.record import replace
         from kschedx.snapshot.live.read import read_cluster
 
@@ -65,7 +69,10 @@ class LiveCluster:
 
 
 def add_cluster_options(report: Report, sources: Sources) -> Report:
-    """Add options such as --context to the report's commands, so they reach the same cluster."""
+    """Add options such as --context to the commands that the report suggests.
+
+    These commands then run against the cluster that kschedx has read.
+    """
     kubectl = sources.kubectl
     stated = {
         "--kubeconfig": sources.kubeconfig,

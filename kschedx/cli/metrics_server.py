@@ -24,7 +24,7 @@ class MetricsServer(ThreadingHTTPServer):
         TCPServer.server_bind(self)  # HTTPServer also looks up the name of the address
 
     def start(self) -> None:
-        """Start serving in a background thread. Earlier requests are queued until then."""
+        """Start serving in a background thread. Requests that arrive before this call wait."""
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     @property

@@ -14,7 +14,7 @@ from kschedx.cli.completion import complete_context, complete_file, complete_nam
 from kschedx.cli.kubectl_options import KubectlOptions, hidden_option
 
 VERBOSE = "kschedx.verbose"
-"""The key that `-v` sets in typer's context object, for main.py to check."""
+"""The key in typer's context object that records whether `-v` was given."""
 
 Result = TypeVar("Result")
 
@@ -128,7 +128,10 @@ Namespace = Annotated[
     ),
 ]
 UnusedNamespace = Annotated[str | None, hidden_option("--namespace", "-n")]
-"""An ignored --namespace option. kubectl also accepts it for cluster-wide commands."""
+"""A hidden --namespace option that is accepted and ignored.
+
+Cluster-wide commands have it, because kubectl accepts --namespace for such commands too.
+"""
 AllNamespaces = Annotated[
     bool, cluster_option("--all-namespaces", "-A", help="Use all namespaces. This is the default.")
 ]
@@ -299,7 +302,8 @@ class Display:
 def with_groups(command: Callable[..., Result]) -> Callable[..., Result]:
     """Decorate a command so that it can take a group of options as one dataclass parameter.
 
-    typer sees the fields, with their annotations and defaults, in place of the parameter.
+    typer does not see that parameter. It sees one parameter for each field of the dataclass, with
+    the field's annotation and default.
     """
     signature = inspect.signature(command)
     groups: dict[str, Any] = {
@@ -326,7 +330,10 @@ def with_groups(command: Callable[..., Result]) -> Callable[..., Result]:
 
 
 def _take_group(group: Any, options: dict[str, Any]) -> Any:
-    """Build an option group, and any nested groups, from values that it removes from `options`."""
+    """Build the dataclass `group`, and any nested dataclasses, from parsed option values.
+
+    The values that are used are removed from `options`.
+    """
     return group(
         **{
             field.name: _take_group(field.type, options)

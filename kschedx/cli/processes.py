@@ -20,7 +20,8 @@ def spread(
 ) -> list[Result]:
     """Run `work` on all parts in forked processes, and return the results in order.
 
-    Parts that a child does not finish are run in this process, where an error can be reported.
+    If a child process fails, its parts are run again in this process, so that the error can be
+    reported.
     """
     workers = min(len(parts), _processors())
     copies: list[tuple[int, IO[bytes]]] = []

@@ -19,9 +19,10 @@ _BEGAN: Final = time.monotonic()
 
 @contextmanager
 def progress_bar(stream: TextIO, doing: str, *, quiet: bool = False) -> Iterator[OnProgress]:
-    """Show a progress bar while the block runs, if the stream is a terminal.
+    """Show a progress bar during the `with` block, if the stream is a terminal.
 
-    `doing` is shown with the time so far, also where nothing is counted.
+    `doing` is a label, such as "reading files". It is shown with the elapsed time, even if the
+    block reports no progress.
     """
     if quiet or not stream.isatty():
         yield lambda what, done, total: None

@@ -1,4 +1,4 @@
-"""Reads the snapshot and sets up the schedulers that a command's options select."""
+"""Reads the snapshot and sets up the schedulers, according to a command's options."""
 
 import enum
 import math
@@ -47,10 +47,11 @@ def read(
     need: Need = Need.REPLAY,
     live: LiveCluster | None = None,
 ) -> "tuple[Snapshot, Setup]":
-    """Read the cluster and set up its schedulers. Print notes to stderr.
+    """Read the cluster and set up its schedulers. Print the snapshot's notes to stderr.
 
-    `namespace` and `target` name the subject of the question. `live` is the cluster, if it is
-    already selected. Raises KschedxError if an option or the input cannot be used.
+    `namespace` and `target` say what the user asks about, such as "prod" and "deploy/web". Pass
+    `live` to reuse a live cluster that is already selected. Raises KschedxError if an option or the
+    input cannot be used.
     """
     from kschedx.answers.scheduler_names import other_names
     from kschedx.answers.setup import set_up
@@ -132,8 +133,9 @@ def reading_bar(
 ) -> "Iterator[OnRead]":
     """Show a progress bar while files are read.
 
-    The bar waits until all pipes have ended, because the command that writes to a pipe may ask for
-    a password. `later` lists paths that are read afterwards. A pipe among them hides the bar.
+    The bar appears only after all pipes have been read, because a command that writes to a pipe may
+    ask for a password. `later` lists the paths that are read after this step. If one of them is a
+    pipe, no bar is shown.
     """
     pipes = set(filter(_is_pipe, (*paths, *later)))
     bar = progress_bar(sys.stderr, "reading files", quiet=display.quiet or not paths)
@@ -150,7 +152,7 @@ def reading_bar(
 
 
 def _is_pipe(path: str) -> bool:
-    """Return whether the path is standard input, or neither a regular file nor a folder."""
+    """Return whether the path is standard input ("-") or a special file, such as a pipe."""
     try:
         mode = stat.S_IFIFO if path == "-" else Path(path).stat().st_mode
     except (OSError, ValueError):  # reading reports it
@@ -171,7 +173,10 @@ def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":
 
 
 def parse_seconds(option: str, value: float) -> Fraction | int:
-    """Convert an option's seconds into an exact number. Raises UsageError unless it is finite."""
+    """Convert the value of an option, in seconds, to an int or an exact Fraction.
+
+    Raises UsageError if the value is infinite or NaN.
+    """
     if not math.isfinite(value):
         raise UsageError("not-seconds", f"{option} must be a number of seconds, such as 30 or 0.5")
     exact = Fraction(str(value))
@@ -216,9 +221,9 @@ def _refuse_cluster_options(sources: Sources) -> None:
 
 
 def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
-    """Raise KschedxError if nodes were not read.
+    """Raise KschedxError if the nodes were not read into the snapshot.
 
-    A cluster that is known to have none is accepted.
+    It is not an error if they were read and the cluster has no nodes.
     """
     from kschedx.api.node import Node
 
@@ -233,7 +238,7 @@ def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
 
 
 def _require_kinds(snapshot: "Snapshot", need: Need) -> None:
-    """Raise KschedxError if a required kind is missing because the user may not list it."""
+    """Raise KschedxError if the user lacked permission to list a kind that the command needs."""
     for kind in _required_kinds(need):
         if kind.__name__ in snapshot.unread:
             raise KschedxError(
@@ -244,9 +249,9 @@ def _require_kinds(snapshot: "Snapshot", need: Need) -> None:
 
 
 def _request(sources: Sources) -> "SchedulerChoice":
-    """Return the scheduler settings from the options.
+    """Return the scheduler settings that the command-line options select.
 
-    Raises KschedxError if they are unsupported.
+    Raises KschedxError if a setting is invalid or not supported.
     """
     from kschedx.api.release import parse_release
     from kschedx.schedulers.factory import SchedulerChoice
@@ -275,9 +280,10 @@ def _print_details(snapshot: "Snapshot", setup: "Setup") -> None:
 
 
 def parse_gates(texts: Sequence[str]) -> dict[str, bool]:
-    """Parse feature gates such as "A=true,B=false". As in kube-scheduler, the last value wins.
+    """Parse feature gates such as "A=true,B=false".
 
-    Raises UsageError for the first part that is not a feature gate.
+    If a gate is set twice, the last value wins, as in kube-scheduler. Raises UsageError for an
+    entry that is not NAME=true or NAME=false.
     """
     gates = {}
     for part in ",".join(texts).split(","):

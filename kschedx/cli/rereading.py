@@ -59,9 +59,11 @@ class Rereader:
     def read(
         self, need: Need = Need.REPLAY, namespace: str | None = None, target: str | None = None
     ) -> "tuple[Snapshot, Setup]":
-        """Read the cluster again. Notes are printed only the first time. Raises KschedxError.
+        """Read the cluster again, and return its snapshot and the scheduler setup.
 
-        The previous snapshot is freed only if the caller no longer refers to it.
+        The snapshot's notes are printed only on the first read. Callers should drop the previous
+        snapshot first, so that its memory can be freed. Raises KschedxError if the input cannot be
+        read.
         """
         garbage_collection.free_old_snapshots()
         states = self._states()
@@ -84,7 +86,10 @@ class Rereader:
 
 
 def _states_below(path: Path) -> Iterator[_FileState]:
-    """Yield the state of a file, or of everything in a folder. Bundled examples yield nothing."""
+    """Yield (path, modification time, size) for a file, or for a folder and all its contents.
+
+    Nothing is yielded for a path that does not exist, such as "example:gang".
+    """
     for each in (path, *(sorted(path.rglob("*")) if path.is_dir() else ())):
         try:
             state = each.stat()

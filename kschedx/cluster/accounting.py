@@ -2,8 +2,8 @@
 
 Upstream: component-helpers resource/helpers.go (v0.34.4 to v0.38.0-rc.0), PodRequests;
 pkg/scheduler/framework/types.go CalculateResource, pkg/scheduler/util/pod_resources.go.
-Differences: the gated DRANodeAllocatableResources is not modelled. Running containers that were
-removed from the spec do not count; they do in 1.38.
+Differences: the feature gate DRANodeAllocatableResources is not modelled. A container that was
+removed from the spec but still runs is not counted, although Kubernetes 1.38 counts it.
 """
 
 from __future__ import annotations
@@ -41,36 +41,48 @@ class Accounting(Record):
     """The version-dependent rules for counting a pod's resources."""
 
     pod_level: bool = True
-    """Whether spec.resources overrides the sum of the containers (PodLevelResources)."""
+    """Whether a pod's `spec.resources` overrides the sum of its containers' resources.
+
+    The feature gate is PodLevelResources.
+    """
     resize_status: bool = True
-    """Whether the resources in container statuses count too (InPlacePodVerticalScaling)."""
+    """Whether the resources in container statuses count, in addition to those in the spec.
+
+    The feature gate is InPlacePodVerticalScaling.
+    """
     pod_level_resize_status: bool = False
-    """Whether the pod-level resources in the pod's status count too.
+    """Whether the pod-level resources in the status count, in addition to those in the spec.
 
     The feature gate is InPlacePodLevelResourcesVerticalScaling.
     """
     resize_by_pod_sums: bool = False
-    """Whether spec, allocated and actuated requests are compared per pod (since 1.37).
+    """Whether the requests of a resized pod are compared as totals for the pod (since 1.37).
 
-    Older versions take the largest of the three for each container, and add these up.
+    A container has requests in its spec, allocated requests and actuated (applied) requests. If
+    true, each of the three is summed over the containers, and the largest sum counts. If false, the
+    largest of the three is taken for each container, and these are summed.
     """
     status_includes_overhead: bool = False
-    """Whether the pod's status includes its overhead, which must not count twice (since 1.38)."""
+    """Whether the resources in a pod's status already include its overhead (since 1.38).
+
+    The overhead is then subtracted from them, so that it is not counted twice.
+    """
     allocated_counts_alone: bool = False
     """Whether status.allocatedResources counts even without status.resources (since 1.38)."""
     scoring_defaults_always: bool = False
-    """Whether pod-level requests leave the scoring defaults of containers in place (since 1.38).
+    """Whether scoring gives containers default requests despite pod-level requests (since 1.38).
 
-    Containers then get a default for every resource that spec.resources does not request.
+    If true, the defaults apply to every resource that `spec.resources` does not request.
     """
     nonzero_counts_sidecars: bool = True
-    """Whether scoring counts sidecars and pod-level requests of existing pods (since 1.32)."""
+    """Whether scoring counts sidecars and pod-level requests for pods on nodes (since 1.32)."""
     ports_of_sidecars: bool = True
     """Whether the host ports of sidecars count (since 1.33)."""
     like_1_11: bool = False
-    """Whether to count as 1.11 does, without sidecars, overhead and spec.resources.
+    """Whether requests are counted as in Kubernetes 1.11.
 
-    The init containers of pods that are already on a node do not count either.
+    That version ignores sidecars, pod overhead and `spec.resources`. It also ignores the init
+    containers of pods that are already on a node.
     """
 
     @classmethod
@@ -138,7 +150,7 @@ _INT64_OVERFLOW: Final = 2**63
 
 
 def thousandths(amounts: ResourceList) -> dict[str, int]:
-    """Convert each quantity to thousandths."""
+    """Convert each quantity to thousandths of its unit, such as cpu "2" to 2000."""
     return {name: milli(quantity) for name, quantity in amounts.items()}
 
 
@@ -156,11 +168,14 @@ def _take_maximum(total: dict[str, int], other: Amounts) -> None:
 def in_units(
     thousandths: Amounts, written: Callable[[str], Iterable[Quantity]] = lambda _: ()
 ) -> dict[str, int]:
-    """Convert sums from thousandths to the scheduler's units, dropping untracked resources.
+    """Convert amounts from thousandths to the scheduler's units.
 
-    cpu stays in millicores, and the others are rounded up to whole units. `written` returns the
-    quantities that make up a resource's sum. They matter only if it overflows 64 bits: a sum wraps
-    around, and the result for a single quantity depends on its notation.
+    cpu stays in millicores, and other resources are rounded up to whole units. Resources that the
+    scheduler does not track are dropped.
+
+    `written` returns the original quantities that were summed for a resource. It is called only if
+    the amount overflows 64 bits. A sum of several quantities then wraps around. For a single
+    quantity, the result depends on its notation.
     """
     units = {
         name: value if name == CPU else -(-value // 1000)
@@ -195,7 +210,11 @@ def _spec(seen: _ContainerWithStatus) -> dict[str, int]:
 
 
 def _largest(seen: _ContainerWithStatus) -> dict[str, int]:
-    """Return the largest of a container's spec, actuated and allocated requests (until 1.36)."""
+    """Return the requests that count for a resized container before Kubernetes 1.37.
+
+    For each resource, this is the largest of the request in the spec, the allocated request and the
+    actuated (applied) request.
+    """
     status = seen.status
     if status is None or status.resources is None:
         return _spec(seen)
@@ -225,7 +244,7 @@ class _Sum(Record):
     statuses: Mapping[str, ContainerStatus] = field(default_factory=dict)
     infeasible: bool = False
     init_statuses: bool = False
-    """Whether the statuses of init containers that are not sidecars count too (since 1.37)."""
+    """Whether the statuses of all init containers count, not only of sidecars (since 1.37)."""
 
     def _need(
         self,
@@ -243,8 +262,9 @@ class _Sum(Record):
     def of(
         self, pod: Pod, share: Callable[[_ContainerWithStatus], dict[str, int]]
     ) -> dict[str, int]:
-        """Return the peak total request of the pod's containers, in thousandths.
+        """Return the most that the pod's containers request at the same time, in thousandths.
 
+        `share` returns the requests of one container.
         Upstream: AggregateContainerRequests.
         """
         total: dict[str, int] = {}
@@ -302,7 +322,11 @@ def _statuses(pod: Pod) -> Iterable[ContainerStatus]:
 
 
 def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
-    """Return the larger of the pod-level actuated and allocated requests, in thousandths."""
+    """Return the pod-level requests that the pod's status reports, in thousandths.
+
+    For each resource, the larger of `status.resources.requests` and `status.allocatedResources`
+    counts.
+    """
     status = pod.status
     total = thousandths(status.resources.requests) if status.resources is not None else {}
     _take_maximum(total, thousandths(status.allocated_resources))
@@ -313,7 +337,10 @@ def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
 
 
 def _with_statuses(pod: Pod, accounting: Accounting, default_requests: Amounts) -> dict[str, int]:
-    """Sum the container requests of a running pod, including allocated and actuated amounts."""
+    """Sum the container requests of a running pod, taking in-place resizes into account.
+
+    The amounts in the pod's status count if they are larger than those in its spec.
+    """
     status = pod.status
     infeasible = resize_infeasible(pod)
     statuses = {s.name: s for s in _statuses(pod)}
@@ -335,7 +362,11 @@ def _with_statuses(pod: Pod, accounting: Accounting, default_requests: Amounts) 
 
 
 def _at_pod_level(pod: Pod, accounting: Accounting, *, use_status: bool) -> dict[str, int]:
-    """Return the pod-level requests that replace the sum of the containers, in thousandths."""
+    """Return the requests that the pod sets in `spec.resources`, in thousandths.
+
+    They override the sum of the container requests. With `use_status`, larger amounts in the pod's
+    status may count instead.
+    """
     wanted = pod.spec.resources.requests if pod.spec.resources is not None else {}
     if not any(supported_at_pod_level(name) for name in wanted):
         return {}
@@ -362,9 +393,9 @@ def pod_requests(
 ) -> dict[str, int]:
     """Return the pod's effective requests, in thousandths. Upstream: PodRequests.
 
-    `use_status` also counts what the kubelet has allocated and actuated, for pods on nodes.
-    `default_requests` are defaults, in thousandths, for missing container requests. `pod_level` overrides
-    `accounting.pod_level`.
+    Set `use_status` for a pod on a node, to also count the amounts that the kubelet reports in its
+    status. `default_requests` gives the amounts, in thousandths, to assume for missing container
+    requests. `pod_level` overrides `accounting.pod_level`.
     """
     use_status = use_status and accounting.resize_status and _reports_resources(pod)
     if use_status:
@@ -392,13 +423,14 @@ def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
 
 
 SCORING_DEFAULTS: Final[Amounts] = {CPU: DEFAULT_MILLI_CPU, MEMORY: DEFAULT_MEMORY * 1000}
-"""Default requests, in thousandths, that scoring assumes for a container without them."""
+"""Requests, in thousandths, that scoring assumes if a container omits cpu or memory."""
 
 _MAX_CACHED_SHAPES: Final = 16384
 _requests_cache: Final[dict[tuple[object, ...], tuple[Amounts, PodSpec]]] = {}
 """Cache of total requests, shared by pods whose containers have equal requests.
 
-Each entry keeps its spec alive, so that the object ids in the key stay valid.
+The keys contain `id()` values of objects in a pod spec. Each entry holds a reference to that spec,
+so that these ids are not reused.
 """
 
 
@@ -450,10 +482,9 @@ def _count_requests(
 
 
 def _count_requests_1_11(pod: Pod, *, with_init_containers: bool) -> Amounts:
-    """Return the pod's requests as 1.11 counts them: the sum of its containers.
+    """Return the sum of the pod's container requests, as Kubernetes 1.11 counts it.
 
-    With `with_init_containers`, the largest init container counts instead if it requests more.
-
+    With `with_init_containers`, an init container's request replaces the sum if it is larger.
     Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), GetResourceRequest;
     pkg/scheduler/cache/node_info.go, calculateResource.
     """
@@ -510,9 +541,10 @@ def _nonzero_of_containers(pod: Pod) -> tuple[int, int]:
 
 
 def _nonzero_until_1_31(pod: Pod) -> tuple[int, int]:
-    """Return the (millicores, memory bytes) that scoring counts for a pod up to 1.31.
+    """Return the (millicores, memory bytes) that scoring counts for a pod before 1.32.
 
-    Sidecars are added to init containers only, not to the regular containers.
+    A sidecar's requests are added to those of the init containers that follow it. They are not
+    added to those of the regular containers.
     """
     cpu, memory = _nonzero_of_containers(pod)
     sidecars: dict[str, int] = {}

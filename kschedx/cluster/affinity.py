@@ -45,13 +45,19 @@ class AffinityTerm:
         ) and self.selector.matches(labels)
 
     def may_match(self, namespace: str, labels: Mapping[str, str]) -> bool:
-        """Return whether the term selects such a pod, assuming its namespaceSelector matches."""
+        """Return whether the term could select a pod with these labels in this namespace.
+
+        If the term has a namespaceSelector, it is assumed to match the namespace.
+        """
         named = namespace in self.namespaces or self.namespace_selector is not NOTHING
         return named and self.selector.matches(labels)
 
 
 class AffinityTerms(Record, eq=False):
-    """A pod's parsed (anti-)affinity terms. A list that has an invalid term is left empty."""
+    """A pod's parsed affinity and anti-affinity terms, both required and preferred.
+
+    If a term is invalid, the field that would hold it is left empty, and `error` is set.
+    """
 
     required: tuple[AffinityTerm, ...] = ()
     required_anti: tuple[AffinityTerm, ...] = ()
@@ -146,7 +152,10 @@ def affinity_terms(affinity: Affinity, namespace: str) -> AffinityTerms:
 def required_anti_terms(
     affinities: frozenset[AffinityTerms],
 ) -> LabelIndex[tuple[AffinityTerm, AffinityTerms]]:
-    """Index the required anti-affinity terms by label, each paired with its AffinityTerms."""
+    """Index the required anti-affinity terms by a label that their selectors require.
+
+    Each item is a pair of a term and the AffinityTerms that contains it.
+    """
     return LabelIndex(
         ((term, own), required_label_of(term.selector))
         for own in affinities

@@ -1,11 +1,11 @@
 """Volumes that can be attached to only one node at a time, and the pods that use them.
 
-A pod on another node cannot start until the volume is detached: "Multi-Attach error". The scheduler
-ignores that.
+A pod on another node cannot start until the volume is detached ("Multi-Attach error"). The
+scheduler does not check for this.
 
 Upstream: pkg/controller/volume/attachdetach/reconciler/reconciler.go, pkg/volume/util/util.go
 IsMultiAttachAllowed, pkg/volume/csi/csi_plugin.go CanAttach (v1.35.4).
-Differences: only volumes with a claim count; FlexVolumes do not.
+Differences: only volumes that have a PersistentVolumeClaim are considered. FlexVolumes are ignored.
 """
 
 from __future__ import annotations
@@ -29,14 +29,17 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class Disk(Record):
-    """A volume of a pod that only one node can use at a time."""
+    """A pod's volume that can be attached to only one node at a time."""
 
     volume: str
     """Name of the PersistentVolume."""
     claim: str
     """The PersistentVolumeClaim, as "namespace/name"."""
     driver: str = ""
-    """Name of the CSI driver if it is unknown whether it attaches volumes; otherwise empty."""
+    """Name of the volume's CSI driver, set only if the snapshot lacks CSIDriver objects.
+
+    In that case, it is unknown whether the volume has to be attached at all.
+    """
 
 
 def disks_of(pod: Pod, snapshot: Snapshot) -> Iterator[Disk]:
@@ -82,7 +85,10 @@ class Attached(Record):
 
     node: str
     users: dict[str, dict[str, None]]
-    """Pods that use the volume, as "namespace/name", by node. Pods on other nodes wait for it."""
+    """The pods ("namespace/name") that use the volume, by node name.
+
+    Only the pods on `node` can start. The others wait for the volume.
+    """
 
 
 class AttachedElsewhere(Record):
@@ -95,11 +101,14 @@ class AttachedElsewhere(Record):
     node: str
     """Name of the node that the volume is attached to."""
     pods: tuple[str, ...]
-    """The first few pods that use the volume on that node, as "namespace/name"."""
+    """The first few pods ("namespace/name") that use the volume where it is attached."""
     pod_count: int
     """Number of pods that use the volume on the node that it is attached to."""
     driver: str = ""
-    """Name of the CSI driver if it is unknown whether it attaches volumes; otherwise empty."""
+    """Name of the volume's CSI driver, set only if the snapshot lacks CSIDriver objects.
+
+    In that case, it is unknown whether the volume has to be attached at all.
+    """
 
     @published
     def message(self) -> str:
@@ -107,7 +116,10 @@ class AttachedElsewhere(Record):
         return self.sentence()
 
     def sentence(self, namespace: str = "") -> str:
-        """Describe the conflict in one sentence, leaving out `namespace` from names."""
+        """Describe where the volume is attached and which pods use it, in one sentence.
+
+        Names in `namespace` are shown without their "namespace/" prefix.
+        """
         claim, *pods = (key.removeprefix(f"{namespace}/") for key in (self.claim, *self.pods))
         text = f"the volume of claim {claim} is attached to {self.node}"
         if pods:
@@ -132,7 +144,10 @@ def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, At
     }
 
     def attachment_rank(volume: str, pod: Pod) -> tuple[object, ...]:
-        """Return a sort key that is lowest for the pod whose node most likely has the volume."""
+        """Return a sort key for a pod that uses the volume.
+
+        The volume is most likely attached to the node of the pod that sorts first.
+        """
         ready = pod.condition("Ready")
         return (
             (volume, pod.spec.node_name) not in recorded,
@@ -168,7 +183,10 @@ def attached_elsewhere(
 def unattachable_nodes(
     pod: Pod, nodes: Iterable[str], cluster: ClusterView
 ) -> Mapping[str, AttachedElsewhere]:
-    """Return the nodes on which the pod could not start, each with the blocking volume."""
+    """Return the nodes on which the pod cannot start because a volume is attached elsewhere.
+
+    The result maps each node name to that volume.
+    """
     if next(disks_of(pod, cluster.snapshot), None) is None:
         return {}
     users = (

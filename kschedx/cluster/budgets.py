@@ -34,7 +34,8 @@ def by_namespace(budgets: Iterable[PodDisruptionBudget]) -> dict[str, LabelIndex
 class BudgetIndex:
     """Index of the PodDisruptionBudgets of a snapshot and the pods that each one covers.
 
-    An absent selector covers no pod, an empty one every pod of the namespace.
+    A budget without a selector covers no pod. A budget with an empty selector covers every pod in
+    its namespace.
     """
 
     def __init__(self, budgets: Mapping[str, PodDisruptionBudget], pods: Iterable[Pod]) -> None:

@@ -2,8 +2,9 @@
 
 Upstream: component-helpers storage/ephemeral/ephemeral.go, storage/volume/{helpers,pv_helpers}.go
 (v0.35.4), FindMatchingVolume.
-Differences: of volumes with the same size the first by name is taken, upstream takes the first in
-its cache. Volume attributes classes are ignored before 1.34, as API servers dropped them.
+Differences: if volumes have the same size, kschedx takes the first by name, whereas upstream takes
+the first in its cache. VolumeAttributesClass names are ignored before 1.34, because those API
+servers dropped the field.
 """
 
 from __future__ import annotations
@@ -65,17 +66,20 @@ def volume_class(volume: PersistentVolume) -> str:
 
 
 def storage_nano(amounts: Mapping[str, Quantity]) -> int:
-    """Return the storage in a capacity or request in 10^-9 bytes, for exact comparison."""
+    """Return the "storage" amount in units of 10^-9 bytes, so that comparisons are exact."""
     return nano(amounts.get(STORAGE, 0))
 
 
 def storage_bytes(amounts: Mapping[str, Quantity]) -> int:
-    """Return the storage in a capacity or request in bytes, or 0 if it is not set."""
+    """Return the "storage" amount in bytes, or 0 if it is not set."""
     return whole(amounts.get(STORAGE, 0))
 
 
 def parse_terms(terms: tuple[NodeSelectorTerm, ...] | None) -> tuple[NodeTerm, ...] | None:
-    """Parse a volume's node affinity terms. One term must match, and None matches all nodes."""
+    """Parse a volume's node affinity terms, one of which a node has to match.
+
+    None means that the volume has no node affinity, and is returned unchanged.
+    """
     return None if terms is None else tuple(NodeTerm(term) for term in terms)
 
 
@@ -125,9 +129,10 @@ class Matches(Record):
     def volume_for_node(
         self, labels: Mapping[str, str], taken: Collection[str]
     ) -> StaticVolume | None:
-        """Return the volume to bind on a node with these labels, skipping names in `taken`.
+        """Return the volume that the claim would bind to on a node with these labels, or None.
 
-        A volume that is reserved for the claim excludes all others, even if the node cannot use it.
+        Volumes named in `taken` are skipped. If a volume is reserved for the claim, no other volume
+        is considered, even if the node cannot use the reserved one.
         """
         for volume in self.reserved:
             if volume.name not in taken:
@@ -142,7 +147,10 @@ class Matches(Record):
         )
 
     def volume_for_any_node(self, taken: Collection[str]) -> StaticVolume | None:
-        """Return the volume to bind regardless of the node, skipping names in `taken`."""
+        """Return the volume that the claim would bind to if node affinity is ignored, or None.
+
+        Volumes named in `taken` are skipped.
+        """
         volumes = (*self.reserved, *self.free)
         return next((volume for volume in volumes if volume.name not in taken), None)
 
@@ -158,7 +166,7 @@ def _bound_to(volume: PersistentVolume, claim: PersistentVolumeClaim) -> bool:
 
 
 class MatchFinder:
-    """Index of PersistentVolumes by StorageClass, used to match the claims of one pod."""
+    """Finds the PersistentVolumes that a pod's claims could bind to, by StorageClass."""
 
     def __init__(self, volumes: Iterable[PersistentVolume], minor: int) -> None:
         self._attributes_class = minor >= 34
@@ -201,7 +209,11 @@ class MatchFinder:
         )
 
     def _suits(self, claim: PersistentVolumeClaim, volume: PersistentVolume) -> bool:
-        """Return whether the volume passes the checks that also apply to reserved volumes."""
+        """Return whether the volume suits the claim in size, volume mode and attributes class.
+
+        The volume must not be terminating or reserved for another claim. These checks apply even to
+        a volume that is reserved for this claim.
+        """
         want, have = claim.spec, volume.spec
         return (
             (have.claim_ref is None or _bound_to(volume, claim))

@@ -34,13 +34,19 @@ class Timing(Record):
     """The time that pods take to start and stop, and the idle time that ends a simulation."""
 
     stop_seconds: Seconds | None = None
-    """Seconds from deleting a pod until its containers stop. None means its grace period."""
+    """Seconds from deleting a pod until its containers stop.
+
+    If None, each pod takes its full termination grace period.
+    """
     gone_seconds: Seconds = 1
     """Seconds from the stop of a pod's containers until the pod object is removed."""
     start_seconds: Seconds = 10
     """Seconds from binding a pod to a node until the pod is Ready."""
     still_seconds: Seconds | None = None
-    """Seconds without a change that end the simulation. None runs it until no event is left."""
+    """The simulation ends if nothing changes for this many seconds.
+
+    If None, it runs until no event is left.
+    """
 
     def stop(self, pod: Pod) -> Seconds:
         """Return the seconds that this pod takes to stop."""
@@ -63,7 +69,10 @@ class Calendar(Record):
 
     @classmethod
     def of(cls, snapshot: Snapshot) -> Calendar:
-        """Return a calendar that starts at the snapshot's time, or else its latest timestamp."""
+        """Return a calendar that starts at the time when the snapshot was taken.
+
+        If that time is unknown, the latest timestamp of any pod is used.
+        """
         start = snapshot.taken_at or max(_timestamps(snapshot), default=_EPOCH)
         try:
             return cls(datetime.fromisoformat(start), snapshot.taken_at is not None)
@@ -77,7 +86,10 @@ class Calendar(Record):
             return _LATEST
 
     def seconds(self, timestamp: str | None) -> int | None:
-        """Convert a timestamp to simulated seconds (negative in the past), or None if invalid."""
+        """Convert a timestamp to seconds since the start of the simulation.
+
+        The result is negative for an earlier time, and None for an invalid timestamp.
+        """
         if timestamp is None:
             return None
         try:

@@ -59,9 +59,10 @@ class DaemonNodes:
 
 
 def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod]:
-    """Yield the DaemonSet pods of a new node, and copies of the static pods on node `like`.
+    """Yield the pods that a new node starts with: its DaemonSet pods and static pods.
 
-    These pods are placed before all others, because they tolerate a node that is not ready yet.
+    The static pods are copied from the existing node `like`. All these pods are placed before any
+    others, because they tolerate a node that is not ready yet.
     """
     view, sets = NodeView(node), cluster.snapshot.all(DaemonSet)
     for key, item in sets.items():
@@ -85,7 +86,10 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
 
 
 def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
-    """Yield copies of the static pods on node `like`, named for `node` but not bound to it."""
+    """Yield copies of the static pods of the existing node `like`, for the new `node`.
+
+    The name of each copy ends with the new node's name. Its `spec.nodeName` is not set.
+    """
     for view in like.pods:
         owner = view.pod.metadata.controller
         if owner is not None and owner.kind == "Node":

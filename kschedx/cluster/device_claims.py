@@ -1,7 +1,8 @@
 """Creation of a pod's ResourceClaims from templates, and their release when the pod ends.
 
 Upstream: pkg/controller/resourceclaim/controller.go (v1.35.4), handleClaim, syncClaim.
-Differences: the controller takes no time; claims of pods that are gone stay, without devices.
+Differences: the controller acts instantly. When a pod is gone, its claims are deallocated but not
+deleted.
 """
 
 from __future__ import annotations
@@ -63,7 +64,7 @@ def _from_templates(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, Resourc
 
 
 def create_device_claims(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
-    """Return the snapshot with the ResourceClaims that these pods get from their templates."""
+    """Return a snapshot in which these pods' ResourceClaims are created from their templates."""
     for pod in pods:
         known, claims = with_claims(pod, snapshot)
         if claims:
@@ -72,7 +73,10 @@ def create_device_claims(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
 
 
 def release_devices(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
-    """Return the snapshot with the devices released that only these pods used."""
+    """Return a snapshot in which these pods no longer reserve any ResourceClaim.
+
+    A claim that no other pod uses is deallocated, which frees its devices.
+    """
     gone = {(pod.namespace, pod.name, pod.metadata.uid) for pod in pods}
     changed = []
     for claim in snapshot.all(ResourceClaim).values():

@@ -1,6 +1,7 @@
-"""An index that finds the items whose selectors may match a set of labels.
+"""An index that quickly finds the items whose selectors may match a set of labels.
 
-For example, if each node has a local volume, a node is checked against its own volume only.
+For example, the items can be local volumes that each select one node. A lookup with a node's labels
+then returns only that node's volume, so the others need not be checked.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from kschedx.api.selectors import IN, Selector
 T = TypeVar("T")
 
 RequiredLabel = tuple[str, frozenset[str]]
-"""A label key and a set of values. A matching node or pod must have one of these values."""
+"""A label key and its allowed values. A node or pod must have the label with one of them."""
 
 
 def narrowest(pins: Iterable[RequiredLabel]) -> RequiredLabel | None:
@@ -23,14 +24,21 @@ def narrowest(pins: Iterable[RequiredLabel]) -> RequiredLabel | None:
 
 
 def required_label_of(selector: Selector) -> RequiredLabel | None:
-    """Return the selector's label requirement with the fewest values, for indexing, or None."""
+    """Return the selector's `=` or `in` requirement that allows the fewest values.
+
+    LabelIndex uses it as the key for the selector. Return None if there is no such requirement.
+    """
     pins = [(key, frozenset((value,))) for key, value in selector.exact]
     pins += [(r.key, r.values) for r in selector.requirements or () if r.operator == IN]
     return narrowest(pins)
 
 
 class LabelIndex(Generic[T]):
-    """Ordered items, each indexed by one label that it requires, or by None if it needs none."""
+    """An ordered collection of items that have label selectors, for fast lookup by labels.
+
+    Each item is indexed by one label that its selector requires. An item without such a label is
+    returned by every lookup.
+    """
 
     def __init__(self, items: Iterable[tuple[T, RequiredLabel | None]]) -> None:
         self._items: list[T] = []
@@ -53,7 +61,11 @@ class LabelIndex(Generic[T]):
         return iter(self._items)
 
     def candidates(self, labels: Mapping[str, str]) -> Iterator[T]:
-        """Yield, in order, the items whose indexed label requirement these labels meet."""
+        """Yield, in their original order, the items that may match these labels.
+
+        Only one required label is checked for each item, so the caller must check the full
+        selector.
+        """
         met = [self._anywhere] if self._anywhere else []
         for key, places in self._by_label.items():
             value = labels.get(key)

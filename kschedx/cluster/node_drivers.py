@@ -13,7 +13,8 @@ from kschedx.snapshot.snapshot import Snapshot
 def drivers_objects(name: str, like: str, snapshot: Snapshot) -> Iterator[CSINode | ResourceSlice]:
     """Yield copies of the CSINode and ResourceSlices of node `like` for the new node `name`.
 
-    Node `like` may already be removed. Nothing is yielded if both names are equal.
+    This also works if the Node `like` has been removed from the snapshot. Nothing is yielded if
+    `name` equals `like`.
     """
     if name == like:
         return

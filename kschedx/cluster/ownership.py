@@ -30,7 +30,10 @@ _WITH_ORDINALS: Final = frozenset(kind.__name__ for kind in WORKLOADS if kind.ha
 ONE_PER_NODE: Final = frozenset(
     {"Node", *(kind.__name__ for kind in WORKLOADS if kind.one_per_node)}
 )
-"""Kinds of controllers that keep one pod on each of their nodes; Node stands for static pods."""
+"""Kinds of controllers that keep one pod on each of their nodes, such as DaemonSet.
+
+The kind Node is included, because a static pod is owned by its Node.
+"""
 
 
 class Owner(NamedTuple):
@@ -75,8 +78,8 @@ def replica_sets_of(snapshot: Snapshot, workload: Workload) -> tuple[ReplicaSet,
 def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
     """Return the workload's pods, including finished ones, in the snapshot's order.
 
-    If a Deployment's ReplicaSet is not in the snapshot, the pods are recognized by the name of that
-    ReplicaSet.
+    A Deployment's pods are found even if their ReplicaSet is not in the snapshot, because the
+    ReplicaSet's name starts with the Deployment's name.
     """
     owner = Owner.of(workload)
     pods = snapshot.all(Pod).values()
@@ -113,7 +116,10 @@ def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
 
 
 def controllers(pod: Object, snapshot: Snapshot) -> tuple[Templated, ...]:
-    """Return the pod's controller and, for a ReplicaSet, its Deployment, if in the snapshot."""
+    """Return the pod's chain of controllers, such as (ReplicaSet, Deployment).
+
+    Only controllers that are in the snapshot are returned.
+    """
     owner = _templated_owner(pod, snapshot)
     parent = _templated_owner(owner, snapshot) if isinstance(owner, ReplicaSet) else None
     return tuple(item for item in (owner, parent) if item is not None)
@@ -127,9 +133,9 @@ def template_owner(pod: Pod, snapshot: Snapshot) -> Templated | None:
 def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
     """Return the pod's topmost controller; None for a pod without a controller.
 
-    That controller's manifest is the one to edit, because each controller undoes changes of the
-    objects below it. A Deployment that is not in the snapshot is recognized by the name of its
-    ReplicaSet.
+    This is the object to edit, because a controller reverts changes to the objects that it owns. If
+    the pod's ReplicaSet is not in the snapshot, the Deployment's name is derived from the
+    ReplicaSet's name.
     """
     top, seen_kinds = pod.metadata.controller, set[str]()
     while top is not None and top.kind in WORKLOADS_BY_NAME and top.kind not in seen_kinds:
@@ -154,7 +160,10 @@ def _templated_owner(item: Object, snapshot: Snapshot) -> Templated | None:
 
 
 def rollable_owner(pod: Pod, snapshot: Snapshot) -> Rollable | None:
-    """Return the workload that rolls out the pod's template; None if the snapshot has none."""
+    """Return the workload that can replace the pod in a rollout, such as its Deployment.
+
+    Return None if the snapshot has no such workload.
+    """
     return as_rollable(template_owner(pod, snapshot))
 
 
@@ -179,7 +188,7 @@ def ordinal(pod: Pod) -> int | None:
 
 
 def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
-    """Whether a StatefulSet creates `pod` only after its pod `other` is Ready."""
+    """Return whether the StatefulSet of both pods creates `pod` only after `other` is Ready."""
     owner, pod_ordinal, other_ordinal = owner_of(pod.metadata), ordinal(pod), ordinal(other)
     if (
         owner is None

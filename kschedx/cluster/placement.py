@@ -2,7 +2,8 @@
 
 Upstream: component-helpers scheduling/corev1/{helpers,nodeaffinity/nodeaffinity}.go,
 api/core/v1/toleration.go (v0.35.4).
-Differences: topology spread and rollouts do not use the gated operators Lt and Gt of tolerations.
+Differences: the feature-gated toleration operators Lt and Gt are ignored for topology spread and in
+rollouts.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ BETA_REGION: Final = "failure-domain.beta.kubernetes.io/region"
 REPLACEMENT_LABELS: Final = {BETA_ZONE: ZONE, BETA_REGION: REGION}
 """Map from each deprecated topology label to the label that replaced it."""
 ZONE_SEPARATOR: Final = "__"
-"""Separator between the zones of a regional volume in one label value."""
+"""Separator between zone names in the zone label of a volume that spans several zones."""
 
 
 class RequiredNodeAffinity(Record):

@@ -3,8 +3,8 @@
 Upstream: plugin/pkg/admission/{limitranger,priority,runtimeclass}, pkg/apis/core/validation
 ValidateResourceRequirements; apiserver admission/plugin/resourcequota,
 pkg/quota/v1/evaluator/core/pods.go (v1.35.4).
-Differences: no pod has an activeDeadlineSeconds, so the quota scope Terminating covers none;
-quotas without a status count existing pods, but not finished ones.
+Differences: `activeDeadlineSeconds` is ignored, so the quota scope Terminating covers no pod. If a
+quota has no status, its usage is summed over the pods that have not finished.
 """
 
 from __future__ import annotations
@@ -60,10 +60,13 @@ class QuotaRefusal(CreationRefusal):
     resource: str
     used: int
     need: int
-    """Amount that the new object needs, or 0 if it omits a value that the quota requires."""
+    """Amount of the quota's resource that the new object needs.
+
+    It is 0 if the object is rejected for omitting a request or limit that the quota requires.
+    """
 
     def hard_for(self, more: int) -> str:
-        """Return the spec.hard value that would allow `more` additional objects."""
+        """Return the quota's `spec.hard` value that would leave room for `more` such objects."""
         return exact(_strip_quota_prefix(self.resource), self.used + self.need * more)
 
 
@@ -74,7 +77,10 @@ def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
 
 
 def next_pod_of(item: Object, admission: Admission) -> Pod:
-    """Return the next pod of a workload, or a bare pod itself, as the API server stores it."""
+    """Return the pod that a workload would create next, as the API server would store it.
+
+    If `item` is itself a pod, return the stored form of that pod.
+    """
     template = template_of(item)
     metadata = template.metadata
     if not isinstance(item, Pod):
@@ -83,7 +89,10 @@ def next_pod_of(item: Object, admission: Admission) -> Pod:
 
 
 def refusals(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:
-    """Yield the reasons, other than quotas, why the API server rejects this defaulted pod."""
+    """Yield the reasons, other than quotas, why the API server would reject the pod.
+
+    The API server's defaults must already be applied to the pod.
+    """
     yield from _missing_classes(pod, admission)
     yield from _invalid_resources(pod)
     accounting = Accounting.of(admission.server)
@@ -119,9 +128,10 @@ def _containers(pod: Pod) -> tuple[Container, ...]:
 
 
 def _invalid_resources(pod: Pod) -> Iterator[CreationRefusal]:
-    """Yield a rejection for each request that does not agree with its limit.
+    """Yield a rejection for each container request that is invalid given its limit.
 
-    No request may exceed its limit. For extended resources and huge pages, both must be equal.
+    No request may exceed its limit. For extended resources and huge pages, the request must equal
+    the limit.
     """
     for container in _containers(pod):
         requests, limits = container.resources.requests, container.resources.limits
@@ -166,7 +176,10 @@ def _outside_limits(
 def _violations(
     item: LimitRangeItem, requests: Amounts, limits: Amounts
 ) -> Iterator[tuple[str, str, str]]:
-    """Yield (bound, resource, message) for each violated bound. Amounts are in thousandths."""
+    """Yield (bound, resource, message) for each violation of a LimitRange item.
+
+    `bound` is "min", "max" or "ratio". `requests` and `limits` are in thousandths.
+    """
     for name, quantity in sorted(item.min.items()):
         least, request, limit = milli(quantity), requests.get(name), limits.get(name)
         if request is None or request < least:
@@ -212,10 +225,10 @@ def quota_refusals(
     *,
     by_status: bool = False,
 ) -> Iterator[QuotaRefusal]:
-    """Yield the rejections of a new pod by ResourceQuotas, ordered by quota name.
+    """Yield the reasons why ResourceQuotas reject a new pod, ordered by quota name.
 
-    Usage is summed over `others`, the existing pods. With `by_status`, the usage in a quota's
-    status counts instead, if it has one.
+    A quota's usage is summed over the existing pods in `others`. If `by_status` is set and the
+    quota has a status, `status.used` is taken instead.
     """
     own = [quota for quota in quotas if quota.namespace == pod.namespace]
     counted = not by_status or any(not quota.status.hard for quota in own)
@@ -260,7 +273,11 @@ def _refusal(
 def count_refusal(
     resource: str, namespace: str, existing: int, quotas: Iterable[ResourceQuota]
 ) -> QuotaRefusal | None:
-    """Return the first rejection by a quota on object counts, such as "count/replicasets.apps"."""
+    """Return the rejection by the first quota that has no room for one more object, or None.
+
+    `resource` names an object count, such as "count/replicasets.apps". `existing` is the current
+    number of these objects.
+    """
     for quota in sorted(quotas, key=lambda quota: quota.name):
         hard = quota.spec.hard.get(resource) if quota.namespace == namespace else None
         if hard is not None and existing + 1 > amount(resource, hard):

@@ -1,7 +1,7 @@
 """The PodGroups that Volcano creates for its jobs, for other workloads and for bare pods.
 
 Upstream: pkg/controllers/podgroup/pg_controller_handler.go, pkg/controllers/job (v1.15).
-Differences: annotations count only on the pod itself.
+Differences: Volcano's annotations are read only from the pod, not from its owners.
 """
 
 from __future__ import annotations
@@ -41,7 +41,10 @@ def unread_kinds(snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def new_group(pod: PodView) -> PodGroup:
-    """Return the PodGroup that Volcano would create for all pods of this pod's controller."""
+    """Return the PodGroup that Volcano would create for this pod.
+
+    All pods that have the same controller share this group.
+    """
     meta, spec = pod.pod.metadata, pod.pod.spec
     owner = meta.controller
     least = meta.annotations.get(_MIN_MEMBER, "")
@@ -62,7 +65,7 @@ def new_group(pod: PodView) -> PodGroup:
 
 
 def with_group(pod: Pod, name: str) -> Pod:
-    """Return a copy of the pod that is a member of this PodGroup."""
+    """Return a copy of the pod, annotated as a member of the PodGroup `name`."""
     annotations = {**pod.metadata.annotations, GROUP_ANNOTATION: name}
     return replace(pod, metadata=replace(pod.metadata, annotations=annotations))
 

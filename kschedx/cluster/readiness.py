@@ -10,16 +10,25 @@ class WorkloadReadiness(Record):
     """The number of a workload's Ready pods over time. Terminating pods do not count."""
 
     workload: str
-    """Kind and name, such as "Deployment prod/web", or "Pod prod/report" without a controller."""
+    """The workload's kind and name, such as "Deployment prod/web".
+
+    A pod without a controller is its own workload, such as "Pod prod/report".
+    """
     before: int
     lowest: int
     """The lowest number of Ready pods at any time."""
     after: int
     pending: tuple[str, ...] = ()
-    """The workload's pods that have no node at the end, except pods that were pending before."""
+    """The workload's pods that have no node when the simulation ends.
+
+    Pods that were already pending at the start are left out.
+    """
     reason: str = ""
     """The reason why pods are pending, or why the workload has fewer Ready pods."""
     recreated: bool = True
-    """Whether the workload's controller is simulated. If not, `after` counts only the old pods."""
+    """Whether kschedx simulates the workload's controller, which replaces lost pods.
+
+    If not, `after` counts only the pods that existed at the start.
+    """
     kind: Hidden[str] = ""
     """The workload's kind; "Pod" for a pod without a controller."""

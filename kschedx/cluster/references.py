@@ -30,7 +30,7 @@ class ObjectName(Record, order=True):
 
 
 class ObjectIdentity(Record):
-    """A reference to an object, in the version that the snapshot has."""
+    """A reference to an object, with the UID and resourceVersion that it has in the snapshot."""
 
     kind: str
     namespace: str
@@ -48,7 +48,7 @@ class ObjectIdentity(Record):
 
 
 class PodReference(Record):
-    """A reference to a pod, in the version that the snapshot has."""
+    """A reference to a pod, with the UID and resourceVersion that it has in the snapshot."""
 
     namespace: str
     name: str
@@ -85,9 +85,10 @@ class TerminatingPod(Record):
     grace_seconds: int | None
     finalizers: tuple[str, ...]
     overdue_seconds: int | None = None
-    """Seconds that the pod is past the end of its grace period; null if unknown.
+    """Seconds since the pod's grace period ended, at the time of the snapshot; null if unknown.
 
-    They are measured at the time of the snapshot, or else at the creation of the pending pod.
+    If the snapshot records no time, the creation time of the pending pod that waits for this pod
+    may be used instead.
     """
 
     @published
@@ -114,7 +115,10 @@ class TerminatingPod(Record):
 
 
 def _seconds_between(first: str | None, then: str | None) -> int | None:
-    """Return the seconds from `first` to `then`, at least 0, or None if either is invalid."""
+    """Return the seconds from the timestamp `first` to the timestamp `then`.
+
+    Return 0 if `then` is earlier, and None if either timestamp is missing or invalid.
+    """
     try:
         passed = datetime.fromisoformat(then or "") - datetime.fromisoformat(first or "")
     except (ValueError, TypeError):

@@ -80,7 +80,10 @@ class PodView(Record, dict=True, eq=False):
 
     @classmethod
     def of(cls, pod: Pod, accounting: Accounting, key: str = "") -> PodView:
-        """Return the view of a pod. Pass the pod's `key` if it is known, to save building it."""
+        """Return the view of a pod.
+
+        `key` is the pod's "namespace/name". It is optional, and only saves computing it again.
+        """
         meta, affinity = pod.metadata, pod.spec.affinity
         return cls(
             pod,
@@ -100,7 +103,10 @@ class PodView(Record, dict=True, eq=False):
 
     @cached_property
     def spec_requests(self) -> Amounts:
-        """Requests that count when the pod is scheduled: from its spec, ignoring any resize."""
+        """The requests in the pod's spec, which count when the pod is scheduled.
+
+        Amounts that the pod's status reports during a resize are ignored.
+        """
         return counted_requests(self.pod, self.accounting, use_status=False)
 
     @cached_property
@@ -119,7 +125,10 @@ class PodView(Record, dict=True, eq=False):
 
     @cached_property
     def affinity(self) -> AffinityTerms:
-        """The pod's parsed inter-pod affinity. Equal terms in a namespace share one object."""
+        """The pod's parsed inter-pod affinity.
+
+        Pods with the same namespace and equal terms share one AffinityTerms object.
+        """
         affinity = self.pod.spec.affinity
         if affinity is None or not (affinity.pod_affinity or affinity.pod_anti_affinity):
             return NO_TERMS
@@ -159,7 +168,7 @@ class NodeView:
         return frozenset([name for image in self.node.status.images for name in image.names])
 
     def max_copies_of(self, pod: PodView) -> int:
-        """Return how many copies of the pod the node's allocatable resources could hold."""
+        """Return how many copies of the pod the empty node would have resources for."""
         needs = {PODS: 1, **pod.requests}
         return min(
             self.allocatable.get(name, 0) // need for name, need in needs.items() if need > 0
@@ -208,7 +217,10 @@ class NodeView:
 
     @cached_property
     def required_anti_affinities(self) -> frozenset[AffinityTerms]:
-        """The distinct affinities of the node's pods that have required anti-affinity."""
+        """The distinct AffinityTerms of the pods on this node.
+
+        Only pods with a required anti-affinity term are included.
+        """
         return frozenset(pod.affinity for pod in self.pods_with_required_anti_affinity)
 
     def select(self, pods: Sequence[PodView], selector: Selector) -> list[PodView]:
@@ -235,7 +247,11 @@ class NodeView:
     def _with_pods(
         self, pods: tuple[PodView, ...], added: tuple[PodView, ...], gone: tuple[PodView, ...]
     ) -> NodeView:
-        """Return a view with `pods`, updating the cached totals instead of recomputing them."""
+        """Return a view of this node that holds exactly `pods`.
+
+        `added` and `gone` are the differences from the current pods. They are used to update the
+        cached totals without recomputing them.
+        """
         view = NodeView(self.node, pods)
         own, new = self.__dict__, view.__dict__
         if "allocatable" in own:
@@ -262,9 +278,11 @@ class NodeView:
 
 
 class ClusterView:
-    """The nodes with their pods, and all other objects. Upstream: Snapshot, listers.
+    """An immutable view of the cluster: its nodes with their pods, and all other objects.
 
-    Succeeded and Failed pods are left out. A pod whose node does not exist counts on no node.
+    Succeeded and Failed pods are left out. A pod that is bound to a missing node is not listed on
+    any node.
+    Upstream: Snapshot, listers.
     """
 
     def __init__(
@@ -275,7 +293,10 @@ class ClusterView:
         waiting: dict[str, PodView],
         by_namespace: Mapping[str, Mapping[str, Sequence[PodView]]],
     ) -> None:
-        """Store parts that must be consistent with each other. Use `ClusterView.of` instead."""
+        """Store the arguments without checking that they agree with each other.
+
+        To build a view from a snapshot, use `ClusterView.of`.
+        """
         self.snapshot = snapshot
         self.accounting = accounting
         self.nodes = nodes
@@ -291,9 +312,10 @@ class ClusterView:
         accounting: Accounting | None = None,
         like: ClusterView | None = None,
     ) -> ClusterView:
-        """Build the view of a whole snapshot. O(pods + nodes).
+        """Build the view of a whole snapshot, in O(pods + nodes).
 
-        The views of unchanged pods and nodes are reused from `like`, if its accounting is the same.
+        `like` is an earlier ClusterView. Its views of unchanged pods and nodes are reused, provided
+        that it has the same `accounting`.
         """
         accounting = accounting or Accounting()
         if like is not None and like.accounting != accounting:
@@ -350,7 +372,10 @@ class ClusterView:
 
     @cached_property
     def required_anti_affinities(self) -> frozenset[AffinityTerms]:
-        """The distinct affinities of all pods on nodes that have required anti-affinity."""
+        """The distinct AffinityTerms of the pods on all nodes.
+
+        Only pods with a required anti-affinity term are included.
+        """
         nodes = self.required_anti_affinity_nodes
         return frozenset[AffinityTerms]().union(*(node.required_anti_affinities for node in nodes))
 
@@ -367,7 +392,7 @@ class ClusterView:
                 yield node, [other for other in pods if other.affinity in selecting]
 
     def pods_in_namespace(self, namespace: str) -> Mapping[str, Sequence[PodView]]:
-        """Return the namespace's pods on nodes, by node name."""
+        """Return the pods of this namespace that are bound to a node, by node name."""
         return self._by_namespace.get(namespace, {})
 
     @property
@@ -375,9 +400,10 @@ class ClusterView:
         return self._by_namespace.keys()
 
     def waiting_partners(self, pod: PodView) -> tuple[str, ...]:
-        """Return the keys of the pending pods that match the pod's required pod affinity.
+        """Return the keys of the other pending pods that match this pod's required pod affinity.
 
-        Pods of the same controller are left out, because they are pending for the same reason.
+        Pods with the same controller as this pod are left out, because they are pending for the
+        same reason.
         """
         terms, owner = pod.affinity.required, pod.pod.metadata.controller
         return tuple(
@@ -420,7 +446,7 @@ class ClusterView:
         return pod.spec.node_name in self.nodes and not pod.terminal and not pod.terminating
 
     def view(self, pod: Pod) -> PodView:
-        """Return a PodView of the pod that uses this cluster's accounting rules."""
+        """Return a PodView of the pod, with its requests counted by this cluster's rules."""
         return PodView.of(pod, self.accounting)
 
     def _replace_nodes(
@@ -496,7 +522,10 @@ class ClusterView:
         return self._without_waiting(pod.key, {node: self.nodes[node].with_pod(pod)})
 
     def with_replacement(self, pod: Pod) -> tuple[PodView, ClusterView]:
-        """Return the pod's replacement, and a cluster view with its new ResourceClaims."""
+        """Return the pod as its controller would recreate it, and an updated cluster view.
+
+        The cluster view contains the ResourceClaims that the new pod gets from templates.
+        """
         replacement, claims = with_claims(pod.as_replacement(), self.snapshot)
         cluster = self.with_snapshot(self.snapshot.with_objects(claims)) if claims else self
         return self.view(replacement), cluster
@@ -508,7 +537,10 @@ class ClusterView:
         return new if nominated else self._copy_cache_to(new, ("nominated",))
 
     def without_waiting(self, name: str) -> ClusterView:
-        """Return a cluster view without this pending pod or reservation. O(pending pods)."""
+        """Return a cluster view without the pending pod `name`, in O(pending pods).
+
+        `name` is the pod's key, or the name that was passed to `with_reservation`.
+        """
         return self._without_waiting(name, {})
 
     def _without_waiting(self, name: str, nodes: Mapping[str, NodeView]) -> ClusterView:
@@ -520,9 +552,10 @@ class ClusterView:
         return new if nominated else self._copy_cache_to(new, ("nominated",))
 
     def with_reservation(self, name: str, pod: PodView) -> ClusterView:
-        """Return a cluster view with a pending pod added under `name` instead of its key.
+        """Return a cluster view with an additional pending pod, stored under `name`.
 
-        This allows two pending pods with the same key.
+        Pending pods are normally stored under their "namespace/name". Using another name lets the
+        view hold two versions of the same pod.
         """
         return self._replace_nodes({}, {**self.waiting, name: pod})
 
@@ -575,7 +608,7 @@ class ClusterView:
         return changed.with_nodes(NodeView(view.node, view.pods) for view in touched)
 
     def with_snapshot(self, snapshot: Snapshot) -> ClusterView:
-        """Return a view with the same pods and nodes that takes other objects from `snapshot`."""
+        """Return a view with the same pods and nodes, but all other objects from `snapshot`."""
         if snapshot is self.snapshot:
             return self
         new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
@@ -587,7 +620,11 @@ _AFFINITY_CACHES: Final = (
     "required_anti_affinity_nodes",
     "required_anti_affinities",
 )
-"""Cached properties of ClusterView that depend only on nodes with inter-pod affinity pods."""
+"""Names of the cached ClusterView properties that are derived from inter-pod affinity.
+
+They stay valid when a node changes, unless a pod on that node has inter-pod affinity or
+anti-affinity.
+"""
 
 
 def _repelling(node: NodeView | None) -> frozenset[AffinityTerms]:

@@ -1,7 +1,8 @@
 """The PodGroup and the pods that belong to a Volcano Job.
 
 Upstream: pkg/controllers/job/job_controller_util.go createJobPod (v1.15).
-Differences: only what affects scheduling. Pods are numbered through each task.
+Differences: the pods get only the fields that affect scheduling. The pods of each task are numbered
+from 0.
 """
 
 from __future__ import annotations
@@ -25,14 +26,20 @@ from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
 
 MAX_PODS_PER_TASK: Final = 1000
-"""Maximum number of pods generated for one task. A manifest may ask for two billion."""
+"""Maximum number of pods that kschedx generates for one task of a Volcano Job.
+
+The limit is needed because a manifest can set `replicas` as high as two billion.
+"""
 _API: Final = "batch.volcano.sh/v1alpha1"
 JOB: Final = "Job.batch.volcano.sh"
 """The kind that `ObjectMeta.controller` reports for a Volcano Job."""
 
 
 def job_of(group: PodGroup, snapshot: Snapshot) -> VolcanoJob | None:
-    """Return the Volcano Job that owns the PodGroup, and so reverts edits to it, or None."""
+    """Return the Volcano Job that owns the PodGroup, or None.
+
+    Such a Job reverts any edits to its PodGroup.
+    """
     owner = group.metadata.controller
     if owner is None or owner.kind != JOB:
         return None
@@ -48,7 +55,10 @@ def group_of_job(job: VolcanoJob, snapshot: Snapshot) -> PodGroup | None:
 def pods_of_job(
     job: VolcanoJob, group: PodGroup, snapshot: Snapshot, server: Release
 ) -> Iterator[Pod]:
-    """Yield the pods that the job creates once its group is admitted, with server defaults."""
+    """Yield the pods that the Volcano Job creates once its PodGroup is admitted.
+
+    The API server's defaults are applied to them.
+    """
     admission = Admission(snapshot, server)
     owner = OwnerReference("Job", job.name, job.metadata.uid, _API, controller=True)
     for task in job.spec.tasks:

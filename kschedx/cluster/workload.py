@@ -29,9 +29,9 @@ from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
 _RECORDED: Final = "creation-refused"
-"""The code for a creation failure that the controller has recorded in a status condition."""
+"""The `NotCreated.code` for a failure that a controller reports in a status condition."""
 _EXPECTED: Final = ("ordered-ready", "paused", "suspended")
-"""The codes that mean that the workload creates no more pods on purpose."""
+"""The `NotCreated.code` values for pods that are held back on purpose, such as "paused"."""
 
 
 class NotCreated(Record):
@@ -62,7 +62,10 @@ class WorkloadState(Record):
 
     @published
     def message(self) -> str:
-        """A sentence that says why pods are missing; empty if none are or the cause is unknown."""
+        """A sentence that says why pods are missing.
+
+        It is empty if no pod is missing, or if the cause is unknown.
+        """
         if not self.missing or not self.not_created:
             return ""
         causes = [cause for cause in self.not_created if cause.code != _RECORDED]
@@ -103,9 +106,10 @@ def _state(
 def workloads_lacking_pods(
     snapshot: Snapshot, namespace: str | None, server: Release
 ) -> Iterator[WorkloadState]:
-    """Yield the workloads that lack pods for a reason that the snapshot shows.
+    """Yield the workloads that have fewer pods than desired, if the snapshot shows why.
 
-    This takes O(pods + workloads).
+    Workloads that hold pods back on purpose, such as paused ones, are skipped. This takes O(pods +
+    workloads).
     """
     if not snapshot.read(Pod):
         return

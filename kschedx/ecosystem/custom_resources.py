@@ -1,4 +1,7 @@
-"""Tables of the custom resources that create pods, or that a tool renders into manifests."""
+"""Tables of custom resources: those that create pods, and those that stand for manifests.
+
+An example of the second type is Flux's HelmRelease.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ _MAKE_PODS: Final = {
     "tekton.dev": "PipelineRun TaskRun",
     "trainer.kubeflow.org": "TrainJob",
 }
-"""Kinds that are known to create pods whatever their spec contains, by API group."""
+"""Custom resource kinds that always create pods, by API group."""
 _MAKE_NONE: Final = frozenset(
     {
         "argoproj.io/AnalysisTemplate",
@@ -45,17 +48,23 @@ _MAKE_NONE: Final = frozenset(
         "tekton.dev",
     }
 )
-"""API groups and kinds that mention pods or replicas but create no pods.
+"""API groups and kinds that create no pods, although their specs mention pods or replicas.
 
-`_MAKE_PODS` takes precedence over this set.
+A kind that is listed in `_MAKE_PODS` creates pods even if its group is listed here.
 """
 _ABOUT_PODS: Final = frozenset(
     {"containers", "image", "instances", "podSpec", "podTemplate", "replicas", "tolerations"}
     | {"affinity", "requests"}
 )
-"""Fields that show that an unlisted kind creates pods, at any depth of its spec."""
+"""Field names that suggest that an unknown custom resource creates pods.
+
+They count at any depth of its spec.
+"""
 _ABOUT_SERVERS: Final = frozenset({"members", "resources", "size", "storage"})
-"""Fields that show that an unlisted kind creates pods, at the top level of its spec only."""
+"""Field names that suggest that an unknown custom resource creates pods.
+
+They count only at the top level of its spec.
+"""
 _MAX_DEPTH: Final = 8
 
 
@@ -96,7 +105,8 @@ def _helm_template(release: str, chart: str, options: Mapping[str, str]) -> Comm
 def _helm_release(name: str, namespace: str, spec: Any) -> Command:
     """Return the `helm template` command for a Flux HelmRelease.
 
-    Words in capitals are placeholders for values that are in other objects or files.
+    The command has placeholders, such as URL and VALUES, for values that are defined in other
+    objects or files.
     """
     options = {
         "repo": "URL",
@@ -133,7 +143,8 @@ RENDERERS: Final[Mapping[tuple[str, str], Callable[[str, str, Any], Command]]] =
     ("helm.toolkit.fluxcd.io", "HelmRelease"): _helm_release,
     ("kustomize.toolkit.fluxcd.io", "Kustomization"): _kustomization,
 }
-"""Functions that build the command that renders a custom resource, by (group, kind).
+"""Functions that each build a command line, by the (group, kind) of a custom resource.
 
-Each takes the resource's name, namespace and spec.
+The command, such as `helm template`, prints the manifests that the resource deploys. Each function
+takes the resource's name, namespace and spec.
 """

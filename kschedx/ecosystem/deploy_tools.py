@@ -20,37 +20,51 @@ _SYNC_OPTIONS: Final = "argocd.argoproj.io/sync-options"
 _TRACKING_ID: Final = "argocd.argoproj.io/tracking-id"
 
 Option = tuple[str, str]
-"""An option of a deploy tool: an annotation or label key, and one word in its value."""
+"""An option of a deploy tool, as (annotation or label key, word in its value).
+
+An example is ("helm.sh/resource-policy", "keep").
+"""
 
 
 class DeployTool(Record):
     """A tool that applies manifests, such as Helm, Argo CD or Flux."""
 
     code: str
-    """Identifier of the tool that saved snapshots store."""
+    """The tool's identifier in saved snapshots, such as "argo-cd"."""
     name: str
     mark: str = ""
-    """Key of the annotation or label that the tool puts on its objects.
+    """Key of the annotation or label that the tool puts on the objects that it deploys.
 
-    The label managed-by: Helm is not used, because charts set it whichever tool renders them.
+    Helm is not detected by the label `managed-by: Helm`, because charts set that label even if
+    another tool deploys them.
     """
     manager: str = ""
     """The tool's manager name in managedFields."""
     keeps_releases: bool = False
-    """Whether the tool removes the fields and objects that only its previous release had.
+    """Whether the tool remembers its previous release, as Helm does.
 
-    Other tools delete objects only if they are configured to prune.
+    Such a tool removes the fields and objects that the new release no longer has. Other tools
+    delete objects only if they are configured to prune.
     """
     stops_at_conflicts: bool = False
-    """Whether the tool's server-side apply fails, unless forced, on another manager's field."""
+    """Whether the tool's server-side apply fails if it changes a field of another manager.
+
+    Forcing conflicts avoids the failure.
+    """
     hooks: tuple[str, ...] = ()
     """Annotations that mark an object as a hook, in order of precedence."""
     keep: tuple[Option, ...] = ()
-    """Options that prevent pruning an object, at least until the other objects are healthy."""
+    """Options that stop the tool from pruning an object, such as Argo CD's Prune=false.
+
+    Some options only delay the pruning until the other objects are healthy.
+    """
     replace: Option | None = None
-    """Option that makes the manifest replace the object instead of being merged into it."""
+    """Option that makes the tool replace the live object, instead of merging changes into it."""
     force: Option | None = None
-    """Option that recreates the object if an update is rejected, or always with `replace`."""
+    """Option that makes the tool delete and recreate an object if its update is rejected.
+
+    If the object also has the `replace` option, it is always recreated.
+    """
 
 
 HELM: Final = DeployTool(
@@ -90,7 +104,10 @@ ARGO_CD: Final = DeployTool(
     force=(_SYNC_OPTIONS, "Force=true"),
 )
 DEPLOY_TOOLS: Final = (_FLUX_RELEASE, _FLUX, ARGO_CD, HELM)
-"""Known deploy tools in order of detection. Flux is before Helm, whose annotations it also sets."""
+"""Known deploy tools, in the order in which detection tries them.
+
+Flux comes before Helm, because Flux also sets Helm's annotations.
+"""
 UNKNOWN: Final = DeployTool(
     "",
     "your tool",
@@ -116,7 +133,9 @@ def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
 def release_of(manifest: Object, stored: Object | None) -> str:
     """Return the name of the Helm release that a manifest probably belongs to.
 
-    It comes from the stored object if there is one, or else from a label that most charts set.
+    `stored` is the manifest's object in the cluster. If it exists, the name comes from its release
+    annotation. Otherwise it comes from the manifest's label app.kubernetes.io/instance, which most
+    charts set.
     """
     if stored is not None:
         return stored.metadata.annotations.get(RELEASE_NAME, "")

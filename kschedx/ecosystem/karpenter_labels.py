@@ -40,7 +40,10 @@ CORE: Final = frozenset(
 INSTANCE_TYPE_LABELS: Final = CORE.union(*(own.type_labels for own in PROVIDERS.values())) - {
     NODE_POOL
 }
-"""Labels that a node has only if its instance type has them."""
+"""Node labels that Karpenter derives from the instance type, such as the GPU count.
+
+A node lacks such a label if its instance type does not define it.
+"""
 
 
 @cache

@@ -1,4 +1,6 @@
-"""The providers of Karpenter, by the API group of their node classes, and their labels.
+"""Karpenter's cloud providers and the node labels that each one supports.
+
+A provider is identified by the API group of its node classes.
 
 Sources: aws/karpenter-provider-aws and Azure/karpenter-provider-azure, each pkg/apis/*/labels.go;
 the user guide of EKS, "Create a Node Pool for EKS Auto Mode" and "Managed instances".
@@ -21,16 +23,16 @@ class Ec2Types(Record):
     """The EC2 instance types that a Karpenter provider offers, and how it labels them."""
 
     domain: str
-    """Domain of the labels that describe the instance types."""
+    """Prefix of the label keys that describe the instance types, such as "karpenter.k8s.aws"."""
     min_cpu: int = 0
     left_out_sizes: tuple[str, ...] = ()
     max_pods: int | None = None
 
 
 class Provider(Record):
-    """The labels and instance types of a Karpenter provider.
+    """The well-known labels and the instance types of a Karpenter provider.
 
-    NodePools need not define the labels.
+    A pod may require these labels even if no NodePool mentions them.
     """
 
     type_labels: frozenset[str] = frozenset()
@@ -42,7 +44,7 @@ class Provider(Record):
     zone_labels: tuple[str, ...] = ()
     """Labels that the provider's disk driver uses for the zone of a node."""
     unknown_labels: tuple[str, ...] = ("",)
-    """Prefixes of labels that the provider may support although this table does not list them."""
+    """Prefixes of labels that the provider may support, although kschedx does not know them."""
     ec2: Ec2Types | None = None
 
 
@@ -70,7 +72,10 @@ _OF_AZURE: Final = """
 _ZONE_ID: Final = "topology.k8s.aws/zone-id"
 AZURE_DISK_ZONE: Final = "topology.disk.csi.azure.com/zone"
 AZURE_NO_ZONE: Final = "0"
-"""Zone label of an Azure node that is in no zone. The disk driver uses "" instead."""
+"""Value of the zone label on an Azure node that is in no availability zone.
+
+On such a node, the zone label of the Azure disk driver is "" instead.
+"""
 
 PROVIDERS: Final = {
     AWS: Provider(

@@ -8,9 +8,9 @@ from typing import Final
 from kschedx.api.record import Record
 
 OWN_LABEL: Final = "kschedx.io/node-group"
-"""Label that holds a node's group name, as in Cluster Autoscaler's status.
+"""Label that holds the name of a node's group, as Cluster Autoscaler's status spells it.
 
-Redacted and simulated nodes get it, because their names do not reveal their group.
+kschedx adds it to redacted and simulated nodes, because their names do not reveal their group.
 """
 GKE_POOL: Final = "cloud.google.com/gke-nodepool"
 GROUP_LABELS: Final = (
@@ -36,15 +36,17 @@ IN_NO_GROUP: Final = (
     "eks.amazonaws.com/compute-type",
     "virtual-kubelet.io/provider",
 )
-"""Labels of nodes that Cluster Autoscaler does not manage."""
+"""Labels that mark a node as not managed by Cluster Autoscaler."""
 
 
 class NameForm(Record):
     """A provider's format for node group names in Cluster Autoscaler's status.
 
-    The named groups of `pattern` identify the nodes. `label` is the value of their group label,
-    `prefix` is the start of their machine names, and `zone` is their zone. `shortened` ends with
-    the value of the group label, which may be truncated.
+    `pattern` matches such a name, and its named captures identify the group's nodes:
+    - `label`: the value of the nodes' group label.
+    - `prefix`: the start of their machine names.
+    - `zone`: their zone.
+    - `shortened`: text that ends with the value of the group label, possibly truncated.
     """
 
     pattern: re.Pattern[str]
@@ -70,16 +72,17 @@ NAME_FORMS: Final = (
     NameForm(re.compile(r"eksctl-.+?-nodegroup-(?P<label>.+)-NodeGroup-\w+")),
     NameForm(re.compile(r"aks-(?P<label>[a-z0-9]+)-\d+-vmss")),
 )
-"""Known formats of node group names.
+"""Known formats of the node group names in Cluster Autoscaler's status.
 
-A name in any other format matches a group label whose value appears in it between dashes.
+A name in any other format is searched for the value of a node's group label. For example,
+"prod-workers-1" matches the value "workers".
 """
 SHORTENED_TO: Final = 16
 """Length to which GKE truncates a pool's name in the names of its machines."""
 
 
 class GroupCreator(Record):
-    """A service that creates node groups of the size that pods need."""
+    """A service, such as GKE Autopilot, that creates new node groups to fit pending pods."""
 
     name: str
     node_prefixes: tuple[str, ...] = ()
@@ -93,9 +96,10 @@ GROUP_CREATORS: Final = (
     GroupCreator("GKE's node auto-provisioning", pool_prefixes=("nap-",)),
 )
 CREATOR_LABEL: Final = "kschedx.io/creates-node-groups"
-"""Node label that shows that a service, such as GKE Autopilot, creates node groups.
+"""Node label that marks a cluster in which a service creates node groups automatically.
 
-Redacted snapshots need it, because they lose the name prefixes that show this.
+Such a service, for example GKE Autopilot, is normally detected from the names of nodes or pools.
+Redaction changes these names, so redacted snapshots use this label instead.
 """
 
 AUTOSCALER_TAINTS: Final = (
@@ -103,4 +107,7 @@ AUTOSCALER_TAINTS: Final = (
     "DeletionCandidateOfClusterAutoscaler",
 )
 AUTOSCALER_IMAGE: Final = re.compile(r"(?:.*/)?cluster-autoscaler(?:-[a-z0-9]+)?(?:[:@].*)?")
-"""Pattern for Cluster Autoscaler's image, which detects the autoscaler without its status."""
+"""Pattern that matches Cluster Autoscaler's container image.
+
+It is used to detect the autoscaler if the snapshot lacks its status ConfigMap.
+"""

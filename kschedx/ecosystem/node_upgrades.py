@@ -11,7 +11,10 @@ class ManagedService(Record):
     """The default node upgrade settings of one managed Kubernetes service."""
 
     surge: int | str | None
-    """Extra nodes added first: a number, a percentage of the pool, or None for one per zone."""
+    """How many extra nodes are added before old nodes are drained.
+
+    This is a number, a percentage of the pool, or None for one node per zone.
+    """
     max_unavailable: int
     timeout_seconds: int
     """Seconds that a drain waits for PodDisruptionBudgets to allow an eviction."""

@@ -8,12 +8,12 @@ from kschedx.api.record import Record
 
 
 class KubeBased(Record):
-    """A scheduler that is based on kube-scheduler. Its node scores are unknown."""
+    """A third-party scheduler based on kube-scheduler. kschedx cannot predict its node scores."""
 
     may_reject: bool = True
     """Whether extra plugins or an extender may reject a node on which the pod seems to fit."""
     ignored_resources: tuple[str, ...] = ()
-    """Resources that the scheduler's extender handles, so nodes need not list them."""
+    """Resources that the scheduler's extender checks. A node need not list them as allocatable."""
     node_label: str = ""
     """Node label whose presence shows that this scheduler runs in the cluster."""
 
@@ -45,6 +45,9 @@ SCHEDULERS: Final[dict[str, KubeBased | Independent]] = {
     "fargate-scheduler": Independent(),
 }
 BY_DOMAIN: Final = {"gke.io": _GKE}
-"""Schedulers for unlisted names of the form DOMAIN/NAME, by domain."""
+"""Fallback schedulers by domain, for a schedulerName that is not in `SCHEDULERS`.
+
+For example, the entry "gke.io" covers every name of the form "gke.io/NAME".
+"""
 UNLISTED: Final = KubeBased(ignored_resources=(*_TOPOLVM, *_HAMI))
-"""Fallback for an unlisted scheduler whose messages look like those of kube-scheduler."""
+"""Fallback for a scheduler that is not in `SCHEDULERS` but writes kube-scheduler's messages."""

@@ -12,7 +12,10 @@ UNHEALTHY: Final = (
 )
 """Prefixes of the taint keys that mark a node as cordoned or unhealthy."""
 STARTING: Final = ("not-ready", "uninitialized")
-"""Suffixes of the keys of startup taints, which an agent removes once it runs on the node."""
+"""Suffixes that identify the key of a startup taint, such as "not-ready".
+
+A node agent removes such a taint once the agent is running.
+"""
 LEAVING: Final = {
     "ToBeDeletedByClusterAutoscaler": "the cluster autoscaler is about to remove the node",
     "DeletionCandidateOfClusterAutoscaler": "the cluster autoscaler may soon remove the node",
@@ -20,7 +23,7 @@ LEAVING: Final = {
     "karpenter.sh/disruption": "Karpenter is about to remove the node",
     "cloud.google.com/impending-node-termination": "the cloud is about to stop the node",
 }
-"""Taint keys of nodes that are about to be removed, each with an explanation."""
+"""Keys of the taints that mark a node as about to be removed, each with an explanation."""
 TEMPORARY: Final = (
     *UNHEALTHY,
     *LEAVING,
@@ -28,4 +31,7 @@ TEMPORARY: Final = (
     "ignore-taint.cluster-autoscaler.kubernetes.io/",
     "status-taint.cluster-autoscaler.kubernetes.io/",
 )
-"""Prefixes of the keys of temporary taints, which a new node lacks or loses by itself."""
+"""Prefixes that identify the key of a temporary taint.
+
+A new node either does not have such a taint, or loses it automatically.
+"""

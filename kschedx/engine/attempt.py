@@ -39,15 +39,21 @@ class Candidate(Record):
     violations: int
     """The number of victims whose eviction violates a PodDisruptionBudget."""
     spared: tuple[PodView, ...] = ()
-    """Lower-priority pods that need not be evicted, in the order they were reprieved."""
+    """Lower-priority pods that need not be evicted, in the order the scheduler spared them."""
     violated: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The PodDisruptionBudgets ("namespace/name") that each eviction violates, by victim key."""
+    """The PodDisruptionBudgets that evicting each victim would violate.
+
+    The keys are pods and the values are budgets, both as "namespace/name".
+    """
     rank: tuple[float, ...] = ()
     """The candidate's value for each of the scheduler's ranking criteria; higher is better."""
     not_checked: tuple[str, ...] = ()
     """Rules that could not be checked: the node may reject the pod even after the evictions."""
     equivalent_pods: tuple[PodView, ...] = ()
-    """Spared pods that are as important as a victim, so the scheduler may evict them instead."""
+    """Pods that are not evicted here, but that the real scheduler may evict instead of a victim.
+
+    Each of them is exactly as important as one of the victims.
+    """
 
 
 class Preemption(Record):
@@ -77,21 +83,27 @@ class Preemption(Record):
     If not, no pod is evicted, whatever the dry run finds.
     """
     max_candidates: int | None = None
-    """The number of candidates after which the real scheduler stops; None if it ranks all."""
-    claims_to_deallocate: tuple[str, ...] = ()
-    """ResourceClaims ("namespace/name") whose allocation keeps the pod off some node.
+    """The real scheduler stops searching once it has found this many candidate nodes.
 
-    The scheduler deallocates one of them.
+    None means that it ranks all candidates.
+    """
+    claims_to_deallocate: tuple[str, ...] = ()
+    """ResourceClaims ("namespace/name") whose allocated devices rule out a node for the pod.
+
+    The scheduler deallocates one of these claims.
     """
     undecided_by: tuple[str, ...] = ()
-    """Unmodelled or unchecked plugins and rules that could change the best candidates."""
+    """Plugins and rules that could change which nodes are the best candidates.
+
+    kschedx either does not model them or could not check them.
+    """
 
     stays_nominated: bool = False
     """Whether the pod keeps its nominated node although no eviction helps now."""
     failures: tuple[FilterFailed, ...] = ()
-    """Filter errors from the dry runs.
+    """Errors that filter plugins returned during the preemption dry runs.
 
-    Empty if there is a candidate, because the scheduler then ignores them.
+    Empty if any node is a candidate, because the scheduler then ignores the errors.
     """
 
     @property
@@ -101,12 +113,15 @@ class Preemption(Record):
 
     @property
     def nominated(self) -> tuple[str, ...]:
-        """Names of the nodes of which the scheduler nominates one; empty if unknown."""
+        """Names of the nodes that the scheduler may nominate for the pod; empty if unknown.
+
+        The scheduler picks one of them.
+        """
         return () if self.undecided_by else self.best
 
     @property
     def unknown_reason(self) -> str:
-        """The reason why it is unknown whether pods are evicted; empty if it is known."""
+        """Why kschedx cannot tell whether preemption evicts pods; empty if it can tell."""
         if not (self.undecided_by and self.best and self.enabled):
             return ""
         return (
@@ -121,7 +136,7 @@ class Attempt(Record, dict=True):
     scheduler: str
     """The scheduler's name and version, such as "kube-scheduler 1.35"."""
     retry: str = ""
-    """A phrase that says when the scheduler retries a pending pod; empty if unknown."""
+    """When the scheduler retries a pending pod, such as "every second"; empty if unknown."""
     held: Verdict | None = None
     """The verdict that keeps the pod out of the scheduling queue (PreEnqueue), if any."""
     prefilter: Verdict | None = None
@@ -139,9 +154,12 @@ class Attempt(Record, dict=True):
     winners: tuple[str, ...] = ()
     """Sorted names of the highest-scoring nodes; the scheduler may choose any of them."""
     nodes_to_find: int | None = None
-    """The number of feasible nodes after which the real scheduler stops; None if no limit."""
+    """The real scheduler stops searching once it has found this many feasible nodes.
+
+    None means that there is no limit.
+    """
     nodes_to_find_setting: str = ""
-    """The scheduler setting that limits how many feasible nodes it searches for."""
+    """Name of the setting that determines `nodes_to_find`, such as "percentageOfNodesToScore"."""
     preemption: Preemption | None = None
     message: str = ""
     """The scheduler's FailedScheduling message; empty if the pod gets a node."""
@@ -150,16 +168,17 @@ class Attempt(Record, dict=True):
     unknown_fields: tuple[str, ...] = ()
     """Fields that the pod sets but the scheduler does not know, such as "spec.overhead"."""
     can_write_reason: Callable[[str], bool] | None = None
-    """A test of whether this scheduler can have written a given reason in a recorded message.
+    """A function that tells whether this scheduler version uses a given reason text.
 
-    None accepts every reason.
+    It is applied to the reasons in the pod's recorded scheduler message, to detect a message from
+    another version. If None, every reason is accepted.
     """
     by_nomination: bool = False
-    """Whether the pod fits its nominated node, which then wins regardless of scores."""
+    """Whether the pod fits its nominated node, so that this node is chosen regardless of scores."""
     round_robin: bool = False
     """Whether tied nodes are chosen round-robin, in reverse name order, instead of at random."""
     may_reject: tuple[str, ...] = ()
-    """Unmodelled plugins that may still reject the pod although it has feasible nodes."""
+    """Plugins that may reject a node where the pod seems to fit. kschedx does not model them."""
     error: str = ""
     """The scheduler's error message if the cycle or its preemption fails; otherwise empty."""
     batch: Batch | None = None
@@ -179,9 +198,11 @@ class Attempt(Record, dict=True):
 
     @cached_property
     def outcome(self) -> Outcome:
-        """The best outcome over all nodes, or that of a rejection before any node is evaluated.
+        """The pod's best filter outcome on any node.
 
-        FITS if the pod fits a node, NOT_CHECKED if no node is known to fit but one might.
+        It is FITS if the pod fits a node. It is NOT_CHECKED if no node is known to fit, but one
+        might. If the pod is rejected before any node is evaluated, the outcome of that rejection is
+        used.
         """
         if self.held is not None:
             return self.held.outcome

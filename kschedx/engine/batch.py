@@ -27,14 +27,16 @@ class QueueState(Record):
     at_most: Amounts = field(default_factory=dict)
     """The maximum resources that the queue can ever use.
 
-    This is its capability, limited to the resources that are not guaranteed to other queues.
+    This is the smaller of the queue's `capability` and the cluster resources that are not
+    guaranteed to other queues.
     """
     deserved: Amounts | None = None
     """The queue's fair share of the cluster's resources; None if no plugin computes shares."""
     limit: Amounts = field(default_factory=dict)
-    """The maximum resources that the queue's pods may use in this session.
+    """The maximum resources that the queue's pods may use in this scheduling session.
 
-    This is its deserved share, or more if the plugins allow borrowing.
+    This is the queue's fair share (`deserved`). It is higher if the plugins let the queue borrow
+    from other queues.
     """
     allocated: Amounts = field(default_factory=dict)
     """Resources requested by the queue's pods that have a node and are not terminating."""
@@ -43,7 +45,10 @@ class QueueState(Record):
     inqueue: Amounts = field(default_factory=dict)
     """Resources requested by PodGroups that were admitted but have not started yet."""
     share: float = 0.0
-    """The highest ratio of allocated to deserved amount among the queue's resources."""
+    """How much of its fair share the queue uses, as `allocated` divided by `deserved`.
+
+    The resource with the highest ratio counts.
+    """
     phases: Mapping[str, int] = field(default_factory=dict)
     """The number of PodGroups in each phase (Pending, Inqueue, Running, ...) after the session."""
 
@@ -58,11 +63,14 @@ class GroupMember(Record):
     node: str = ""
     """The node on which the pod runs or would be placed; empty if there is none."""
     alternatives: tuple[str, ...] = ()
-    """Nodes that score as high as the chosen one; the real scheduler picks one at random."""
+    """Nodes that score as high as the node chosen for the pod.
+
+    The real scheduler picks one of the tied nodes at random.
+    """
     causes: tuple[Cause, ...] = ()
     """Causes that keep the pod from starting and are not specific to one node."""
     traces: Mapping[str, NodeTrace] = field(default_factory=dict)
-    """The verdicts that reject the pod, by node, if the scheduler found no node for it."""
+    """The verdicts that reject the pod, by node name. Set only if no node was found for the pod."""
 
     @property
     def has_node(self) -> bool:
@@ -87,7 +95,7 @@ class Group(Record):
     not_admitted: tuple[Cause, ...] = ()
     """Causes that kept the group from being admitted to its queue in this session."""
     waits: tuple[Cause, ...] = ()
-    """Causes that keep the whole group from starting, as opposed to those of single pods."""
+    """Causes that keep the whole group from starting. Causes for a single pod are in `members`."""
     message: str = ""
     """The scheduler's message about the group; empty if there is none."""
 
@@ -134,8 +142,8 @@ class Batch(Record):
     not_modelled: tuple[str, ...] = ()
     """Features that the configuration or the PodGroups use but that kschedx does not model."""
     may_refuse: tuple[str, ...] = ()
-    """Unmodelled features that may block a PodGroup which this result shows as starting."""
+    """Features that kschedx does not model, and that may block a PodGroup that seems to start."""
     may_evict: tuple[str, ...] = ()
-    """Unmodelled features that may evict pods, so that a pending PodGroup may start after all."""
+    """Features that kschedx does not model, and that may evict pods for a pending PodGroup."""
     assumed: str = ""
-    """The reason why the default configuration is assumed; empty if the real one is known."""
+    """Why kschedx assumes the scheduler's default configuration; empty if the real one is known."""

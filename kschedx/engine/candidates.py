@@ -2,7 +2,7 @@
 
 Upstream: pkg/scheduler/framework/preemption/preemption.go (v1.35.4), and
 pkg/scheduler/core/generic_scheduler.go (v1.11.10), pickOneNodeForPreemption.
-Differences: all that tie are the best; upstream takes one of them.
+Differences: if several nodes tie for first place, all are returned. Upstream picks one of them.
 """
 
 from __future__ import annotations
@@ -17,7 +17,10 @@ from kschedx.engine.causes.cause import NotModelled
 from kschedx.engine.verdict import NodeTrace
 
 _PRIORITY_OFFSET: Final = 2**31
-"""An offset added to every priority, so that one more victim always raises the sum."""
+"""An offset added to each victim's priority before the priorities are summed.
+
+Without it, a victim with a negative priority would lower the sum.
+"""
 
 Criterion = tuple[str, Callable[[Candidate], float]]
 """A ranking criterion: its name, and a function that rates a candidate (higher is better)."""
@@ -38,7 +41,7 @@ COMMON_CRITERIA: Final[tuple[Criterion, ...]] = (
 
 
 def with_rank(candidate: Candidate, criteria: Sequence[Criterion]) -> Candidate:
-    """Return the candidate with `rank` set to its value for each criterion."""
+    """Return a copy of the preemption candidate, with one rating per criterion in `rank`."""
     return replace(candidate, rank=tuple(figure(candidate) for _, figure in criteria))
 
 
@@ -60,7 +63,10 @@ def best_candidates(
 
 
 def unchecked_rules(trace: NodeTrace) -> tuple[str, ...]:
-    """Return the rules that could not be checked on a node that no other rule rejects."""
+    """Return descriptions of the rules that could not be checked on a node, sorted.
+
+    Call it only for a node that no rule rejects, because it lists every cause in `trace`.
+    """
     rules = {
         cause.what if isinstance(cause, NotModelled) else f"{verdict.plugin} ({cause.sentence()})"
         for verdict in trace.verdicts
@@ -70,6 +76,9 @@ def unchecked_rules(trace: NodeTrace) -> tuple[str, ...]:
 
 
 def displaced_nominees(pod: PodView, node: str, cluster: ClusterView) -> tuple[PodView, ...]:
-    """Return the lower-priority pods that lose their nomination to the node to this pod."""
+    """Return the pods that are nominated to `node` and have a lower priority than `pod`.
+
+    They lose their nomination if `pod` is nominated to that node.
+    """
     nominated = cluster.nominated.get(node, ())
     return tuple(other for other in nominated if other.priority < pod.priority)

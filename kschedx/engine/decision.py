@@ -1,4 +1,4 @@
-"""The summary of a scheduling attempt that a simulation needs."""
+"""A summary of a scheduling attempt, reduced to what a simulation needs."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class Decision(Record):
     rejected_by: frozenset[str] = frozenset()
     """Names of the plugins that rejected the pod. Upstream: Diagnosis.UnschedulablePlugins."""
     causes: Mapping[str, int] = field(default_factory=dict)
-    """The number of nodes that each cause rules out, by the cause's text, largest first."""
+    """Map from each cause's text to the number of nodes that it rules out, largest number first."""
     node_count: int = 0
     preemption: Preemption | None = None
     unknown_reason: str = ""
@@ -68,7 +68,8 @@ def sort_by_count(counts: Mapping[str, int]) -> dict[str, int]:
 def _unknown_reason(attempt: Attempt) -> str:
     """Return the reason why the attempt's result is unknown, or "" if it is known.
 
-    If several rules could not be checked, the first is reported; ties are broken alphabetically.
+    If several rules could not be checked, the one that comes first in its node's verdicts is
+    reported. Ties are broken alphabetically.
     """
     if attempt.error:
         return attempt.error

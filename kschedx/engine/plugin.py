@@ -1,7 +1,8 @@
 """Base classes for scheduler plugins: PreEnqueue, Filter and Score.
 
 Upstream: k8s.io/kube-scheduler/framework interface.go (v0.35.4).
-Differences: a plugin yields causes instead of a status, and never stops another plugin.
+Differences: a plugin yields Cause objects instead of returning a status. A rejection by one plugin
+does not keep the other plugins from running.
 """
 
 from __future__ import annotations
@@ -16,7 +17,10 @@ from kschedx.engine.causes.cause import Cause
 
 
 class CycleError(Exception):
-    """An error that ends the real scheduler's cycle without a verdict; the text is upstream's."""
+    """An error that would abort the real scheduler's scheduling cycle.
+
+    Its message is the same as the real scheduler's.
+    """
 
     def __init__(self, text: str, cause: Cause | None = None) -> None:
         super().__init__(text)
@@ -31,7 +35,7 @@ class Prepared(Record):
     state: Any = None
     """Plugin-specific state, which is passed back to the plugin for each node."""
     skip: bool = False
-    """Whether the plugin does not apply to this pod, so that `filter` is not called."""
+    """Whether to skip the plugin's `filter`, because the plugin does not apply to this pod."""
     rejects: tuple[Cause, ...] = ()
     """Causes that rule out every node at once."""
     nodes: frozenset[str] | None = None
@@ -47,9 +51,9 @@ class PreEnqueuePlugin:
     name: ClassVar[str]
 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterable[Cause]:
-        """Yield the causes that keep the pod out of the queue; none if it may be scheduled.
+        """Yield the causes that keep the pod out of the scheduling queue, if any.
 
-        The answer may depend only on the pod and the snapshot.
+        An implementation must read only the pod and `cluster.snapshot`.
         """
         raise NotImplementedError
 
@@ -64,19 +68,19 @@ class Reads(enum.IntEnum):
 
 
 class Plugin:
-    """Base class of filter and score plugins, which declare the inputs that they read.
+    """Base class of filter and score plugins.
 
-    Schedulers cache results according to these declarations. A plugin that declares nothing is
-    called every time.
+    A plugin declares which inputs it reads, for example by overriding `reads`. Schedulers use this
+    to cache its results. The results of a plugin that declares nothing are never cached.
     """
 
     name: ClassVar[str]
     """The plugin's upstream name, as written in a scheduler configuration."""
 
     def reads(self, pod: PodView) -> Reads:
-        """Return the parts of the pod that the plugin's result depends on.
+        """Return which parts of the pod the plugin's result depends on.
 
-        Dependencies on other objects are declared separately, by filter plugins.
+        Filter plugins use `reads_beyond_node` to declare that they also depend on other objects.
         """
         return Reads.NAME
 
@@ -85,16 +89,17 @@ class FilterPlugin(Plugin):
     """A plugin that can reject nodes for a pod. Subclasses keep no state between calls."""
 
     has_prefilter: ClassVar[bool] = False
-    """Whether upstream registers the plugin for PreFilter, which a profile can disable."""
+    """Whether the real plugin has a PreFilter step. A scheduler profile can disable that step."""
     prefilter_since: ClassVar[int] = 0
     """The first Kubernetes minor version in which the plugin has a PreFilter."""
     needs_prefilter: ClassVar[bool] = False
     """Whether upstream's Filter fails with an error if its PreFilter has not run."""
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether filtering a node also reads other nodes, their pods or claims.
+        """Return whether the result for one node depends on other nodes, their pods, or claims.
 
-        The answer may depend only on the pod, the snapshot and `required_anti_affinities`.
+        To decide this, an implementation must read only the pod, `cluster.snapshot` and
+        `cluster.required_anti_affinities`.
         """
         return True
 
@@ -107,7 +112,7 @@ class FilterPlugin(Plugin):
         raise NotImplementedError
 
     def add_details(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
-        """Return the causes with added details that only an explanation needs."""
+        """Return the causes with extra details that are needed only to explain them to users."""
         return causes
 
     def update_state(
@@ -115,7 +120,8 @@ class FilterPlugin(Plugin):
     ) -> Any:
         """Return the plugin's state as if these pods were added to or removed from the node.
 
-        Upstream: PreFilterExtensions AddPod and RemovePod. The given state stays as it is.
+        The `state` argument is not modified.
+        Upstream: PreFilterExtensions AddPod and RemovePod.
         """
         return state
 
@@ -134,7 +140,10 @@ class ClaimFilter(FilterPlugin):
     """A filter plugin that also reads the PersistentVolumeClaims of the pod's volumes."""
 
     def reads(self, pod: PodView) -> Reads:
-        """Include the pod's name if it has an ephemeral volume, whose claim is named after it."""
+        """Return Reads.NAME if the pod has an ephemeral volume, otherwise Reads.SPEC.
+
+        The pod's name matters because the claim of an ephemeral volume is named after the pod.
+        """
         ephemeral = any(volume.ephemeral is not None for volume in pod.pod.spec.volumes)
         return Reads.NAME if ephemeral else Reads.SPEC
 
@@ -146,19 +155,24 @@ class ScorePlugin(Plugin):
     """A plugin that scores the feasible nodes for a pod."""
 
     has_prescore: ClassVar[bool] = False
-    """Whether upstream registers the plugin for PreScore, which a profile can disable."""
+    """Whether the real plugin has a PreScore step. A scheduler profile can disable that step."""
     needs_prescore: ClassVar[bool] = False
     """Whether upstream's Score fails with an error if its PreScore has not run."""
     score_since: ClassVar[int] = 0
     """The first Kubernetes minor version in which the plugin scores nodes."""
     score_is_cacheable: ClassVar[bool] = False
-    """Whether scores can be cached, as they depend only on node `load` and a hashable state."""
+    """Whether the plugin's scores can be cached.
+
+    This requires that a score depends only on `NodeView.load` and on the plugin's state, and that
+    this state is hashable.
+    """
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Any | None:
-        """Compute the pod's scoring state from the feasible nodes; None skips the plugin.
+        """Compute, once per pod, the state that `score` needs. `nodes` are the feasible nodes.
 
+        Return None to skip the plugin for this pod.
         Upstream: PreScore, where None is Skip.
         """
         return ()

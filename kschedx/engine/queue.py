@@ -13,14 +13,16 @@ from kschedx.cluster.views import PodView
 Seconds = Fraction | int
 
 Rank = Callable[[PodView], int]
-"""A function that orders queued pods ahead of their priority, lowest value first.
+"""A function that gives each queued pod a rank. Pods with a lower rank are tried first.
 
-The real scheduler's order results if it returns 0 for every pod.
+The rank takes precedence over pod priority. Returning 0 for every pod gives the real scheduler's
+order.
 """
 Rejects = Callable[[PodView], frozenset[str] | None]
-"""A function that returns the plugins that reject a pod.
+"""A function that returns the names of the plugins that reject a pod.
 
-It returns None if trying the pod would do more than fail.
+It returns None if the pod needs a full scheduling attempt, for example because it fits a node or
+would preempt other pods.
 """
 
 
@@ -86,11 +88,17 @@ class SimulatedQueue:
         raise NotImplementedError
 
     def peek(self) -> QueuedPod | None:
-        """Return the next pod in the queue without removing it; None if that is undefined."""
+        """Return the next pod to schedule without removing it from the queue.
+
+        Return None if there is no such pod, or if this queue does not hand out pods one at a time.
+        """
         return None
 
     def put_back(self, entry: QueuedPod) -> None:
-        """Return a popped, untried pod to the front of the queue. Only called after `peek`."""
+        """Put a pod that was popped but not tried back at the front of the queue.
+
+        Only queues that implement `peek` need this method.
+        """
         raise NotImplementedError
 
     def fail(
@@ -103,10 +111,11 @@ class SimulatedQueue:
         raise NotImplementedError
 
     def fail_while(self, rejected_by: Rejects, now: Seconds) -> None:
-        """Mark pods at the front of the queue as failed while `rejected_by` rejects them.
+        """Mark queued pods as failed, in order, for as long as `rejected_by` rejects them.
 
-        This is a fast path for `pop` and `fail`: after an event, most requeued pods only fail
-        again. It stops one pod early, because that pod may still swap places with the next one.
+        This is faster than calling `pop` and `fail` for each pod. It matters because most requeued
+        pods only fail again. The last of these pods stays queued, because the simulation may still
+        swap it with the pod behind it.
         """
 
     def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
@@ -131,9 +140,9 @@ class SimulatedQueue:
         raise NotImplementedError
 
     def next_event_at(self, changed: Seconds) -> Seconds | None:
-        """Return the next time at which `advance` has work to do.
+        """Return the next time at which a back-off ends or a waiting pod is retried.
 
-        `changed` is the time of the last change to a pod. Return None if every pending pod has been
-        tried since then, because another try would give the same result.
+        `changed` is the time of the last change to any pod. Return None if every pending pod has
+        been tried since then, because another try would give the same result.
         """
         raise NotImplementedError

@@ -23,7 +23,7 @@ class Rules:
     narrowed_by: tuple[str, ...]
     """Sorted names of the plugins that limited the search to certain nodes."""
     not_checked: tuple[Verdict, ...]
-    """Verdicts of the rules that could not be checked for any node."""
+    """Verdicts of the rules that kschedx could not check. They apply to every node."""
     configured: tuple[str, ...]
     """Names of all the scheduler's filter rules, in the order in which it runs them."""
     applicable: tuple[str, ...]
@@ -45,11 +45,14 @@ class Rules:
         raise NotImplementedError
 
     def reuse_for(self, pod: PodView, cluster: ClusterView) -> Rules:
-        """Reuse these rules for an equivalent pod, in a cluster where only nominations changed."""
+        """Return a copy of these prepared rules for another pod that is scheduled identically.
+
+        `cluster` may differ from the original cluster only in the pods' nominated nodes.
+        """
         raise NotImplementedError
 
     def rejected_by_node_alone(self, node: NodeView) -> bool:
-        """Return whether a rule that reads only this node, and no other, rejects the pod."""
+        """Return whether this node is rejected by a rule that looks at no other node."""
         raise NotImplementedError
 
     def traces(self, cluster: ClusterView, *, every: bool) -> dict[str, NodeTrace]:
@@ -63,7 +66,10 @@ class Rules:
         return {node.name: self.trace(node, every=every) for node in nodes}
 
     def evaluates(self, node: str) -> bool:
-        """Return whether the scheduler evaluates this node, as PreFilter has not excluded it."""
+        """Return whether the scheduler evaluates this node.
+
+        It does unless PreFilter excludes it.
+        """
         return self.narrowed_to is None or node in self.narrowed_to
 
     def fits(
@@ -73,7 +79,10 @@ class Rules:
         removed: tuple[PodView, ...] = (),
         added: tuple[PodView, ...] = (),
     ) -> bool:
-        """Return whether the pod is known to fit the node, with these pods removed and added."""
+        """Return whether the pod is known to fit the node.
+
+        The pods in `removed` are first taken off the node, and those in `added` are put on it.
+        """
         if self.rejection is not None or not self.evaluates(node.name):
             return False
         try:
@@ -106,24 +115,42 @@ class Rules:
 
 
 class IgnoredRejection(Record):
-    """A verdict that rejects the pod on all nodes, and what is ignored to assume it is fixed."""
+    """A verdict that rejects the pod on all nodes, but that is assumed to be fixed.
+
+    `claims` and `rules` list what is ignored so that the remaining rules can be checked.
+    """
 
     rejection: Verdict
     claims: tuple[str, ...] = ()
-    """The claims ("namespace/name") that are ignored; the pod's other claims still count."""
+    """The claims ("namespace/name") that are ignored to get past the rejection.
+
+    The pod's other claims are still checked.
+    """
     rules: tuple[str, ...] = ()
-    """Plugins that are ignored entirely; empty if ignoring the claims is enough."""
+    """Plugins that are skipped to get past the rejection; empty if ignoring `claims` is enough."""
 
 
 class HypotheticalRules(Record):
-    """The pod's filter rules, assuming that every problem which rejects all nodes is fixed."""
+    """The filter rules that would apply to the pod once its cluster-wide problems are fixed.
+
+    Such a problem, for example a missing claim, rejects the pod before any node is evaluated.
+    """
 
     resolved: tuple[IgnoredRejection, ...]
-    """The rejections assumed to be fixed, in the scheduler's order; the actual one is first."""
+    """The rejections that are assumed to be fixed, in the order the scheduler would find them.
+
+    The first one is the rejection that the scheduler reports now.
+    """
     rules: Rules | None
-    """The remaining filter rules; None if the scheduler's cycle would then end in an error."""
+    """The filter rules that remain once the `resolved` rejections are assumed to be fixed.
+
+    None if the scheduling cycle would then end in an error.
+    """
     error: str = ""
-    """The scheduler's error message for the hypothetical cycle; empty if there is no error."""
+    """The error that the scheduler would report after the `resolved` rejections are fixed.
+
+    Empty if there would be no error.
+    """
 
 
 def without_claims(
@@ -131,8 +158,8 @@ def without_claims(
 ) -> tuple[tuple[str, ...], PodView | None]:
     """Return the claims that the rejection names, and a copy of the pod without these claims.
 
-    The copy is None if the rejection also has a cause that names no claim, or if the pod has no
-    volume or device that uses these claims.
+    The copy is None in two cases: one of the rejection's causes names no claim, or the pod does not
+    refer to any of the claims.
     """
     claims = tuple(dict.fromkeys(str(c.facts().get("claim", "")) for c in rejection.causes))
     spec = pod.pod.spec

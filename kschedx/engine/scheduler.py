@@ -21,7 +21,10 @@ from kschedx.engine.verdict import Verdict
 
 
 class Ability(enum.Enum):
-    """An optional ability of a scheduler engine. The value follows "cannot" in an error message."""
+    """An optional ability of a scheduler engine.
+
+    Each value is a phrase for error messages, such as "evict pods" in "... cannot evict pods".
+    """
 
     FILTER_NODE = "check a pod against a single node"
     """The engine can filter single nodes: it implements `rules` and `hypothetical_rules`."""
@@ -36,10 +39,11 @@ class Ability(enum.Enum):
 
 
 class Scheduler:
-    """A scheduler engine with its configuration. Results depend only on the arguments.
+    """Base class of the scheduler models, such as kube-scheduler or Volcano.
 
-    Simulations call `session` with all pods that are due. Other callers call `attempt` with one
-    pod.
+    An instance holds a configuration, and the results of its methods depend only on their
+    arguments. Simulations call `session` with all pods that are ready to be tried. Other callers
+    call `attempt` with one pod.
     """
 
     abilities: ClassVar[frozenset[Ability]] = frozenset()
@@ -50,9 +54,9 @@ class Scheduler:
     scheduler_names: tuple[str, ...]
     """The values of spec.schedulerName that this scheduler handles, its default first."""
     retry: str = ""
-    """A phrase that says when the scheduler retries a pending pod; empty if unknown."""
+    """When the scheduler retries a pending pod, such as "every second"; empty if unknown."""
     configured_texts: frozenset[str] = frozenset()
-    """All strings in the scheduler's configuration, which a redacted snapshot has to keep."""
+    """All strings in the scheduler's configuration. Redacting a snapshot must not change them."""
 
     def session(
         self,
@@ -93,11 +97,11 @@ class Scheduler:
         return ()
 
     def unknown_fields(self, pod: PodView) -> tuple[str, ...]:
-        """Return the fields that the pod sets but this scheduler does not know and ignores."""
+        """Return the pod's fields that this scheduler ignores because it does not know them."""
         return ()
 
     def equivalence_key(self, pod: PodView) -> str:
-        """Return a key that is equal for pending pods that always get the same result."""
+        """Return a key for the pending pod. Pods with equal keys always get the same result."""
         return pod.key
 
     def decisions(self) -> Decisions:
@@ -137,7 +141,10 @@ class Scheduler:
         return rules if rules.rejection is None else None
 
     def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
-        """Prepare the pod's rules, assuming that all problems which reject all nodes are fixed."""
+        """Prepare the pod's filter rules as if its cluster-wide problems were fixed.
+
+        Such a problem, for example a missing claim, rejects the pod before any node is evaluated.
+        """
         raise NotImplementedError
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
@@ -154,7 +161,10 @@ class Scheduler:
     def device_claims(
         self, pod: PodView, cluster: ClusterView, node: str
     ) -> Iterable[ResourceClaim]:
-        """Return the pod's ResourceClaims as they are after it is bound to a feasible node."""
+        """Return the pod's ResourceClaims with the devices that they would be allocated on `node`.
+
+        The pod must fit that node.
+        """
         return ()
 
     # BATCH
@@ -164,9 +174,10 @@ class Scheduler:
         raise NotImplementedError
 
     def victims(self, group: str, cluster: ClusterView) -> tuple[BatchVictim, ...]:
-        """Return the pods whose eviction could help a pending PodGroup, and what protects each.
+        """Return the running pods whose eviction could help a pending PodGroup.
 
-        `group` is the PodGroup's "namespace/name".
+        Each result lists the causes, if any, that protect the pod from eviction. `group` is the
+        PodGroup's "namespace/name".
         """
         raise NotImplementedError
 
@@ -178,15 +189,20 @@ class Scheduler:
 
 
 class Decisions:
-    """The source of one scheduler's decisions for any number of simulation runs.
+    """Provides the decisions of one scheduler to simulations.
 
-    A subclass may cache decisions, as long as they stay equal to those of `Scheduler.session`.
+    Several runs can share an instance.
+
+    A subclass may cache decisions, but must give the same results as `Scheduler.session`.
     """
 
     def __init__(self, scheduler: Scheduler) -> None:
         self.scheduler = scheduler
         self.node_evaluations = 0
-        """The number of node evaluations so far, which measures work without using a clock."""
+        """How many times a pod has been evaluated against a node so far.
+
+        This measures the work done, independently of the machine's speed.
+        """
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         """Try to schedule these pending pods together; return the decisions by pod key."""

@@ -7,7 +7,7 @@ from kschedx.engine.causes.cause import FITS, NOT_CHECKED, Cause, Outcome
 
 
 class Verdict(Record):
-    """The causes for which one plugin rejects the pod, or could not be checked."""
+    """One plugin's result for a pod: why it rejects the pod, or why it could not be checked."""
 
     plugin: str
     causes: tuple[Cause, ...]
@@ -22,7 +22,10 @@ class Verdict(Record):
 
 
 class NodeTrace(Record):
-    """The filter verdicts for the pod on one node, in plugin order; none if the pod fits."""
+    """The verdicts of the filter plugins for a pod on one node, in plugin order.
+
+    There are no verdicts if the pod fits.
+    """
 
     node: str
     verdicts: tuple[Verdict, ...] = ()

@@ -40,9 +40,9 @@ class Agreement(Record):
 
 
 class Replayed(Record):
-    """The parts of a scheduling attempt that are compared with a pod's recorded message.
+    """The results of a replayed scheduling attempt, to compare with the real scheduler's.
 
-    They are the same for all equivalent pods.
+    The real scheduler's message is in the pod's status. Equivalent pods have the same results.
     """
 
     message: str = ""
@@ -50,13 +50,19 @@ class Replayed(Record):
     held: bool = False
     """Whether the pod is kept out of the scheduling queue."""
     served: bool = True
-    """Whether this scheduler handles the pod's schedulerName."""
+    """Whether the replayed scheduler handles pods with this pod's `schedulerName`."""
     undecided: bool = False
     """True if it is unknown whether the pod gets a node."""
     can_write_reason: Callable[[str], bool] | None = None
-    """A test of whether this scheduler can have written a given reason; None accepts all."""
+    """A function that says whether this scheduler version can produce a given reason text.
+
+    If it is None, every text is considered possible.
+    """
     has_what_if_changes: bool = False
-    """Whether the snapshot has what-if changes, which the recorded message does not reflect."""
+    """Whether the user changed the snapshot to ask "what if".
+
+    The message that the real scheduler recorded does not reflect such changes.
+    """
 
     @classmethod
     def of(cls, attempt: Attempt, *, has_what_if_changes: bool = False) -> Replayed:
@@ -81,7 +87,10 @@ class FitErrorText(Record):
     prefilter: str = ""
     """The reason that rejects the pod before any node is evaluated; empty if there is none."""
     reasons: Mapping[str, int] | None = None
-    """The number of nodes for each reason text; None if `prefilter` is set."""
+    """The number of nodes that the message gives for each reason.
+
+    It is None if the pod was rejected before any node was evaluated.
+    """
     tail: str = ""
     """The end of the message, which is about preemption."""
 

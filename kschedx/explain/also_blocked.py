@@ -62,18 +62,27 @@ _MAX_CAUSES: Final = 3
 
 
 class AlsoBlocked(Record):
-    """The expected scheduling result once the causes in the explanation's `rejection` are fixed."""
+    """The expected result for a pod once its first problem, such as an unbound claim, is fixed.
+
+    The first problem is given in the explanation's `rejection`.
+    """
 
     condition: str
-    """The assumption as a phrase, such as "once the claim is bound"."""
+    """A phrase that says what is assumed to be fixed, such as "once the claim is bound"."""
     supposes: tuple[str, ...]
     """The assumptions made, such as "claim default/data is bound"."""
     unknown_claims: tuple[str, ...]
     """Unbound claims, for which it is not yet known which nodes can access their volumes."""
     device_claims: tuple[str, ...]
-    """ResourceClaims that were skipped, so it is unknown which nodes have devices for them."""
+    """The pod's ResourceClaims that were left out of this check.
+
+    It is unknown which nodes have devices for them.
+    """
     rejection: tuple[ReportedCause, ...]
-    """Further causes that reject the pod before any node is checked, also assumed to be fixed."""
+    """Further causes that reject the pod before any node is checked.
+
+    The result assumes that these are fixed too.
+    """
     node_count: int
     feasible: NodeNames = ()
     """Names of the nodes that the pod would fit."""
@@ -140,7 +149,11 @@ class AlsoBlocked(Record):
 def also_blocked(
     hypothetical: HypotheticalRules, pod: PodView, cluster: ClusterView, *, with_nodes: bool = False
 ) -> AlsoBlocked:
-    """Run the remaining filter rules on every node to find what else would block the pod."""
+    """Find what else would block the pod once its first problem is fixed.
+
+    The filter rules in `hypothetical` are run on every node. `with_nodes` adds the result for each
+    node.
+    """
     rules, resolved = hypothetical.rules, hypothetical.resolved
     assumed = dict(state for ignored in resolved for state in _assumed_states(ignored))
     claims = {
@@ -178,7 +191,10 @@ def also_blocked(
 
 
 def assumptions(resolved: IgnoredRejection) -> Iterator[str]:
-    """Yield the assumptions made for a rejection, such as "claim default/data is bound"."""
+    """Yield what is assumed in order to ignore a rejection of the pod.
+
+    An example is "claim default/data is bound".
+    """
     for name, state in _assumed_states(resolved):
         yield f"{name} {state}"
 
@@ -188,7 +204,10 @@ def _is_about_device_claim(resolved: IgnoredRejection) -> bool:
 
 
 def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
-    """Yield the name and the assumed state of each ignored claim and each ignored rule."""
+    """Yield what is assumed about each claim or rule in order to ignore a rejection.
+
+    An example is ("claim default/data", "is bound").
+    """
     by_claim = {
         str(cause.facts().get("claim")): _STATE_ONCE_FIXED.get(type(cause), "is bound")
         for cause in resolved.rejection.causes

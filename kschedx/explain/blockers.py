@@ -35,7 +35,10 @@ class ReportedCause(Record):
     outcome: Outcome
     """The severity: evicting pods may help if "unschedulable", but not if "unresolvable"."""
     facts: Facts = field(default_factory=dict)
-    """The numbers and names in the message; cpu in millicores, other amounts in whole units."""
+    """The numbers and names that appear in the cause's message.
+
+    Amounts of cpu are in millicores, and other amounts are in whole units.
+    """
 
     @classmethod
     def of(cls, plugin: str, cause: Cause) -> ReportedCause:
@@ -53,7 +56,7 @@ class Detail(Record):
     """A detail of a blocking cause, and the nodes to which this detail applies."""
 
     text: str
-    """The detail's text; empty if the blocker's subject needs no addition."""
+    """The text that describes the cause on these nodes; empty if its short label says it all."""
     nodes: tuple[str, ...]
 
 
@@ -70,7 +73,10 @@ class Blocker(Record):
     checked: bool
     """Whether the rule could be checked on at least one of the nodes."""
     nearest: str
-    """The node that is closest to fitting, preferably one that only this cause blocks."""
+    """The blocked node on which the pod comes closest to fitting.
+
+    Nodes that have no other cause are preferred.
+    """
     cause: ReportedCause
     """The cause as it occurs on the node that is closest to fitting."""
     short_by: int | None
@@ -79,15 +85,23 @@ class Blocker(Record):
     Null if the cause has no amount.
     """
     details: Hidden[tuple[Detail, ...]]
-    """The blocked nodes grouped by detail, largest group first; for devices, closest first.
+    """The blocked nodes, grouped by the details of the cause, with the largest group first.
 
-    Empty if the cause has an amount, because the nearest node is then enough to show.
+    For a lack of devices, the group that is closest to fitting comes first. It is empty if the
+    cause is a missing amount, such as of cpu. Only the node that lacks the least is shown then.
     """
     merged_values: Hidden[int] = 0
-    """Number of values, if the blocker merges causes that differ only in a value; else 0."""
+    """The number of similar causes that are merged into this one; 0 if none are merged.
+
+    An example is taints that have the same key but different values.
+    """
 
     def lines(self, max_lines: int = 3) -> list[str]:
-        """Return the detail lines: the nearest node's shortage, or the details by node group."""
+        """Return the lines that describe this cause in detail.
+
+        There is one line for each group of nodes, up to `max_lines`. If the nodes are not grouped,
+        one line describes the node that is closest to fitting.
+        """
         if not self.details:
             closest = "closest " if len(self.nodes) > 1 else ""
             return [f"{closest}{self.nearest}: {self.cause.message}"]
@@ -136,7 +150,10 @@ def traces_of_all(
 
 
 _MAX_VALUES: Final = 3
-"""The maximum number of table rows for causes that differ in only one value."""
+"""The maximum number of table rows for causes that differ only in a value, such as a taint's.
+
+If there are more such causes, they share one row.
+"""
 _Key = tuple[str, str]
 """The key by which causes are grouped: their code and subject."""
 
@@ -202,7 +219,11 @@ def blockers_of_all(
 
 
 def _merged_subjects(by_node: Iterable[Iterable[tuple[str, Cause]]]) -> Mapping[_Key, str]:
-    """Map many causes that differ in only one value to a shared subject, so they share a row."""
+    """Return shared labels for similar causes, so that a table shows them in one row.
+
+    An example is many taints that have the same key but different values. The result maps the code
+    and label of each such cause to the shared label.
+    """
     subjects: dict[_Key, set[str]] = {}
     for causes in by_node:
         for _, cause in causes:
@@ -223,7 +244,10 @@ def _key(cause: Cause, merged: Mapping[_Key, str]) -> _Key:
 
 
 def _causes(trace: NodeTrace) -> Iterator[tuple[str, Cause]]:
-    """Yield each cause with its plugin, except the redundant taint of a cordoned node."""
+    """Yield (plugin, cause) for each cause that rejects the pod on the node.
+
+    On a cordoned node, the "unschedulable" taint is left out, because it only repeats the cordon.
+    """
     cordoned = NodeCordoned in map(type, trace.causes)
     for verdict in trace.verdicts:
         for cause in verdict.causes:

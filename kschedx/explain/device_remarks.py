@@ -44,9 +44,10 @@ def device_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> It
 def _nodes_not_reporting(
     cluster: ClusterView, causes: Causes
 ) -> dict[tuple[str, bool], list[NodeView]]:
-    """Return the nodes that do not report a needed extended resource or a driver's devices.
+    """Return the nodes that do not report devices that the pod needs.
 
-    The key is (resource, False) or (driver, True).
+    The nodes are grouped by what they lack. The key is (name, False) for an extended resource, and
+    (name, True) for a Dynamic Resource Allocation driver.
     """
     silent: dict[tuple[str, bool], list[NodeView]] = {}
     for name, short in causes.on_nodes(InsufficientResource):
@@ -129,10 +130,11 @@ def _drivers(device_class: str, cluster: ClusterView) -> Iterable[str]:
 def _daemon_set_remarks(
     name: str, nodes: list[NodeView], cluster: ClusterView, *, for_claims: bool
 ) -> Iterator[Remark]:
-    """Yield remarks if the DaemonSet that should report the devices is not running on nodes.
+    """Yield a remark if the DaemonSet of a device plugin or driver does not run on these nodes.
 
-    The DaemonSet is guessed from its name: "nvidia-device-plugin" and "nvidia-dra-driver-gpu"
-    belong to nvidia.com.
+    `name` is an extended resource, or a driver if `for_claims` is set. The DaemonSet is guessed
+    from its name. For example, "nvidia-device-plugin" and "nvidia-dra-driver-gpu" belong to
+    nvidia.com.
     """
     domain = name if for_claims else name.partition("/")[0]
     vendor = domain.split(".")[-2] if "." in domain else domain
@@ -168,7 +170,10 @@ def _daemon_set_remarks(
 
 
 def _has_ready_pod(item: DaemonSet, node: NodeView) -> bool:
-    """Return whether the DaemonSet has a pod on the node that is Ready or has no such condition."""
+    """Return whether the DaemonSet has a Ready pod on the node.
+
+    A pod without a Ready condition counts as Ready.
+    """
     owner = Owner.of(item)
     pods = (view.pod for view in node.pods if owner_of(view.pod.metadata) == owner)
     return any((ready := pod.condition("Ready")) is None or ready.status == "True" for pod in pods)

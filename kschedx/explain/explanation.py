@@ -1,4 +1,4 @@
-"""The explanation of why a pod is pending, or of its state on the node that it has."""
+"""The explanation of why a pod is pending or, if it has a node, of its state there."""
 
 from __future__ import annotations
 
@@ -69,7 +69,10 @@ class Explanation(Record):
     winners: NodeNames = ()
     """The node that the scheduler would choose; several if it may choose any of them."""
     sought: int | None = None
-    """The number of feasible nodes after which the real scheduler stops; null if no limit."""
+    """The number of fitting nodes that the real scheduler finds before it stops searching.
+
+    It is null if the scheduler checks all nodes.
+    """
     sought_by: str = ""
     """The scheduler setting that limits how many feasible nodes it searches for."""
     retry: str = ""
@@ -89,9 +92,12 @@ class Explanation(Record):
     agreement: Agreement | None = None
     """The comparison of the cluster's recorded message with kschedx's; null if none was made."""
     agreements: Mapping[AgreementStatus, int] = field(default_factory=dict)
-    """The number of these pods for each result of comparing recorded and computed messages."""
+    """Counts of the pods by how well the real scheduler's message agrees with kschedx's."""
     recorded: RecordedMessage | None = None
-    """The message that the cluster's scheduler recorded; null if kschedx evaluated the pod."""
+    """The message that the cluster's scheduler recorded for the pod.
+
+    It is set only if kschedx cannot evaluate the pod itself, and is null otherwise.
+    """
     placement: Placement | None = None
     """The pod's state on its node; null if the pod has no node."""
     nomination: Nomination | None = None
@@ -99,11 +105,20 @@ class Explanation(Record):
     not_modelled: tuple[str, ...] = ()
     """Plugins and features that affect the pod but that kschedx does not model."""
     otherwise: Explanation | None = None
-    """The result that the pod would get if the scheduler tried it; null if it is tried anyway."""
+    """The result that the pod would get if the scheduler tried to place it.
+
+    It is set only for a pod that the scheduler skips, such as one with a scheduling gate.
+    """
     also_blocked: AlsoBlocked | None = None
-    """The expected result once the causes in `rejection` are fixed; null if nodes are checked."""
+    """The expected result once the causes in `rejection` are fixed.
+
+    It is null unless the pod is rejected before any node is checked.
+    """
     what_if: WhatIf = NOTHING
-    """Results of scheduling the pod without certain other pods, which help decide `situation`."""
+    """The results of scheduling the pod as if other pods, such as terminating ones, were gone.
+
+    They help to determine `situation`.
+    """
     scale_up: ScaleUp | None = None
     """The autoscaler's expected reaction; null without an autoscaler or if no node is needed."""
     fixes: Fixes | None = None
@@ -240,7 +255,10 @@ class Explanation(Record):
             yield Topic.NOT_REPLAYED, f"{', '.join(self.not_modelled)}; this answer ignores them"
 
     def _other_pods(self) -> Iterator[TopicParagraph]:
-        """Yield paragraphs about other pods that terminate, are preempted or block a rollout."""
+        """Yield paragraphs about other pods that affect this one.
+
+        These are terminating pods, victims of preemption, and pods that block a rollout.
+        """
         terminating = self.what_if.after_terminating
         if terminating is not None and self.nomination is None:
             for pod in terminating.pods:
@@ -269,9 +287,10 @@ def _storage_is_full(blocker: Blocker) -> bool:
 
 
 def _waiting_for_devices(blockers: Iterable[Blocker]) -> str:
-    """Return advice to wait if an unused claim's devices are inaccessible; otherwise "".
+    """Return advice to wait if the scheduler will pick other devices for a claim; else "".
 
-    The scheduler deallocates such a claim and picks other devices on its next attempt.
+    This happens if no pod uses the ResourceClaim and the nodes cannot access its devices. The
+    scheduler then frees those devices and tries again.
     """
     causes = [b.cause for b in blockers if b.cause.code == DevicesElsewhere.code]
     freed = sorted({cause.facts["claim"] for cause in causes if not cause.facts["pods"]})
@@ -298,7 +317,7 @@ _IGNORED: Final = (
 
 
 class FurtherReplays(Record):
-    """Results for an explanation that need more scheduler runs than the first attempt."""
+    """The results of extra scheduler runs that an explanation needs, such as what-if checks."""
 
     placement: Placement | None = None
     nomination: Nomination | None = None

@@ -88,7 +88,11 @@ class PodOnNode(Record):
 def node_report(
     pod: PodView, node: NodeView, cluster: ClusterView, hypothetical: HypotheticalRules
 ) -> PodOnNode:
-    """Check every rule on the node, assuming that causes which reject all nodes are fixed."""
+    """Check the pod against every filter rule on one node, and return the report.
+
+    Causes that reject the pod before any node is checked, such as an unbound claim, are assumed to
+    be fixed.
+    """
     rejections = tuple(each.rejection for each in hypothetical.resolved)
     report = PodOnNode(
         node=node.name,

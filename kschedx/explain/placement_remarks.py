@@ -33,7 +33,11 @@ _CONDITIONS: Final = {
     "node.kubernetes.io/pid-pressure": ("PIDPressure", "low on process IDs"),
     "node.kubernetes.io/network-unavailable": ("NetworkUnavailable", "without a network"),
 }
-"""The node condition and its meaning for each taint that Kubernetes sets automatically."""
+"""The taints that Kubernetes sets for node problems.
+
+Each taint key maps to a node condition and a description, such as ("DiskPressure", "low on disk
+space").
+"""
 _UNINITIALIZED: Final = "node.cloudprovider.kubernetes.io/uninitialized"
 _KUBELET_RESOURCES: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
 """Resources that every kubelet reports."""
@@ -84,7 +88,10 @@ def _labels(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Rema
 
 
 def invalid_comparisons(pod: Pod) -> Iterator[tuple[str, str, str]]:
-    """Yield key, operator and value of each Gt or Lt node affinity with a non-integer value."""
+    """Yield the Gt and Lt comparisons in the pod's node affinity whose value is not an integer.
+
+    Each is given as (key, operator, value). Only the required affinity is searched.
+    """
     affinity = pod.spec.affinity
     node_affinity = affinity.node_affinity if affinity is not None else None
     required = node_affinity.required if node_affinity is not None else None
@@ -268,9 +275,9 @@ def _spreading(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[R
 def _emptiest_domain(
     pod: PodView, cluster: ClusterView, causes: Causes, skew: SkewTooLarge
 ) -> Iterator[Remark]:
-    """Yield a remark if the domain with the fewest matching pods cannot take the pod.
+    """Yield a remark if the topology domain with the fewest matching pods cannot take the pod.
 
-    That domain's count then limits all other domains.
+    Because of `maxSkew`, that domain then limits the number of pods in all other domains.
     """
     nodes = [
         node
@@ -375,9 +382,9 @@ def _matches(term: AffinityTerm, pod: PodView, cluster: ClusterView) -> bool:
 
 
 def _self_affinity(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark if the pod matches its own affinity, but is not the first pod that does.
+    """Yield a remark if the pod matches its own pod affinity, and a scheduled pod matches too.
 
-    Only the first such pod may run anywhere.
+    The first pod of such a group may run anywhere. Later pods must run next to a matching pod.
     """
     terms = pod.affinity.required
     if not terms or not all(_matches(term, pod, cluster) for term in terms):

@@ -23,14 +23,14 @@ from kschedx.explain.blockers import Blocker, ReportedCause, blockers
 from kschedx.explain.topic import Topic, TopicParagraph
 
 _MAX_GROUPS_LISTED: Final = 8
-"""The maximum number of lines shown for pods that are protected from eviction."""
+"""The maximum number of lines in the list of pods that are protected from eviction."""
 _CONSEQUENCE_CODES: Final = (GroupIncomplete.code, GroupNotAdmitted.code, OtherMemberFailed.code)
 """Codes of causes that are only a consequence of another cause that blocks the group."""
 _STARTED: Final = ("Running", "Bound", "Succeeded", "Failed", "Releasing")
 
 
 class GroupState(enum.Enum):
-    """The state of a PodGroup after this scheduling session."""
+    """The state of a PodGroup after one simulated scheduling session."""
 
     STARTS = "starts"
     """Enough of the group's pods are bound to nodes in this session."""
@@ -77,7 +77,7 @@ class WaitingMember(Record):
     causes: tuple[ReportedCause, ...]
     """Causes that keep the pod from starting and are not specific to one node."""
     blockers: tuple[Blocker, ...]
-    """The causes that block nodes for the pod; empty if the scheduler did not search for one."""
+    """The causes that keep the pod off nodes; empty if the scheduler checked no node for it."""
 
     @classmethod
     def of(cls, member: GroupMember) -> WaitingMember:
@@ -150,7 +150,7 @@ class GroupExplanation(Record):
     scheduler_message: str
     """The scheduler's message about the group."""
     may_refuse: tuple[str, ...]
-    """Unmodelled features that may block the group even if this result shows it as starting."""
+    """Features that kschedx does not model and that may keep the group from starting."""
     asked: Hidden[str] = ""
     """The job or pod that the user asked about; empty if the user named the group itself."""
 

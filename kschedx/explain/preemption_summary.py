@@ -70,7 +70,10 @@ class PreemptionSummary(Record):
     victims: tuple[Victim, ...] = ()
     """The pods that would be evicted from the first of `nodes`, most important first."""
     equals: tuple[PodReference, ...] = ()
-    """Pods that may be evicted instead, as they have a victim's priority and start time."""
+    """Other pods that the scheduler may evict instead of those in `victims`.
+
+    Each has the same priority and start time as one of the victims.
+    """
     decided_by: str = ""
     """The criterion that makes the chosen node better than the other candidates."""
     candidate_count: int = 0
@@ -81,7 +84,10 @@ class PreemptionSummary(Record):
     nothing_to_evict_count: int = 0
     """The number of nodes that have no lower-priority pod to evict."""
     still_rejected: Mapping[str, int] = field(default_factory=dict)
-    """The number of nodes on which each cause remains after all lower-priority pods are gone."""
+    """The causes that remain even if all lower-priority pods are evicted.
+
+    Each cause maps to the number of nodes that it blocks.
+    """
 
     @published
     def message(self) -> str:
@@ -98,7 +104,10 @@ class PreemptionSummary(Record):
 
     @property
     def or_equals(self) -> str:
-        """A phrase to append to the victims if the scheduler may evict equivalent pods instead."""
+        """A phrase that says that the scheduler may evict equivalent pods instead; may be empty.
+
+        It is appended to the list of victims.
+        """
         return ", or others there that started at the same time" if self.equals else ""
 
     def _evictions(self) -> Iterator[str]:
@@ -129,7 +138,10 @@ class PreemptionSummary(Record):
 
 
 def summarize(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | None:
-    """Summarize the attempt's preemption; return None if the scheduler did not get that far."""
+    """Summarize whether preemption would help the pod in this scheduling attempt.
+
+    Return None if the attempt ended before preemption was considered.
+    """
     preemption = attempt.preemption
     if preemption is None or attempt.prefilter is not None:
         return None

@@ -228,7 +228,10 @@ class RecordedReason(Record):
     look_at: str
     """A command or field to inspect next; may be empty."""
     nodes: int
-    """The number of nodes that the reason excludes; all nodes if none was evaluated."""
+    """The number of nodes that this reason excludes.
+
+    If the pod was rejected before any node was evaluated, it is the total number of nodes.
+    """
 
 
 class RecordedMessage(Record):
@@ -262,7 +265,7 @@ class RecordedMessage(Record):
         return f"The scheduler's own message in plain words{since}:"
 
     def paragraphs(self) -> Iterator[Paragraph]:
-        """Yield paragraphs on preemption and with the scheduler's original message."""
+        """Yield a paragraph on preemption, if any, and one that quotes the scheduler."""
         if self.preemption:
             yield "Preemption", self.preemption
         yield "Scheduler", self.text
@@ -299,7 +302,10 @@ def quoted_reason(pod: Pod) -> str:
 
 
 def describe_other_scheduler(pod: Pod) -> str:
-    """Describe what an unmodelled scheduler reports about the pod, and the pod's queue."""
+    """Describe the status of a pod whose scheduler kschedx does not model.
+
+    The text quotes that scheduler's message, and names the pod's queue if it has one.
+    """
     name = pod.spec.scheduler_name
     scheduler = SCHEDULERS.get(name)
     queue = pod.labels.get(scheduler.queue_label) if isinstance(scheduler, Independent) else None

@@ -17,7 +17,7 @@ from kschedx.engine.causes.cause import Cause
 NAMED_OBJECTS: Final = 20
 """The maximum number of objects that a remark lists.
 
-If there may be more, a fact of the remark gives their total.
+A remark that may concern more objects gives their total number in its `facts`.
 """
 
 C = TypeVar("C", bound=Cause)
@@ -29,13 +29,19 @@ class Remark(Record):
     code: str
     message: str
     facts: Facts = field(default_factory=dict)
-    """The values in the message, for programs to read. The key of an amount ends with its unit."""
+    """The values in the message, for programs to read.
+
+    The key of an amount ends with its unit, as in "request_milli".
+    """
     objects: tuple[ObjectIdentity, ...] = ()
     """The objects that the message mentions, as far as the snapshot contains them."""
 
 
 def remark(code: str, message: str, *objects: Object | None, **facts: Any) -> Remark:
-    """Create a remark, skipping objects that are None and keeping at most NAMED_OBJECTS."""
+    """Create a remark about the given objects, with the keyword arguments as its facts.
+
+    Objects that are None are skipped. At most NAMED_OBJECTS objects are kept.
+    """
     existing = islice((item for item in objects if item is not None), NAMED_OBJECTS)
     return Remark(code, message, facts, tuple(dict.fromkeys(map(ObjectIdentity.of, existing))))
 
@@ -77,6 +83,9 @@ class Causes:
         return [pair for pair in self._pairs if type(pair[1]) in types] if types else []
 
     def all(self, kind: type[C]) -> list[C]:
-        """Return all causes of this type: first those on single nodes, then PreFilter's."""
+        """Return all causes of this type.
+
+        Causes on individual nodes come first, then those found before any node was checked.
+        """
         early = [cause for cause in self._early if isinstance(cause, kind)]
         return [cause for _, cause in self.on_nodes(kind)] + early

@@ -46,9 +46,15 @@ from kschedx.snapshot.kinds import ALL
 _DEVICE_KINDS: Final = frozenset(
     kind.__name__ for kind in (ResourceClaim, ResourceClaimTemplate, ResourceSlice, DeviceClass)
 )
-"""Device-related kinds, which are suggested together if the snapshot lacks one of them."""
+"""The kinds of objects that describe devices.
+
+If the snapshot lacks one of these kinds, the user is advised to fetch all of them.
+"""
 _BATCH_KINDS: Final = frozenset(kind.__name__ for kind in (PodGroup, Queue))
-"""Batch-scheduling kinds, which are suggested together if the snapshot lacks one of them."""
+"""The kinds of objects that batch scheduling uses.
+
+If the snapshot lacks one of these kinds, the user is advised to fetch all of them.
+"""
 
 
 def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
@@ -73,7 +79,10 @@ def remarks(attempt: Attempt, cluster: ClusterView) -> tuple[Remark, ...]:
 
 
 def _unread(causes: Causes) -> Iterator[Remark]:
-    """Yield a remark with the kubectl command that fetches the kinds that the snapshot lacks."""
+    """Yield a remark if the snapshot lacks a kind of object that is needed to check the pod.
+
+    The remark gives the kubectl command that fetches these objects.
+    """
     missing = {cause.kind for cause in causes.all(SnapshotLacks)}
     for together in (_DEVICE_KINDS, _BATCH_KINDS):
         if missing & together:
@@ -168,7 +177,10 @@ def _init_order(pod: PodView, resource: str, amount: int) -> Iterator[Remark]:
 
 
 def _never_tried(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield remarks on who has to act for a gated pod, or for one of another scheduler."""
+    """Yield remarks on who has to act if the scheduler never tries to place the pod.
+
+    This applies to pods with scheduling gates, and to pods that name another scheduler.
+    """
     pod = attempt.pod.pod
     for cause in attempt.held.causes if attempt.held is not None else ():
         if isinstance(cause, SchedulingGated):
@@ -263,7 +275,10 @@ def _describe_budget(key: str, budget: PodDisruptionBudget) -> str:
 
 
 def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark if the pod is tied to nodes whose lowest pod priority equals its own."""
+    """Yield a remark if the pod cannot preempt others because their priority equals its own.
+
+    This applies only to a pod that is restricted to specific nodes, such as a DaemonSet pod.
+    """
     if attempt.narrowed_to is None or attempt.preemption is None:
         return
     names, pod_priority = attempt.preemption.no_victims, attempt.pod.priority

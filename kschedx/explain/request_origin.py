@@ -18,7 +18,7 @@ _LIMIT_RANGER_ANNOTATION: Final = "kubernetes.io/limit-ranger"
 
 
 def request_origin(pod: Pod, resource: str, cluster: ClusterView) -> str:
-    """Describe where the pod's request comes from, such as "its limit, as no request is set".
+    """Describe where the pod's request comes from, such as "a LimitRange's default".
 
     The text is empty if the request is written in the workload's template. Only the container with
     the largest request is considered.

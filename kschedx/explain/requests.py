@@ -49,11 +49,14 @@ class ResourceRequest(Record):
     parts: tuple[RequestPart, ...]
     """The amounts that add up to the request."""
     containers: int
-    """The effective request of all containers, even if pod-level resources replace it."""
-    init_container: str = ""
-    """The init container that determines the request, as it needs more than the running pod.
+    """The amount that the pod's containers request together.
 
-    Empty if there is none.
+    It is given even if the pod-level `spec.resources` overrides it.
+    """
+    init_container: str = ""
+    """The name of the init container that determines the pod's request; empty if none does.
+
+    An init container does so if the pod needs more while it runs than afterwards.
     """
 
     @property
@@ -120,7 +123,10 @@ def resource_request(pod: PodView, resource: str) -> ResourceRequest:
 
 
 def _during_init(containers: tuple[Container, ...], resource: str) -> Iterator[list[RequestPart]]:
-    """Yield, for each init container, its request and those of the sidecars started before it."""
+    """Yield the requests that apply while each regular init container runs.
+
+    Each list has the request of that container, and those of the sidecars started before it.
+    """
     sidecars: list[RequestPart] = []
     for container in containers:
         if container.restartable:

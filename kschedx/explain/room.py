@@ -14,7 +14,10 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.room import InsufficientResource
 
 _MAX_HOLDERS: Final = 3
-"""The number of largest resource consumers to name if there are many; the rest are summed."""
+"""The number of consumers of a resource to name if a node has many.
+
+The largest are named, and the amounts of the others are summed.
+"""
 
 
 class NodeRoom(Record):
@@ -49,7 +52,7 @@ class NodeRoom(Record):
 
     @property
     def shares(self) -> dict[str, int]:
-        """The node's amount of the resource, split into kinds of consumers, reserved and free."""
+        """The node's amount of the resource, split into parts such as "other pods" and "free"."""
         return {
             "DaemonSets and static pods": self.daemon_sets,
             "this workload": self.workload,
@@ -115,8 +118,9 @@ def describe_consumers(
 ) -> str:
     """Describe who uses a resource on the node, such as "2500m DaemonSet log-agent + 1 web-7".
 
-    The text is empty if nothing is used. Pods of one workload are summed, and reservations for
-    nominated pods are included. If `residents` is set, only DaemonSet and static pods are listed.
+    The text is empty if nothing is used. Pods of one workload are summed. Amounts reserved for
+    nominated pods are included if they count against `pod`. If `residents` is set, only DaemonSet
+    and static pods are listed.
     """
     amounts: dict[Owner | str, int] = {}
     names: dict[Owner | str, list[PodView]] = {}
@@ -151,7 +155,10 @@ def _workload(pod: Pod, cluster: ClusterView) -> Owner | None:
 
 
 def _describe_consumer(owner: Owner | str, pods: list[PodView], namespace: str) -> str:
-    """Name the workload of the pods. A single pod has its own name, unless a DaemonSet owns it."""
+    """Return a name for pods of one workload, such as "Deployment web".
+
+    A single pod is given its own name instead, unless a DaemonSet owns it.
+    """
     if isinstance(owner, Owner) and (len(pods) > 1 or owner.kind == DaemonSet.__name__):
         name = f"{owner.kind} {_relative_name(f'{owner.namespace}/{owner.name}', namespace)}"
     else:
@@ -167,7 +174,7 @@ def _describe_consumer(owner: Owner | str, pods: list[PodView], namespace: str) 
 def is_resized(pod: Pod) -> bool:
     """Return whether the pod has an in-place resize that its kubelet has not applied yet.
 
-    The scheduler counts the new requests already, or the old ones if they are larger.
+    During such a resize, the scheduler counts the larger of the old and the new requests.
     """
     if pod.status.resize or any(
         pod.condition(kind) is not None for kind in ("PodResizePending", "PodResizeInProgress")
@@ -185,5 +192,5 @@ def is_resized(pod: Pod) -> bool:
 
 
 def _relative_name(key: str, namespace: str) -> str:
-    """Return the key without its namespace prefix, if that is the given namespace."""
+    """Shorten a "namespace/name" key to the name, if it is in the given namespace."""
     return key.removeprefix(f"{namespace}/")

@@ -27,9 +27,9 @@ class GroupAnswer(Record):
     remedy: str = ""
     """A change, verified by simulation, that makes the group add a node; empty if none is known."""
     fix: Hidden[Fix | None] = None
-    """The remedy as a fix for the pod; None if the remedy does not change the cluster."""
+    """The change in `remedy` as a Fix; None if there is no change to make in the cluster."""
     closeness: Hidden[int] = 0
-    """A measure of how far the pod gets in the autoscaler's checks; higher is more relevant."""
+    """A score for how close this group is to adding a node for the pod; higher is closer."""
 
 
 class NewNode(Record):
@@ -81,7 +81,7 @@ class ScaleUp(Record):
     reason: str = ""
     """The reason why the autoscaler considers no group at all for the pod; usually empty."""
     notes: tuple[str, ...] = ()
-    """Notes on what this result is based on, and on misleading messages of the autoscaler."""
+    """Notes on the data behind this prediction, and on autoscaler messages that may mislead."""
 
     @published
     def adds(self) -> bool | None:
@@ -93,7 +93,10 @@ class ScaleUp(Record):
 
     @property
     def undecided(self) -> bool:
-        """Whether the result is uncertain for lack of information, not due to a known failure."""
+        """Whether too little is known to say if the autoscaler adds a node for the pod.
+
+        It is false if the doubt comes from a known problem, which `trouble` describes.
+        """
         return self.adds is None and not self.trouble
 
     @published

@@ -47,7 +47,7 @@ class Situation(enum.StrEnum):
     """Deleting pods of lower priority would help, but the scheduler does not evict them."""
     PREEMPTION_WILL_HELP = "preemption-will-help"
     SCHEDULER_ERROR = "scheduler-error"
-    """The scheduler fails with an error instead of a verdict."""
+    """The scheduler fails with an error before it can decide whether the pod fits."""
     SCHEDULER_NOT_SERVED = "scheduler-not-served"
     HELD_BY_GATES = "held-by-gates"
     NOT_CHECKED = "not-checked"
@@ -90,7 +90,7 @@ _CAPACITY_CAUSES: Final = (
     DiskInUse,
     StorageExhausted,
 )
-"""The causes which mean that something is in use, as opposed to forbidden by a rule."""
+"""The causes that mean that a resource is used up or taken, such as cpu or a host port."""
 CAPACITY_CODES: Final = frozenset(cause.code for cause in _CAPACITY_CAUSES)
 _HELD: Final[dict[type[Cause], Situation]] = {
     SchedulerNotServed: Situation.SCHEDULER_NOT_SERVED,
@@ -135,7 +135,11 @@ def _classify_tried(evidence: Evidence) -> Situation:
 
 
 def _classify_unschedulable(evidence: Evidence) -> Situation:
-    """Classify a pod that fits no node: by what would help if known, else by what is missing."""
+    """Classify a pod that fits no node.
+
+    If a remedy such as preemption is known to help, it determines the class. Otherwise the causes
+    on the nodes do.
+    """
     preemption, what_if = evidence.preemption, evidence.what_if
     if preemption is not None and preemption.nodes:
         return Situation.PREEMPTION_WILL_HELP

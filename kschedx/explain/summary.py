@@ -59,9 +59,9 @@ _CONTROL_PLANE: Final = "node-role.kubernetes.io/control-plane"
 
 
 def state(situation: Situation, pod: Pod, *, has_what_if_changes: bool) -> str:
-    """Return the pod's state for the headline, such as "is Pending".
+    """Return the pod's state for the first line of an explanation, such as "is Pending".
 
-    `has_what_if_changes` is true if the snapshot has what-if changes.
+    `has_what_if_changes` means that the user changed the snapshot to ask "what if".
     """
     match situation:
         case Situation.FINISHED:
@@ -87,7 +87,10 @@ def predicate(
     rejection: Sequence[ReportedCause],
     nomination: Nomination | None,
 ) -> str:
-    """Return the reason for the headline, such as "it fits none of 12 nodes"."""
+    """Return the reason for the pod's state, such as "it fits none of 12 nodes".
+
+    It is shown in the first line of an explanation.
+    """
     match situation:
         case Situation.SCHEDULER_NOT_SERVED if quoted_reason(attempt.pod.pod):
             return describe_other_scheduler(attempt.pod.pod)
@@ -309,7 +312,10 @@ def _causes(situation: Situation, evidence: Evidence, *, max_causes: int) -> Ite
 
 
 def _nodes(blocker: Blocker, one: str = "", several: str = "") -> str:
-    """List the blocker's nodes, followed by the singular or plural verb."""
+    """List the nodes that a cause blocks, followed by a verb, such as "n1 and n2 are".
+
+    `one` is the singular form of the verb, and `several` is the plural.
+    """
     return f"{join_names(blocker.nodes)} {one if len(blocker.nodes) == 1 else several}".rstrip()
 
 
@@ -374,7 +380,11 @@ def _resource(blocker: Blocker, evidence: Evidence) -> str:
 def _in_use_suffix(
     node: NodeView, blocker: Blocker, evidence: Evidence, *, residents: bool = False
 ) -> str:
-    """Return a suffix that names the pods which use the resource on the node, or ""."""
+    """Return a text such as "; in use: 1 web-7" that names the users of the lacking resource.
+
+    It is empty if no pod on the node uses it. With `residents`, only DaemonSet and static pods
+    count.
+    """
     pod, resource = evidence.attempt.pod, blocker.cause.facts["resource"]
     held = describe_consumers(node, resource, pod, evidence.cluster, residents=residents)
     return f"; in use: {held}" if held else ""
@@ -467,7 +477,10 @@ def _pod_affinity(blocker: Blocker, evidence: Evidence) -> str:
 
 
 def _holders(blocker: Blocker, evidence: Evidence, attribute: str) -> str:
-    """List the conflicting pods with their nodes, such as "prod/a on n1 and prod/b on n2"."""
+    """List the conflicting pods with their nodes, such as "prod/a on n1 and prod/b on n2".
+
+    `attribute` is the field of the cause that names the pod.
+    """
     causes = _on_nodes(blocker, evidence)
     return join_names(
         list(dict.fromkeys(f"{getattr(c, attribute)} on {node}" for node, c in causes))
@@ -543,7 +556,10 @@ def _devices(blocker: Blocker, evidence: Evidence) -> str:
 
 
 def _no_volume(blocker: Blocker, evidence: Evidence) -> str:
-    """Return a phrase for a claim that no volume matches, naming the closest volume if any."""
+    """Return a phrase that says that no volume matches a claim.
+
+    If a volume almost matches, the phrase names it and says how it differs.
+    """
     phrase = _plain(blocker, evidence)
     for _, cause in _on_nodes(blocker, evidence):
         if isinstance(cause, NoVolumeToBind) and not cause.suitable and not cause.reserved:

@@ -47,7 +47,7 @@ _MAX_VOLUMES: Final = 3
 
 
 def volume_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """Yield remarks on volume causes, and on volume problems that only the kubelet notices."""
+    """Yield remarks on volume problems that keep the pod from being scheduled or from starting."""
     yield from _unbound_claims(attempt, causes, cluster)
     yield from _deleted_claims(causes, cluster)
     yield from _lost_disks(causes, cluster)
@@ -134,7 +134,10 @@ def _unbound_claims(attempt: Attempt, causes: Causes, cluster: ClusterView) -> I
 
 
 def _reports_unbound_claim(attempt: Attempt) -> bool:
-    """Return whether an unbound claim is the first cause, and so is in the scheduler's message."""
+    """Return whether the scheduler's message would mention an unbound claim.
+
+    The message has only the first cause that the scheduler finds for the pod or for each node.
+    """
     verdicts = (attempt.prefilter, *(trace.first for trace in attempt.traces.values()))
     for verdict in filter(None, verdicts):
         certain = (cause for cause in verdict.causes if cause.outcome > Outcome.NOT_CHECKED)
@@ -213,7 +216,10 @@ Difference = tuple[str, dict[str, Any]]
 def nearest_volumes(
     cause: NoVolumeToBind, cluster: ClusterView
 ) -> Iterator[tuple[PersistentVolume, list[Difference]]]:
-    """Yield the non-matching volumes of the claim's class, with the fewest differences first."""
+    """Yield the volumes that have the claim's StorageClass but do not match the claim.
+
+    Each comes with its differences. Volumes with fewer differences come first.
+    """
     claim = cluster.snapshot.get(PersistentVolumeClaim, cause.claim)
     if claim is None:
         return
@@ -267,7 +273,10 @@ def _deleted_claims(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def users_of_deleted(cause: Cause, cluster: ClusterView) -> tuple[Pod, ...]:
-    """Return the scheduled pods that use the cause's terminating claim; () for other causes."""
+    """Return the scheduled pods that still use a claim that is being deleted.
+
+    `cause` names the claim. The result is empty for any other kind of cause.
+    """
     if not isinstance(cause, ClaimBeingDeleted):
         return ()
     by_node = cluster.pods_in_namespace(cause.claim.partition("/")[0])

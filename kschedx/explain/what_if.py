@@ -61,7 +61,7 @@ class Deadlock(Record):
 
 
 class Outdated(Record):
-    """A pending pod of an old revision, which its StatefulSet does not replace automatically."""
+    """A pending StatefulSet pod that has an old revision and is not replaced automatically."""
 
     workload: ObjectName
     """The StatefulSet that owns the pod."""
@@ -113,7 +113,10 @@ class ByHand(Record):
     nodes: NodeNames
     """The node that the pod would get after the deletions; several if they tie."""
     near: tuple[str, ...] = ()
-    """Pods that the pending pod's affinity requires, but that preemption would evict too."""
+    """Pods next to which the pending pod must run, because of its required pod affinity.
+
+    Preemption would evict them too, which is why it cannot help.
+    """
 
 
 class WhatIf(Record):
@@ -176,7 +179,10 @@ def _unready(pod: Pod) -> bool:
 
 
 def by_hand(attempt: Attempt, cluster: ClusterView, fixes: Fixes | None) -> ByHand | None:
-    """Return the first fix that only deletes or moves lower-priority pods, if there is one."""
+    """Return the lower-priority pods whose manual deletion would let the pod fit, or None.
+
+    They are taken from the first of `fixes` that does nothing but delete or move such pods.
+    """
     pod = attempt.pod
     for fix in (*fixes.items, *fixes.avoid) if fixes is not None else ():
         deletions = [edit for edit in fix.edits if isinstance(edit, DeletePods)]

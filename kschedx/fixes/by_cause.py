@@ -80,9 +80,9 @@ _MAX_YOUNGEST_PODS: Final = 2
 _MAX_LABEL_VALUES: Final = 8
 """Maximum number of distinct values in an edit that adds a missing label, to keep it readable."""
 _WIDER_KEYS: Final = {HOSTNAME: (ZONE, REGION), ZONE: (REGION,), REGION: ()}
-"""Keys of the larger domains for each topology key, the smallest first.
+"""For each topology key, the keys of larger domains, such as zone and region for hostname.
 
-Other keys use ZONE and REGION.
+Smaller domains come first. For a key that is not listed, zone and region are used.
 """
 _SAME_LABELS: Final = {
     ZONE: (
@@ -96,7 +96,10 @@ _SAME_LABELS: Final = {
     BETA_ZONE: (ZONE,),
     BETA_REGION: (REGION,),
 }
-"""Labels that have the same value as each topology key, the most common first."""
+"""For each topology key, other node labels that have the same value.
+
+An example is "topology.gke.io/zone" for the zone key. The most common label comes first.
+"""
 
 
 class PodAndRejectingNode(Record):
@@ -205,7 +208,10 @@ def _resource_edits(cause: InsufficientResource, on: PodAndRejectingNode) -> Ite
 
 
 def _device_class_edits(resource: str, on: PodAndRejectingNode) -> Iterator[Edit]:
-    """Yield edits that let a DeviceClass of the same vendor serve a resource that no node reports."""
+    """Yield edits that let a DeviceClass provide an extended resource that no node reports.
+
+    Only DeviceClasses with the resource's vendor domain, such as nvidia.com, are considered.
+    """
     vendor = resource.partition("/")[0].split(".")[-2:]
     if any(resource in node.node.status.capacity for node in on.cluster.nodes.values()):
         return
@@ -223,10 +229,11 @@ def _pod_limit_edits(cause: TooManyPods, on: PodAndRejectingNode) -> Iterator[Ed
 def _deletions_that_free(
     on: PodAndRejectingNode, freed: Callable[[list[PodView]], int], needed: int
 ) -> Iterator[Edit]:
-    """Yield deletions of pods that free the needed amount on the node.
+    """Yield edits that delete pods to free the `needed` amount on the node.
 
-    The smallest pods that suffice alone are tried. If there are none, as few of the largest pods as
-    possible are deleted together.
+    `freed` returns the amount that deleting a list of pods frees. If single pods free enough, the
+    smallest of them are tried. Otherwise, the largest pods are deleted together, as few as
+    possible.
     """
     pods = sorted(_deletable(on), key=lambda pod: (freed([pod]), pod.key))
     alone = [pod for pod in pods if freed([pod]) >= needed]
@@ -286,7 +293,10 @@ def _disk_in_use_edits(cause: DiskInUse, on: PodAndRejectingNode) -> Iterator[Ed
 def _delete_only_conflict(
     pods: Sequence[str], count: int, on: PodAndRejectingNode
 ) -> Iterator[Edit]:
-    """Yield the deletion of the conflicting pod, if it is the only one and has no higher priority."""
+    """Yield an edit that deletes the pod which conflicts with the pending pod.
+
+    Nothing is yielded if several pods conflict, or if that pod has a higher priority.
+    """
     pod = on.cluster.find(pods[0]) if count == 1 else None
     if pod is not None and pod.priority <= on.pod.priority:
         yield DeletePods(pod.pod.spec.node_name or on.node.name, (pod.key,))
@@ -366,7 +376,10 @@ def _skew_edits(cause: SkewTooLarge, on: PodAndRejectingNode) -> Iterator[Edit]:
 
 
 def _skew_deletions(cause: SkewTooLarge, on: PodAndRejectingNode) -> Iterator[Edit]:
-    """Yield deletions of as few pods as possible in the overfull domain, the youngest first."""
+    """Yield edits that delete pods from a topology domain that would exceed `maxSkew`.
+
+    As few pods as possible are deleted, starting with the youngest.
+    """
     needed = cause.short_by()
     if needed > _MAX_DELETED_PODS:
         return
@@ -425,7 +438,11 @@ def _affinity_label_edits(cause: AffinityLabelMissing, on: PodAndRejectingNode) 
 
 
 def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
-    """Yield the edit that adds a missing label to nodes, if their names or labels give its value."""
+    """Yield an edit that adds the label `key` to the nodes that lack it.
+
+    The value is copied from each node's name or from an equivalent label. Nothing is yielded if
+    there is nothing to copy.
+    """
     nodes = [node for node in cluster.nodes.values() if key not in node.labels]
     source, values = "", tuple[tuple[str, str], ...]()
     if key == HOSTNAME:

@@ -38,7 +38,7 @@ from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
 MAX_USER_PRIORITY: Final = 1_000_000_000
 """Maximum value of a user-defined PriorityClass. Higher values are reserved for the system."""
 _MAX_CAUSES: Final = 3
-"""Maximum number of causes on a node for which edits are combined. Nodes with more are skipped."""
+"""Maximum number of causes that a node may have for fixes to be tried on it."""
 _MAX_GROUPS: Final = 12
 """Maximum number of groups of nodes that are tried. The nodes of a group have the same causes."""
 _MAX_NODES_PER_GROUP: Final = 3
@@ -79,9 +79,10 @@ def candidates(attempt: Attempt, cluster: ClusterView) -> list[Edits]:
 def _rank(edits: Edits) -> tuple[object, ...]:
     """Return the key that sorts sets of edits, the cheapest first.
 
-    The key compares the highest cost, the number of edits and the number of deleted pods. Then it
-    prefers a request that is lowered less, a new node that differs less from an existing one, edits
-    that keep the pod's rules, and edits that leave the pod unchanged. The message breaks ties.
+    Sets are compared by their highest cost, their number of edits and their number of deleted pods.
+    If these tie, the key prefers, in this order: a smaller cut in requests, a new node that is more
+    like an existing one, fewer removed placement rules, and fewer changes to the pod. The message
+    breaks any remaining tie.
     """
     lowered = 0.0
     for edit in edits:
@@ -165,9 +166,10 @@ def _shortfall(trace: NodeTrace) -> tuple[int, str]:
 
 
 def _new_nodes(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
-    """Yield edits that add one node of each existing shape, the smallest first.
+    """Yield edits that each add a copy of an existing node, the smallest first.
 
-    The node gets the labels that the pod and its volumes need.
+    Of nodes that are alike, only one is copied. The copy gets the labels that the pod and its
+    volumes need.
     """
     needed = _needed_labels(pod.pod, cluster)
     if needed is None:
@@ -186,7 +188,10 @@ def _new_nodes(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
 
 
 def _devices_by_node(cluster: ClusterView) -> Mapping[str, list[str]]:
-    """Return the driver and capacities of each device by node, without names or serial numbers."""
+    """Return, for each node, a text for each of its devices with the driver and capacities.
+
+    Names and serial numbers are left out, so that nodes with equal hardware compare equal.
+    """
     by_node: dict[str, list[str]] = defaultdict(list)
     for item in cluster.snapshot.all(ResourceSlice).values():
         for device in item.spec.devices if item.spec.node_name else ():
@@ -196,7 +201,10 @@ def _devices_by_node(cluster: ClusterView) -> Mapping[str, list[str]]:
 
 
 def _needed_labels(pod: Pod, cluster: ClusterView) -> dict[str, str] | None:
-    """Return the labels that a new node needs for the pod; None if no ordinary node can have them."""
+    """Return the labels that a new node needs so that the pod can run on it.
+
+    Return None if a new node cannot have them, such as when the pod requires a certain hostname.
+    """
     affinity = pod.spec.affinity
     required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
     selectors = [required, *_volume_affinities(pod, cluster)]
@@ -294,8 +302,8 @@ def _user_classes(cluster: ClusterView) -> Iterator[PriorityClass]:
 def _priority_edits(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
     """Yield edits that raise the pod's priority or allow it to preempt.
 
-    Existing PriorityClasses are preferred. Otherwise, new ones just above the running pods are
-    tried.
+    Existing PriorityClasses are preferred. If none is suitable, new ones are tried, each with a
+    value just above the priority of a running pod.
     """
     classes = sorted(
         (item.value, item.name)
@@ -332,7 +340,10 @@ def affinity_partners(pod: PodView, node: NodeView, cluster: ClusterView) -> tup
 
 
 def nodes_without_partner(preemption: Preemption) -> Iterator[str]:
-    """Yield the nodes where preemption fails only because it evicts the pod's affinity partners."""
+    """Yield the nodes on which preemption fails only because of the pod's required pod affinity.
+
+    Once the lower-priority pods are evicted from such a node, no pod satisfies the affinity.
+    """
     for name, trace in preemption.still_rejected.items():
         causes = [cause for verdict in trace.verdicts for cause in verdict.causes]
         if causes and all(isinstance(cause, NoPodToBeNear) for cause in causes):

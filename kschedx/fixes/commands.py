@@ -18,14 +18,18 @@ _OPTION: Final = re.compile(
 )
 """Pattern of the long kubectl options that these commands may contain."""
 _KUBECTL: Final = re.compile(r"""'[^']*'|"[^"]*"|(?:^|(?<=[&|;] ))kubectl(?= )""")
-"""Pattern of the word kubectl as a command. It also matches quoted arguments, to skip them."""
+"""Pattern that finds each call of kubectl in a command line.
+
+It also matches quoted arguments, so that the word "kubectl" inside them can be skipped.
+"""
 
 
 def kubectl(*arguments: str) -> str:
-    """Return a quoted kubectl command. The arguments may hold any text from a cluster.
+    """Return a kubectl command with its arguments quoted for the shell.
 
-    The result is empty if kubectl would read a name as an option. A pod called --all cannot exist,
-    but a file can contain one, and "kubectl delete pod --all" deletes the other pods.
+    The arguments may hold any text from a cluster or a file. The result is empty if kubectl would
+    read a name as an option. For example, a file can contain a pod named "--all", and "kubectl
+    delete pod --all" would delete every pod in the namespace.
     """
     before = ""
     for argument in arguments:
@@ -66,9 +70,10 @@ def patch_command(kind: str, namespace: str, name: str, patch: Sequence[Operatio
 
 
 def replace_command(item: Sequence[str], patch: Sequence[Operation]) -> str:
-    """Return the command line that recreates an object with changes to immutable fields.
+    """Return a command line that recreates an object, in order to change immutable fields.
 
-    `item` are kubectl's arguments, such as ("pod", "web-0", "-n", "default").
+    `item` holds the kubectl arguments that name the object, such as ("pod", "web-0", "-n",
+    "default"). `patch` is the change, as a JSON patch.
     """
     return join_commands(
         (

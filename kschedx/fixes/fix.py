@@ -33,9 +33,10 @@ class Fix(Record):
     placed_count: int | None = None
     """Number of the controller's pending pods that get a node with this fix."""
     complete: bool = True
-    """Whether the fix helps completely and was checked completely.
+    """Whether the fix is known to solve the whole problem.
 
-    If not, `result` says how far.
+    It is false if the fix helps only in part or could not be fully checked. `result` then has the
+    details.
     """
     harm: str = ""
     """The reason not to make the fix; empty if it does no harm."""
@@ -118,7 +119,10 @@ def fix_by_number(fixes: Sequence[Fix], number: int) -> Fix:
 
 
 def steps(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, ...]:
-    """Return the steps that make the edits. Each patch applies to the result of those before it."""
+    """Return the steps that make the edits, in order.
+
+    The patch of each step assumes that the earlier steps have been made.
+    """
     made, waiting = [], pod
     for edit in edits:
         made.append(edit.step(pod, cluster))

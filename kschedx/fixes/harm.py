@@ -1,8 +1,8 @@
-"""All rules that decide whether a fix does harm. A harmful fix is named, but never proposed.
+"""The rules that decide whether a fix does harm.
 
-`harm` has the rules that depend only on an edit. The other functions also use what the replay of a
-preemption, a pod group, a rollout or a drain has shown. Each returns the reason not to make the
-edits, or an empty string.
+A harmful fix is shown as one to avoid, and is never proposed. The function `harm` judges the edits
+alone. The other functions also use the results of replaying a preemption, a pod group, a rollout or
+a drain. Each returns the reason not to make the edits, or an empty string.
 """
 
 from __future__ import annotations
@@ -67,9 +67,9 @@ def harm(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> str:
 
 
 def preemption_harm(victims: Sequence[Pod], fit_elsewhere: Callable[[], bool]) -> str:
-    """Return the harm of a higher priority that evicts these pods.
+    """Return the reason not to raise a pod's priority, given that it would evict `victims`.
 
-    `fit_elsewhere` replays whether all their replacement pods get a node.
+    `fit_elsewhere` returns whether all replacements of the victims get a node.
     """
     evicts = f"it would evict {join_names([victim.key for victim in victims])}"
     owned = [victim.metadata.controller is not None for victim in victims]
@@ -81,16 +81,20 @@ def preemption_harm(victims: Sequence[Pod], fit_elsewhere: Callable[[], bool]) -
 
 
 def reservation_harm(nominated: Iterable[PodView], before: int, after: int) -> str:
-    """Return the harm of raising a priority above that of pods nominated to the same node."""
+    """Return the reason not to raise a pod's priority from `before` to `after`; empty if none.
+
+    Raising it does harm if the pod would take capacity that is reserved for the `nominated` pods.
+    """
     names = [pod.key for pod in nominated if before <= pod.priority < after]
     return f"it would take the room reserved for {join_names(names)}" if names else ""
 
 
 def group_harm(edit: Edit, group: str, before: Batch, after: Batch) -> str:
-    """Return the harm of an edit for a pod group, given the sessions without and with the edit.
+    """Return the reason not to make an edit for a pod group; empty if it does no harm.
 
-    It does harm if the group shrinks below half, another group no longer starts, or more pods are
-    evicted.
+    `before` and `after` are the scheduling sessions without and with the edit. The edit does harm
+    if it lowers `minMember` by more than half, keeps another group from starting, or causes further
+    evictions.
     """
     from kschedx.fixes.edits.queues import LowerMinMember
 
@@ -119,9 +123,11 @@ def rollout_harm(
     evicted: Sequence[Pod],
     evicted_anyway: Collection[str],
 ) -> str:
-    """Return the harm of edits for a rollout, given the pods that it evicts with and without them.
+    """Return the reason not to make these edits for a rollout; empty if they do no harm.
 
-    They do harm if more pods without a controller are evicted, or a workload is scaled to zero.
+    `evicted` are the pods that the rollout evicts with the edits, and `evicted_anyway` those that
+    it evicts without them. The edits do harm if they cause the eviction of a pod that has no
+    controller, or if they scale a workload to zero.
     """
     from kschedx.fixes.edits.workloads import ScaleDown
 
@@ -143,10 +149,12 @@ def drain_harm(
     protected: Collection[str],
     adds_force: bool,
 ) -> str:
-    """Return the harm of edits for a drain, given each workload's Ready pods without and with them.
+    """Return the reason not to make a fix for a drain; empty if it does no harm.
 
-    They do harm if --force deletes a pod without a controller, if a workload that a budget has
-    `protected` has no Ready pod for a while, or if a workload ends with fewer Ready pods.
+    `before` and `after` count each workload's Ready pods in the drain without and with the fix.
+    `protected` names the workloads that have a disruption budget. The fix does harm if such a
+    workload has no Ready pod for a while, or if any workload ends with fewer Ready pods. It also
+    does harm if it adds --force and so deletes a pod that has no controller.
     """
     reasons = []
     ready_anyway = {each.workload: each.after for each in before}
@@ -187,7 +195,10 @@ def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterVie
 
 
 def _reserves(edit: RemoveTaint, cluster: ClusterView) -> bool:
-    """Return whether the taint reserves the node for certain pods, as on spot or GPU nodes."""
+    """Return whether the taint that the edit removes reserves its node for certain pods.
+
+    Examples are the taints of spot nodes and GPU nodes.
+    """
     domain, _, name = edit.key.rpartition("/")
     labelled = cluster.nodes[edit.node].labels.get(edit.key) is not None
     return labelled or name == "dedicated" or domain.endswith(_REPORTED_LABEL_DOMAINS)

@@ -1,6 +1,7 @@
-"""Fixes for a pod group that does not start, by edits of its queue, itself or other groups.
+"""Fixes for a pod group that does not start.
 
-Each edit is replayed in a scheduling session over all queues.
+A fix may change the group, its queue or other groups. Each edit is replayed in a scheduling session
+that includes all queues.
 """
 
 from __future__ import annotations
@@ -51,9 +52,9 @@ from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 _MAX_SESSIONS: Final = 24
 _MIN_SESSIONS: Final = 4
 _MAX_POD_NODE_PAIRS: Final = 100_000_000
-"""Maximum of pending pods times nodes, summed over all sessions.
+"""The limit on the work of one search: pending pods times nodes times replayed sessions.
 
-A large cluster therefore gets fewer sessions.
+A large cluster therefore gets fewer scheduling sessions.
 """
 MAX_QUEUE_WEIGHT: Final = 1024
 _CAPACITY_CAUSES: Final = (BeyondDeserved, ClusterFull, ClusterOvercommitted, QueueFull)
@@ -88,7 +89,10 @@ def fixes_for_group(
 
 
 class _GroupProblem(FixProblem[Trial]):
-    """A pod group that does not start. The unit of work is one scheduling session."""
+    """The search for fixes for a pod group that does not start.
+
+    Its effort is counted in scheduling sessions.
+    """
 
     def __init__(
         self,
@@ -169,7 +173,10 @@ class _GroupProblem(FixProblem[Trial]):
                     yield weight
 
     def _scale_to_all_members(self, shortages: tuple[Shortage, ...]) -> tuple[Shortage, ...]:
-        """Scale the shortages of one member to the needs of all members that have no node."""
+        """Turn the shortages of one pod into those of all pods of the group that have no node.
+
+        The requested amounts are multiplied by the number of these pods.
+        """
         waiting = [m for m in self.group.members if not m.has_node]
         return tuple(replace(each, asked=each.asked * max(1, len(waiting))) for each in shortages)
 
@@ -205,7 +212,10 @@ class _GroupProblem(FixProblem[Trial]):
                 yield from (e for e in found if isinstance(e, kinds))
 
     def _new_node_edits(self) -> Iterator[Edit]:
-        """Yield the edit that adds a node like the one on which a member lacks the least."""
+        """Yield an edit that adds a copy of an existing node.
+
+        It copies the node on which a pod of the group comes closest to fitting.
+        """
         nearest: dict[str, int] = {}
         for member in self.group.members:
             for name, trace in member.traces.items():
@@ -218,7 +228,10 @@ class _GroupProblem(FixProblem[Trial]):
             yield AddNode.of(self.cluster.nodes[name])
 
     def _node_with_scarce_resources(self) -> Iterator[str]:
-        """Yield the node that has the most of the resources that the cluster or queue lacks."""
+        """Yield the name of the node that is largest in the resources that the group lacks.
+
+        Nothing is yielded unless the cluster or the queue is short of a resource.
+        """
         causes = (*self.group.not_admitted, *(c for m in self.group.members for c in m.causes))
         full = (c.shortages for c in causes if isinstance(c, _CAPACITY_CAUSES))
         names = {each.resource for shortages in full for each in shortages}
@@ -242,7 +255,10 @@ class _GroupProblem(FixProblem[Trial]):
                 yield from self._min_member_that_fits(cause.shortages)
 
     def _min_member_that_fits(self, shortages: tuple[Shortage, ...]) -> Iterator[Edit]:
-        """Yield the edit that lowers minMember to what fits, assuming equal requests."""
+        """Yield an edit that lowers `minMember` to the number of pods that fit.
+
+        All pods of the group are assumed to have equal requests.
+        """
         least = self.group.min_member
         fits = min((s.limit - s.taken) * least // s.asked for s in shortages if s.asked > 0)
         if 0 < fits < least:
@@ -328,7 +344,10 @@ class _GroupProblem(FixProblem[Trial]):
 
 
 def _capability_edits(queue: Queue, shortages: tuple[Shortage, ...]) -> Iterator[Edit]:
-    """Yield the edit that raises the queue's capability, if that is what limits all resources."""
+    """Yield an edit that raises the queue's `capability` enough to remove the shortages.
+
+    Nothing is yielded unless `capability` limits every resource that is short.
+    """
     if all(each.resource in queue.spec.capability for each in shortages):
         yield RaiseCapability(queue.name, _raised_limits(shortages))
 

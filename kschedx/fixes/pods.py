@@ -36,7 +36,10 @@ _LARGE_CLUSTER_NODES: Final = 1000
 """Number of nodes above which a replay is slow, so that fewer fixes are searched."""
 _MAX_FIXES_IN_LARGE_CLUSTER: Final = 2
 _MAX_SIBLINGS: Final = 12
-"""Maximum number of other pending pods of the controller to replay. With more, none is replayed."""
+"""Maximum number of other pending pods of the same controller on which a fix is tested.
+
+If the controller has more, the fix is tested on none of them.
+"""
 
 
 def fixes_for_pod(
@@ -49,9 +52,10 @@ def fixes_for_pod(
 ) -> Fixes:
     """Return the fixes for a pod that fits no node, in the order in which to try them.
 
-    Among equally cheap fixes, the one that helps more pods of the same controller comes first.
-    `rolls_out` says whether a change of the template works for the pod's whole workload, or
-    returns None if that is unknown. With `thorough`, a second search adds more fixes.
+    If two fixes cost the same, the one that helps more pods of the same controller comes first.
+    `rolls_out` is called with edits that change the pod template. It returns whether they work for
+    the whole workload, or None if that is unknown. With `thorough`, a second search adds more
+    fixes.
     """
     large = len(cluster.nodes) > _LARGE_CLUSTER_NODES
     siblings = () if large else _siblings(attempt.pod.pod, cluster)
@@ -72,7 +76,10 @@ def fixes_for_pod(
 
 
 def _siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
-    """Return the other pending pods of the pod's controller by name; none if there are too many."""
+    """Return the other pending pods that have the same controller, sorted by name.
+
+    The result is empty if there are more than _MAX_SIBLINGS.
+    """
     owner = pod.metadata.controller
     if owner is None:
         return ()
@@ -88,7 +95,10 @@ def _siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
 
 
 class _PodProblem(FixProblem[Trial]):
-    """A pending pod that fits no node. The unit of work is one scheduling attempt."""
+    """The search for fixes for a pending pod that fits no node.
+
+    Its effort is counted in scheduling attempts.
+    """
 
     def __init__(
         self,
@@ -162,9 +172,10 @@ class _PodProblem(FixProblem[Trial]):
         return self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
 
     def _evicts_sibling(self, victims: Sequence[PodView]) -> bool:
-        """Return whether a victim has the same controller as the pending pod.
+        """Return whether a preemption victim has the same controller as the pending pod.
 
-        Such a victim would get the higher priority too, and could not be evicted.
+        Raising the priority in their template would raise the victim's too, so it could not be
+        evicted.
         """
         owner = self.pod.metadata.controller
         return owner is not None and any(
@@ -173,10 +184,10 @@ class _PodProblem(FixProblem[Trial]):
         )
 
     def _resolve_deletion(self, edit: Edit, placed: ClusterView) -> Edit | None:
-        """Turn a deletion into the edit that it amounts to, such as a move of the pods.
+        """Refine an edit that deletes pods to show what happens to them, such as a move.
 
-        Deleted pods with a controller are recreated and need another node. The result is None if
-        they get none. `placed` is the cluster with the pending pod on its node.
+        A controller recreates its deleted pods, and the replacements need other nodes. Return None
+        if they get none. `placed` is the cluster in which the pending pod already has its node.
         """
         if not isinstance(edit, DeletePods):
             return edit
@@ -217,9 +228,10 @@ class _PodProblem(FixProblem[Trial]):
         return tuple(places)
 
     def _loses_to_replacements(self, pods: Sequence[Pod], node: str, placed: ClusterView) -> bool:
-        """Return whether the pending pod gets no node if the replacements are scheduled first.
+        """Return whether the replacements of deleted pods could take the pending pod's place.
 
-        Among equally good nodes, a replacement is assumed to get its old one.
+        The replacements are scheduled first. If several nodes tie for a replacement, it is assumed
+        to return to `node`.
         """
         cluster = placed.without_pods([self.pod.key])
         for pod in pods:
@@ -255,7 +267,10 @@ class _PodProblem(FixProblem[Trial]):
         return replace(fix, result=result, steps=made)
 
     def _count_placed(self, edits: Edits) -> int:
-        """Count the controller's pending pods that get a node after the edits, this pod first."""
+        """Count the pending pods of the same controller that get a node after the edits.
+
+        The pod being fixed is included, and is scheduled first.
+        """
         cluster = self.cluster
         for edit in edits:
             _, cluster = edit.apply(self.pod, cluster)

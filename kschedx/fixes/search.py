@@ -22,7 +22,7 @@ class Trial(Record):
 
     edits: Edits
     depth: int = 0
-    """Number of trials that led to this one; `search` sets it."""
+    """Number of earlier trials that were extended to build this one. `search` sets it."""
 
 
 T = TypeVar("T", bound=Trial)
@@ -35,22 +35,32 @@ class FixProblem(Generic[T]):
     """Cost of the replays so far, in the unit of `SearchLimits.max_work`."""
 
     def trials(self) -> Iterable[T]:
-        """Yield the edits to try, in order. Each trial has ended before the next is requested."""
+        """Yield the sets of edits to try, in order.
+
+        The search finishes with each one before it requests the next.
+        """
         raise NotImplementedError
 
     def replay(self, trial: T) -> Fix | T | None:
-        """Return a fix if the edits work, a trial with more edits to continue with, or None.
+        """Replay the trial's edits, and return a fix if they work.
 
-        The fix's `harm` comes from the rules in `kschedx.fixes.harm`.
+        Otherwise, return an extended trial to replay next, or None to give up. The fix's `harm`
+        comes from the rules in `kschedx.fixes.harm`.
         """
         raise NotImplementedError
 
     def describe(self, fix: Fix) -> Fix:
-        """Add the result and the steps to a harmless fix that is kept."""
+        """Return the fix with its `result` and `steps` filled in.
+
+        The search calls this only for the harmless fixes that it returns.
+        """
         return fix
 
     def rank(self, fix: Fix) -> tuple[int, ...]:
-        """Return the sort key of a described fix. Equal keys keep the order of the trials."""
+        """Return the key by which the fixes are sorted, after `describe` has completed them.
+
+        Fixes with equal keys stay in the order in which they were tried.
+        """
         return ()
 
 
@@ -64,10 +74,10 @@ class SearchLimits(Record):
     max_work: float = math.inf
     """Value of `FixProblem.work` at which the search stops."""
     max_per_kind: int | None = None
-    """Maximum number of fixes with the same edit codes.
+    """Maximum number of fixes that consist of the same kinds of edits.
 
-    If it is set, the search also drops fixes that are no better than an earlier one, and keeps one
-    harmful fix of each kind.
+    Setting it has two more effects. Fixes that are no better than an earlier one are dropped, and
+    only one harmful fix of each kind is kept.
     """
     only_minimal: bool = False
     """Whether to drop fixes that contain all edits of another fix."""
@@ -126,7 +136,7 @@ def _is_redundant(fix: Fix, kept: Sequence[Fix], limits: SearchLimits) -> bool:
 
 
 def _minimal(fixes: Sequence[Fix]) -> list[Fix]:
-    """Return the fixes without those that contain all edits of another one, and more."""
+    """Return the fixes, leaving out any whose edits are a strict superset of another fix's."""
     return [fix for fix in fixes if not any(set(other.edits) < set(fix.edits) for other in fixes)]
 
 
@@ -136,7 +146,10 @@ def _count_same_kind(edits: Edits, fixes: Sequence[Fix]) -> int:
 
 
 def _is_no_better(edits: Edits, fix: Fix) -> bool:
-    """Return whether the edits contain the fix, or make a similar change that is no smaller."""
+    """Return whether the edits cannot be better than a fix that was already found.
+
+    For example, they include all edits of the fix, or they lower the same request further.
+    """
     if all(any(edit == one or _lowers_more(edit, one) for edit in edits) for one in fix.edits):
         return True
     if len(edits) == len(fix.edits) and any(_same_request(e, o) for e in edits for o in fix.edits):
@@ -165,8 +178,8 @@ def _lowers_more(edit: Edit, other: Edit) -> bool:
 def _covers(other: Fix, fix: Fix) -> bool:
     """Return whether the earlier fix `other` makes `fix` unnecessary.
 
-    It does if it reaches all the nodes of `fix`, and loosens the same rules or evicts the same
-    pods.
+    Two conditions must hold. Every node in `fix.nodes` is also in `other.nodes`. And both fixes
+    loosen the same placement rules, or evict the same pods with the same kinds of edits.
     """
     rules = [frozenset(edit.rule or edit for edit in each.edits) for each in (other, fix)]
     same_victims = bool(fix.evicts) and other.evicts == fix.evicts and other.codes == fix.codes

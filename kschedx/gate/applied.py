@@ -62,7 +62,10 @@ class Applied(Record, dict=True):
 
     delivery: Delivery
     with_non_workloads: Snapshot
-    """The cluster after the deletions, with the manifests' objects except workloads and claims."""
+    """The cluster with the change applied, except for the new workloads and volume claims.
+
+    The objects that the change deletes are already gone.
+    """
     refused: Mapping[ObjectName, tuple[CreationRefusal, ...]]
     """The workloads whose pods the API server rejects, with the reasons."""
     world: World
@@ -71,7 +74,10 @@ class Applied(Record, dict=True):
     settled: bool
     """Whether the simulation ended because no events were left."""
     with_fixes: bool
-    """Whether to search for fixes. Findings that are only used for a comparison need none."""
+    """Whether to search for fixes.
+
+    Fixes are not needed if the findings only serve as the base of a comparison.
+    """
 
     @property
     def before(self) -> Snapshot:
@@ -99,14 +105,20 @@ class Applied(Record, dict=True):
 
     @property
     def new_or_scaled(self) -> Iterator[CheckTarget]:
-        """The new and scaled-up workloads, if their pods are accepted and simulated."""
+        """The workloads that the manifests create or scale up.
+
+        Workloads are left out if the API server rejects their pods or kschedx cannot simulate them.
+        """
         for target in self.targets:
             if target.change in (NEW, SCALED) and self._can_simulate(target):
                 yield target
 
     @property
     def changed(self) -> Iterator[CheckTarget]:
-        """The workloads that need a rollout, if their pods are accepted and simulated."""
+        """The workloads for which the manifests start a rollout.
+
+        Workloads are left out if the API server rejects their pods or kschedx cannot simulate them.
+        """
         for target in self.targets:
             if target.change == CHANGED and self._can_simulate(target):
                 yield target
@@ -132,10 +144,10 @@ class Applied(Record, dict=True):
 
     @cached_property
     def for_new_pods(self) -> Applied:
-        """The simulation in which new pods are checked.
+        """The simulation in which the pods of new and scaled-up workloads are checked.
 
-        This is `rolled_out` if some new pods do not run without the rollouts and all pods of the
-        changed workloads run after them. Otherwise it is this simulation.
+        Normally it is this one. If some new pods do not run here, rollouts may free capacity for
+        them. `rolled_out` is then used, provided that all pods of the changed workloads run in it.
         """
         if self._all_run(self.new_or_scaled) or all(map(only_grows, self.changed)):
             return self
@@ -151,12 +163,18 @@ class Applied(Record, dict=True):
 
     @cached_property
     def room_to_spare(self) -> CapacityProof:
-        """A shortcut that proves without a simulation that a rollout completes."""
+        """A quick check that the cluster has enough spare capacity for a rollout to complete.
+
+        If it passes, the rollout does not have to be simulated.
+        """
         return CapacityProof(self.control_plane, self.after)
 
 
 def _as_stored(live: LivePod) -> Pod:
-    """Return the pod for a snapshot, without outdated conditions if it has become Ready."""
+    """Return a simulated pod in the form in which a snapshot stores it.
+
+    If the pod became Ready during the simulation, its outdated conditions are removed.
+    """
     pod = live.pod
     condition = pod.condition("Ready")
     if not live.ready or condition is None or condition.status == "True":
@@ -223,9 +241,10 @@ def apply_non_workloads(delivery: Delivery, server: Release) -> Snapshot:
 
 
 def _apply_over(before: Object | None, item: Object) -> Object:
-    """Return the object that is stored after `item` is applied over the existing one, `before`.
+    """Return the object that the cluster stores after `item` is applied.
 
-    An existing object with a status stays as it is, except for the spec of a budget or a quota.
+    `before` is the existing object, or None. An existing disruption budget or quota gets the new
+    spec. Other existing objects stay unchanged if their kind has a status.
     """
     if before is None:
         if isinstance(item, PersistentVolume) and not item.status.phase:

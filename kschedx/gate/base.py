@@ -1,4 +1,7 @@
-"""Compares the findings of a change with those of its base, the manifests applied last."""
+"""Compares the findings for new manifests with those for the base manifests.
+
+The base manifests are the ones that were applied last.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,11 @@ Find = Callable[..., tuple[list[Finding], Applied]]
 def compare_with_base(
     findings: Sequence[Finding], change: ManifestChange, delivery: Delivery, find: Find
 ) -> tuple[list[Finding], list[Finding]]:
-    """Split the findings into new ones and those that are no worse than with the base manifests."""
+    """Split the findings into (new or worse, already known).
+
+    A finding is already known if the previously applied manifests, `change.base`, have it to at
+    least the same extent.
+    """
     if change.base is None:
         return list(findings), []
     base = plan_delivery(ManifestChange(change.base), delivery.before, delivery.applier.server)
@@ -34,10 +41,11 @@ def compare_with_base(
 def _hiding_findings(
     findings: Sequence[Finding], base: Delivery, manifests: Manifests
 ) -> list[Finding]:
-    """Return the findings of the base manifests that hide equal findings of the change.
+    """Return those findings of the base manifests that may excuse the same findings in new ones.
 
-    Errors of hooks and of workloads that overwrite fields of others are left out, because they
-    occur again with every change. So are unchecked objects whose manifest has changed.
+    Errors that occur again with every change excuse nothing. These are the errors of hooks, and of
+    workloads that overwrite fields of another field manager. A "not checked" finding excuses
+    nothing if the object's manifest has changed.
     """
     recurring = {ObjectName.of(hook.item) for hook in manifests.hooks}
     recurring |= {target.shown for target in base.targets if target.overwrites}
@@ -61,7 +69,10 @@ def _on_top_of_base(
     findings: Sequence[Finding],
     find: Find,
 ) -> list[Finding]:
-    """Return the errors in updating workloads that are in the base but not yet in the snapshot."""
+    """Return the errors in updating workloads that the base manifests have but the cluster lacks.
+
+    These workloads are first created from the base manifests. The change is then applied on top.
+    """
     stuck = {finding.object for finding in findings if RULE[finding.rule].stops_pods}
     only_in_base = {
         t.shown for t in with_base.targets if t.before is None and t.replaces is None

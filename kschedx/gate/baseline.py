@@ -14,7 +14,10 @@ KIND: Final = "CheckBaseline"
 
 
 def to_document(findings: Iterable[Finding]) -> dict[str, Any]:
-    """Return the content of a baseline file for these findings, without places and messages."""
+    """Return the content of a baseline file that accepts these findings.
+
+    Messages and positions in files are left out.
+    """
     return {
         "apiVersion": API_VERSION,
         "kind": KIND,

@@ -34,7 +34,10 @@ def run_rules(
     with_node_loss: bool = False,
     with_fixes: bool = True,
 ) -> tuple[list[Finding], Applied]:
-    """Simulate the change and run all rules. The caller sets the severities of the findings."""
+    """Simulate applying the manifests, and return the findings of all rules and the simulation.
+
+    The caller sets the severities of the findings.
+    """
     applied = apply(delivery, simulators.control_plane, with_fixes=with_fixes)
     rules = sorted(RULES, key=lambda rule: rule.scope)
     context = CheckContext(
@@ -48,10 +51,11 @@ def run_rules(
 def merge_both_cases(
     keeping: Sequence[Finding], removing: Sequence[Finding], removals: UnknownRemovals
 ) -> list[Finding]:
-    """Merge the findings for a change that may keep or remove what the manifests no longer have.
+    """Merge the findings of two checks, made because it is unknown what a change removes.
 
-    An error that occurs in only one case becomes not-checked, unless the object has another error
-    in the other case.
+    `keeping` assumes that fields and objects missing from the manifests stay in the cluster.
+    `removing` assumes that they are removed. An error that only one check finds is reported as
+    not-checked. It remains an error if the other check finds a different error for the same object.
     """
     merged = {f.key: f for f in removing if f.rule == NotChecked.code}
     merged |= {f.key: f for f in keeping if not is_error(f)}

@@ -34,9 +34,9 @@ _IN_RELEASES: Final[tuple[type[Object], ...]] = (
     PodDisruptionBudget,
     ResourceQuota,
 )
-"""The kinds that are searched for the objects of a Helm release.
+"""The kinds that are searched to find the objects of a Helm release.
 
-Other kinds may carry the release's name only because a controller copied it.
+Objects of other kinds may carry the release's name only because a controller copied it there.
 """
 
 
@@ -73,9 +73,10 @@ class Delivery(Record, dict=True):
 
     @property
     def seem_unchanged(self) -> tuple[ObjectName, ...]:
-        """The workloads that look unchanged, but may have a change that the snapshot hides.
+        """The workloads that look unchanged, but cannot be fully compared with their manifests.
 
-        A snapshot has no commands or environment variables, and no base has these workloads.
+        The snapshot omits their commands and environment variables, and the base manifests do not
+        include them.
         """
         base = self.applier.base or Snapshot()
         return tuple(
@@ -115,7 +116,8 @@ def plan_delivery(
 ) -> Delivery:
     """Work out which objects the change writes to the cluster, and which it deletes.
 
-    If it is unknown whether a field or an object is removed, `assume_removal` decides.
+    It may be unknown whether a field or object that the manifests lack is removed. It is then
+    treated as removed only if `assume_removal` is set.
     """
     last = _applied_last(change, cluster)
     stored = [
@@ -188,7 +190,11 @@ class UnknownRemovals(Record):
 
 
 def find_unknown_removals(keeping: Delivery, change: ManifestChange) -> UnknownRemovals | None:
-    """Return the removals that the change may or may not make, or None if all are certain."""
+    """Return the fields and objects for which it is unknown whether the change removes them.
+
+    `keeping` is the change as planned on the assumption that they stay. Return None if there are
+    none.
+    """
     removing = plan_delivery(change, keeping.before, keeping.applier.server, assume_removal=True)
     pairs = zip(keeping.targets, removing.targets, strict=False)
     changed = [str(one.shown) for one, other in pairs if one != other]

@@ -60,15 +60,19 @@ class Finding(Record):
     effect: str = ""
     """The effect of the problem on this object, such as "2 of 3 pods get no node"."""
     cause: tuple[str, ...] = ()
-    """The message and details in a form that is equal for all objects with the same cause.
+    """A description of the cause that does not depend on the object.
 
-    Empty if the cause concerns only this object.
+    Findings with the same cause have equal values. It is empty if the cause concerns only this
+    object.
     """
     about_input: Hidden[bool] = False
-    """Whether the finding is about a part of `UncheckedInput`. --base never hides such findings."""
+    """Whether the finding is about input that cannot be checked, such as an unrendered Helm chart.
+
+    --base never hides such findings.
+    """
 
     def as_hook(self, event: str) -> Finding:
-        """Return the finding with "as a EVENT hook:" in front of its message."""
+        """Return the finding with a message prefix such as "as a pre-install hook:"."""
         return replace(self, message=f"as a {event} hook: {self.message}")
 
     @property

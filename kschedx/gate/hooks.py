@@ -27,7 +27,10 @@ _NO_HOOKS: Final = HookRules(replace(UNKNOWN, hooks=()))
 
 
 def check_hooks(context: CheckContext) -> Iterator[Finding]:
-    """Run the pod rules for each group of hooks, on the cluster as it is when the group starts."""
+    """Check the pods of each group of Helm or Argo CD hooks.
+
+    Each group is checked against the cluster as it is when that group starts.
+    """
     delivery = context.applied.delivery
     for _, group in groupby(delivery.manifests.hooks, key=lambda hook: hook.group):
         hooks = [hook for hook in group if delivery.earlier_run(hook) is None]
@@ -76,7 +79,10 @@ def _check_group(context: CheckContext, start: Snapshot, hooks: Sequence[Hook]) 
 
 
 def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifests:
-    """Return manifests with only these hooks and all hooks without pods, such as volume claims."""
+    """Return manifests that contain only the given hooks and the objects that they may need.
+
+    Those objects are all hooks that create no pods, such as volume claims.
+    """
     objects: dict[type[Object], dict[str, Object]] = {
         kind: {key: item for key, item in items.items() if manifests.hook_rules.events(item)}
         for kind, items in manifests.objects.objects.items()

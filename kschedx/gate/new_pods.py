@@ -44,7 +44,7 @@ class PendingPods(Record):
 
     @property
     def rejected(self) -> bool:
-        """Whether the scheduler certainly tries to place the pods and finds no node."""
+        """Whether it is certain that the scheduler tries to place the pods and finds no node."""
         return not self.unknown_reason and not self.held_reason
 
 
@@ -107,7 +107,10 @@ class NewPods(Record, dict=True):
 
     @cached_property
     def blocked_volumes(self) -> Sequence[BlockedVolume]:
-        """For each workload, the first volume that its pods need but another node has."""
+        """The volumes that keep new pods from starting, because they are attached to another node.
+
+        Only the first such volume of each workload is included.
+        """
         applied, world, blocked = self.applied, self.applied.world, []
         for target in applied.new_or_scaled:
             volumes = [
@@ -173,9 +176,10 @@ def wanted_pods(applied: Applied, target: CheckTarget) -> int:
 
 
 def _not_created_yet(applied: Applied, target: CheckTarget, wanted: int) -> int:
-    """Return the number of the workload's pods that the simulation has not created.
+    """Return how many of the workload's `wanted` pods the simulation has not created.
 
-    A StatefulSet waits for its Pending pod. Other workloads may have too many pods to simulate.
+    A StatefulSet creates no further pods while one is Pending. Other workloads may have too many
+    pods to simulate them all.
     """
     if target.workload is None or not target.workload.has_ordinals:
         return applied.world.count_unsimulated_pods(target.owner)

@@ -49,7 +49,10 @@ class NextRolloutProblem(Record):
 def next_rollout_problems(
     applied: Applied, simulate: Simulate, stuck: Collection[ObjectName]
 ) -> Iterator[NextRolloutProblem]:
-    """Yield the workloads whose next rollout may stop, except those that are `stuck` already."""
+    """Yield the workloads that run after this change, but whose next rollout may stop.
+
+    Workloads in `stuck` are skipped, because they already have pods that do not run.
+    """
     for target in applied.targets:
         item = target.rollable
         start = applied if target.change == CHANGED else applied.for_new_pods

@@ -43,15 +43,15 @@ class Simulate(Protocol):
         also: Sequence[Workload] = (),
         with_fixes: bool = False,
     ) -> RolloutResult:
-        """Simulate the rollouts to the successive versions of a workload that `steps` gives.
+        """Simulate rolling out one workload to each version in `steps`, one after the other.
 
         `also` lists, in order, all workloads that change at the same time as the first step. It may
-        include the workload itself.
+        include this workload.
         """
 
 
 class RolloutProblem(Record):
-    """A changed workload whose rollout stops, may stop or could not be decided."""
+    """A changed workload whose rollout stops, may stop, or has an unknown outcome."""
 
     target: CheckTarget
     result: RolloutResult
@@ -84,10 +84,10 @@ def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutPr
 
 
 def _completes_in_manifest_order(applied: Applied, target: CheckTarget, simulate: Simulate) -> bool:
-    """Return whether the rollout completes if everything is applied in the order of the manifests.
+    """Return whether the rollout of `target` completes if the manifests are applied in order.
 
-    In `applied` all new pods are created first, even those that the manifests list after the
-    target.
+    The simulation in `applied` does not show this, because it creates all new pods before any
+    rollout starts.
     """
     in_order = [
         t for t in applied.targets if t.item is not t.before and t.shown not in applied.refused
@@ -119,7 +119,10 @@ def _lines(run: RolloutRun) -> Iterator[str]:
 
 
 def _trigger(target: CheckTarget) -> Iterator[str]:
-    """Yield a line that names the changed fields if the user may not expect a rollout."""
+    """Yield a line that names the template fields whose change starts the rollout.
+
+    It is yielded only if the user may not expect a rollout.
+    """
     if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
         yield f"it rolls out only because these fields of its template change: {fields}"
 

@@ -58,9 +58,9 @@ class CheckSettings(Record):
 
 
 def settings_from(value: Any, name: str) -> CheckSettings:
-    """Parse the content of the settings file called `name`.
+    """Parse the content of a settings file. `name` is the name of the file.
 
-    Raises KschedxError if it is invalid.
+    Raises KschedxError if the content is invalid.
     """
     whole = {} if value is None else value
     check = whole.get("check", {}) if isinstance(whole, dict) else None

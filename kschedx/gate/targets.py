@@ -51,7 +51,10 @@ class CheckTarget(Record):
     before: Object | None
     """The object in the cluster before the change, or None if it is created."""
     shown: ObjectName
-    """The kind and name in the manifest. For a CronJob, `item` is the Job of its next run."""
+    """The object's kind and name as written in the manifest.
+
+    They differ from those of `item` for a CronJob, where `item` is the Job of its next run.
+    """
     place: Source | None
     change: Change
     refused: tuple[InvalidField, ...] = ()
@@ -78,12 +81,12 @@ class CheckTarget(Record):
 
     @property
     def workload(self) -> Workload | None:
-        """The item as a workload; None for a bare pod."""
+        """The target's object if it is a workload; None if it is a bare pod."""
         return self.item if isinstance(self.item, Workload) else None
 
     @property
     def rollable(self) -> Rollable | None:
-        """The item if its kind has rollouts; otherwise None."""
+        """The target's object if it supports rollouts, as a Deployment does; otherwise None."""
         return as_rollable(self.item)
 
     @property
@@ -106,7 +109,7 @@ def targets(manifests: Manifests, applier: Applier) -> tuple[CheckTarget, ...]:
 
 
 def workloads_of(targets: Iterable[CheckTarget]) -> list[Workload]:
-    """Return the items of these targets, without the bare pods."""
+    """Return the workload of each target. Targets that are bare pods are skipped."""
     return [target.workload for target in targets if target.workload is not None]
 
 
@@ -188,12 +191,15 @@ def _next_jobs(manifests: Manifests, server: Release) -> Iterator[CheckTarget]:
 
 
 def changes_only_images(target: CheckTarget) -> bool:
-    """Return whether only the images change. No scheduler plugin but ImageLocality reads them."""
+    """Return whether the manifest changes nothing but the workload's container images.
+
+    ImageLocality is the only scheduler plugin that reads images.
+    """
     return _differs_at_most_in(target, "image")
 
 
 def only_grows(target: CheckTarget) -> bool:
-    """Return whether only images and resources change, and no request gets smaller."""
+    """Return whether the manifest changes only images and resources, and lowers no request."""
     if target.before is None or not _differs_at_most_in(target, "image", "resources"):
         return False
     containers = template_of(target.before).spec.containers, target.template.spec.containers
@@ -205,7 +211,10 @@ def only_grows(target: CheckTarget) -> bool:
 
 
 def _differs_at_most_in(target: CheckTarget, *fields: str) -> bool:
-    """Return whether the replicas and the pod template change only in these container fields."""
+    """Return whether the pod template changes only in the given container fields.
+
+    Returns False if the workload is new, is already rolling out, or changes its number of replicas.
+    """
     before = target.before
     if before is None or _is_rolling(before) or replicas_of(before) != replicas_of(target.item):
         return False

@@ -1,4 +1,4 @@
-"""The parts of the input that lead to pods but cannot be checked."""
+"""Input that would create pods but cannot be checked, such as unrendered Helm charts."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ MUST_BE_RENDERED: Final = "not checked, because it must be rendered first"
 
 
 class UncheckedInput(Record):
-    """The parts of the input that lead to pods but cannot be checked."""
+    """Input that would create pods but cannot be checked, such as unrendered Helm charts."""
 
     unrendered: Sequence[Unrendered] = ()
-    """The kustomizations and Helm charts."""
+    """The kustomizations and Helm charts, which must be rendered before they can be checked."""
     skipped: Sequence[Unread] = ()
     """The patches and templates that --skip-other-files has skipped."""
     custom_resources: Sequence[CustomResource] = ()
-    """The custom resources that create pods, except those that are the same in the base."""
+    """The custom resources that create pods, unless the --base manifests have them unchanged."""
 
     @classmethod
     def of(cls, change: ManifestChange) -> UncheckedInput:

@@ -1,6 +1,7 @@
 """Simulates the scheduling of the new Volcano jobs in the manifests.
 
-All jobs are scheduled in one session, after the other workloads have their pods.
+The pods of all other workloads are scheduled first. Then all jobs are scheduled in one Volcano
+session.
 """
 
 from __future__ import annotations

@@ -1,1 +1,4 @@
-"""The output formats of reports. They know no scheduler plugin and only show a report's text."""
+"""The output formats of reports, such as text, JSON and HTML.
+
+Renderers only lay out the text that a report provides. They have no knowledge of scheduler plugins.
+"""

@@ -27,14 +27,23 @@ from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.reports.why import WhyReport
 
 MAX_ANSWER_LENGTH: Final = 6000
-"""Maximum length of an answer. It stays below 2,000 tokens, even with names that tokenize badly."""
+"""Maximum length of an answer for an AI agent, in characters.
+
+This keeps the answer below 2,000 tokens, even if it has names that take many tokens.
+"""
 _MAX_TEXT_LENGTH: Final = 600
 _MAX_COMMAND_LENGTH: Final = 1200
-"""Maximum length of a statement's commands. Longer ones are omitted, as cutting them is unsafe."""
+"""Maximum total length of the commands in one statement, in characters.
+
+Longer commands are omitted, because a truncated command is unsafe to run.
+"""
 _MAX_CAUSES: Final = 6
 _MAX_FIXES: Final = 3
 _LENGTHS: Final = (20, 10, 5, 3, 1)
-"""Lengths to which the lists in a proof are cut, tried in order until the proof is short enough."""
+"""The list lengths to try when an excerpt of a report is too long for an AI agent.
+
+All lists in the excerpt are cut to each length in turn, until the excerpt is short enough.
+"""
 
 BriefReport = (
     WhyReport
@@ -49,7 +58,7 @@ BriefReport = (
 
 
 class BriefStatement(Record):
-    """One fact of an answer."""
+    """One fact in the short answer for an AI agent, such as a cause or a fix."""
 
     code: str
     """The kind of statement. Codes never change."""
@@ -60,9 +69,10 @@ class BriefStatement(Record):
 
 
 def render_brief(report: BriefReport, cluster: str = "") -> str:
-    """Render the answer and its statements, the most important first, as one line of JSON.
+    """Render a report for an AI agent, as one line of JSON.
 
-    `cluster` is the name of the live cluster, such as "context prod".
+    It has the answer and a list of statements, with the most important statement first. `cluster`
+    is the name of the live cluster, such as "context prod".
     """
     report = printable_report(report)
     answer: dict[str, Any] = {
@@ -215,7 +225,7 @@ def _causes(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
 
 
 def _remedies(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
-    """Yield statements about preemption, the autoscaler, waiting and fixes."""
+    """Yield statements on what could help a pod: preemption, the autoscaler, waiting and fixes."""
     preemption, fixes = explanation.preemption, explanation.fixes
     if preemption is not None:
         text = f"Preemption: {preemption.message}"
@@ -246,7 +256,11 @@ def _of_queue(report: QueueReport) -> Iterator[BriefStatement]:
 def _of_fixes(
     fixes: Sequence[Fix], avoid: Sequence[Fix], parent: str, key: str
 ) -> Iterator[BriefStatement]:
-    """Yield statements for fixes. Their proofs are below `parent`, under `key` or "avoid"."""
+    """Yield statements for the first few of `fixes`, and for the harmful fixes in `avoid`.
+
+    Each statement has a JSON Pointer to its fix in the report. That is "<parent>/<key>/<index>", or
+    "<parent>/avoid/<index>" for a harmful fix.
+    """
     for index, fix in enumerate(fixes[:_MAX_FIXES]):
         by_hand = dict.fromkeys(step.by_hand for step in fix.steps if step.by_hand)
         text = "; ".join([fix.summary, *by_hand])
@@ -286,7 +300,7 @@ _PREEMPT_PROOFS: Final = {
 
 
 def _of_paragraphs(paragraphs: Iterable[TopicParagraph], proof: str) -> Iterator[BriefStatement]:
-    """Yield one statement for each paragraph, with the code of its topic."""
+    """Yield one statement for each paragraph. The paragraph's topic gives the statement's code."""
     for topic, text in paragraphs:
         yield BriefStatement(topic.code, text, proof)
 

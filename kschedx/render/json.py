@@ -1,4 +1,4 @@
-"""Renders any report as JSON, following the fields of its records."""
+"""Renders any report as JSON. The fields of the report's classes become the JSON keys."""
 
 from __future__ import annotations
 
@@ -38,12 +38,15 @@ class PublishedField(NamedTuple):
     key: str
     """The member's key in JSON."""
     marker: str
-    """The member's marker from kschedx.api.published, such as SHORTENED, or ""."""
+    """A marker that says how the field is written to JSON, such as SHORTENED; "" for none.
+
+    The markers are defined in kschedx.api.published.
+    """
 
 
 @cache
 def members(kind: type[Record]) -> tuple[PublishedField, ...]:
-    """Return the published fields of a record, then its published properties.
+    """Return the fields of a record class that appear in JSON, then its properties that do.
 
     Those of base classes come first.
     """

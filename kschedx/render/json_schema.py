@@ -1,7 +1,8 @@
-"""Generates the JSON schemas of the reports from their records.
+"""Generates the JSON schemas of the reports from their classes.
 
-Descriptions are the docstrings of classes and fields. Python drops those of fields, so they are
-read from the source: schemas are made while developing, never by a command.
+The docstrings of classes and fields become the descriptions. Python does not keep the docstrings of
+fields, so they are read from the source files. Schemas are therefore generated only during
+development, never by a kschedx command.
 """
 
 from __future__ import annotations
@@ -34,7 +35,11 @@ _PLAIN: Final[Mapping[Any, Schema]] = {
 
 
 def json_schema(name: str, *reports: type) -> Schema:
-    """Return the JSON Schema (2020-12) for a command whose output is one of these reports."""
+    """Return the JSON Schema (2020-12) for the output of a command.
+
+    `reports` are the report classes that the command can print. `name` is used in the schema's
+    `$id`.
+    """
     parts: dict[str, Schema] = {}
     for report in reports:
         _add(report, parts)

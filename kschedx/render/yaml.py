@@ -23,7 +23,10 @@ def render_yaml(report: object) -> str:
 
 
 def render_kustomization(fix: Fix) -> str:
-    """Render a fix as kustomize patches. Raises KschedxError if it changes no pod template."""
+    """Render a fix as kustomize patches.
+
+    Raises KschedxError if the fix does not change any pod template.
+    """
     patches = [
         {
             "target": {

@@ -30,7 +30,10 @@ class Affected(Record):
     amount: int
     """The size of the problem for this object, such as the number of affected pods."""
     command: str
-    """The command that renders and checks the object, if it must be rendered first."""
+    """A command that renders the object and then checks it, such as for a Helm chart.
+
+    Empty if the object needs no rendering.
+    """
     fingerprint: str
     """A hash that identifies the finding, even if lines move or the cluster changes."""
 
@@ -50,7 +53,7 @@ class Problem(Record):
     details: tuple[str, ...]
     """The lines of the explanation."""
     fix: Fix | None
-    """The fix for the first object that has one. It may help the other objects too."""
+    """A fix for the first affected object that has a fix. It may help the other objects too."""
     objects: tuple[Affected, ...]
 
     @property
@@ -95,7 +98,10 @@ class CheckReport(Report, kw_only=True):
     """The number of findings that are left out because the base manifests have them too."""
     compared_to_base: bool = False
     not_checked: tuple[ObjectName, ...] = ()
-    """The objects that create pods and were not checked, even if their findings are left out."""
+    """The objects that create pods but could not be checked.
+
+    They are listed here even if the findings about them are not reported.
+    """
     deleted: tuple[ObjectName, ...] = ()
     """The objects that the change deletes because the manifests no longer have them."""
     seem_unchanged: Hidden[tuple[ObjectName, ...]] = ()

@@ -21,9 +21,12 @@ class DrainReport(Report, kw_only=True):
     """The strategy for replacing nodes, such as "1 new node first"; empty for a plain drain."""
     outcome: DrainOutcome
     worst: DrainRun
-    """The simulation with the worst order of events."""
+    """The simulation of the drain in which events happen in the least favourable order."""
     best: DrainRun | None = None
-    """A simulation in which the drain completes, if other orders of events block it; else null."""
+    """A simulation in which the drain completes, if that depends on the order of events.
+
+    Null if the drain always completes or never does.
+    """
     search: Search
     fixes: tuple[Fix, ...] = ()
     """Fixes that let the drain complete, the least effort first."""
@@ -63,7 +66,10 @@ class DrainReport(Report, kw_only=True):
 
     @property
     def _caveat(self) -> str:
-        """A caveat to append to "COMPLETES", such as lost Ready pods; empty if there is none."""
+        """Text to append to the verdict "COMPLETES", such as a warning that Ready pods are lost.
+
+        Empty if there is nothing to warn about.
+        """
         losing = self.worst.losing
         if losing:
             return f", but {join_names([_ends(each) for each in losing])}"
@@ -76,7 +82,7 @@ class DrainReport(Report, kw_only=True):
 
     @property
     def completes_cleanly(self) -> bool:
-        """Whether the drain completes without a caveat, such as lost Ready pods."""
+        """Whether the drain completes with nothing to warn about, such as a loss of Ready pods."""
         return self.outcome is DrainOutcome.COMPLETES and not self._caveat
 
 

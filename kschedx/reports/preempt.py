@@ -21,7 +21,10 @@ from kschedx.reports.report import PodReport, not_replayed
 COMPARISON: Final = "Compared from left to right; the first difference decides"
 _MAX_GROUPS: Final = 6
 _PRIORITY_OFFSET: Final = 2**31
-"""The offset that the scheduler adds to each priority, so that every victim raises the sum."""
+"""The offset that the scheduler adds to each victim's priority before summing the priorities.
+
+With it, every additional victim raises the sum, even one with a negative priority.
+"""
 
 
 class RankedCandidate(Record):
@@ -35,7 +38,10 @@ class RankedCandidate(Record):
     spared: tuple[PodReference, ...]
     """Pods of lower priority that can stay."""
     equals: tuple[PodReference, ...]
-    """Spared pods that are as important as a victim, so the scheduler may evict them instead."""
+    """Pods that are not evicted here but are as important as one of the victims.
+
+    The real scheduler may evict one of them instead of that victim.
+    """
     violations: int
     """Number of evictions that violate a disruption budget."""
     highest_priority: int
@@ -71,7 +77,7 @@ class RejectedNodes(Record):
 
     nodes: NodeNames
     causes: tuple[ReportedCause, ...]
-    """The causes, with the details of the first node."""
+    """The causes that reject these nodes. Details such as amounts are those of the first node."""
 
     @property
     def text(self) -> str:
@@ -103,7 +109,10 @@ class EvictedPod(Record):
 
 
 class Shortlist(Record):
-    """The limit on candidate nodes. The real scheduler compares only the first that it finds."""
+    """The limit on how many candidate nodes the real scheduler compares for preemption.
+
+    It stops searching once it has found that many.
+    """
 
     size: int
     """Number of candidates after which the scheduler stops searching."""
@@ -141,11 +150,14 @@ class PreemptReport(PodReport, kw_only=True):
     evicted: tuple[EvictedPod, ...] = ()
     """The victims on the first nominated node, and what happens to each."""
     shortlist: Shortlist | None = None
-    """The limit on compared candidates; null if the real scheduler compares them all."""
+    """The limit on how many candidate nodes the real scheduler compares; null without a limit."""
     budgets_read: bool = True
     """Whether disruption budgets were read. If not, the real ranking may differ."""
     undecided_by: tuple[str, ...] = ()
-    """The plugins in `notModelled` that could change the answer."""
+    """The plugins that kschedx does not replay and that could change the answer.
+
+    They are also listed in `notModelled`.
+    """
 
     @property
     def solved(self) -> bool:
@@ -245,7 +257,7 @@ class PreemptReport(PodReport, kw_only=True):
         return f"{stops}, but always finds {same}"
 
     def _influence(self) -> str:
-        """Return a phrase that says what the unmodelled plugins may still change."""
+        """Return a phrase on how plugins that kschedx does not replay could change the result."""
         if self.nominated:
             return "may affect what happens after the evictions, not who is evicted"
         if len(self.winners) > 1:
@@ -271,9 +283,9 @@ def preempt_report(
     evicted: tuple[EvictedPod, ...],
     budgets_read: bool,
 ) -> PreemptReport:
-    """Build the report for a scheduling attempt.
+    """Build the preemption report for a scheduling attempt.
 
-    It has no dry run if the pod fits or could not be checked.
+    The report lists no evictions if the pod already fits a node or could not be checked.
     """
     preemption = attempt.preemption
     dry_run = preemption or Preemption(eligible=True, undecided_by=attempt.may_reject)
@@ -325,8 +337,9 @@ def may_nominate(
 ) -> tuple[str, ...]:
     """Return the nodes that the scheduler may nominate, depending on where its search starts.
 
-    From each start, it collects `size` candidates, or more until one violates no disruption budget,
-    and takes the best of them.
+    The scheduler starts at a random node in `potential` and collects `size` candidates. If all of
+    them violate a disruption budget, it continues until it finds one that does not. It then
+    nominates the best candidate collected.
     """
     by_node = {candidate.node: candidate for candidate in ranked}
     ring = [by_node[name] for name in potential if name in by_node]
@@ -343,12 +356,19 @@ def may_nominate(
 
 
 def _grouping_text(cause: ReportedCause) -> str:
-    """Return extra text for grouping nodes. Device causes are equal only if their messages are."""
+    """Return the cause's message if the cause is about missing devices, otherwise "".
+
+    This is part of the key that groups nodes, so that nodes with different device problems stay
+    apart.
+    """
     return cause.message if cause.code == NoDevices.code else ""
 
 
 def _group_by_causes(traces: Iterable[NodeTrace]) -> tuple[RejectedNodes, ...]:
-    """Group nodes by the codes and subjects of their causes, the largest group first."""
+    """Group the nodes that reject the pod for the same causes, the largest group first.
+
+    Causes are compared by their `code` and `subject`.
+    """
     groups: dict[tuple[tuple[str, str, str], ...], list[str]] = {}
     first: dict[tuple[tuple[str, str, str], ...], tuple[ReportedCause, ...]] = {}
     for trace in traces:

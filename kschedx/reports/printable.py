@@ -1,4 +1,7 @@
-"""Makes the texts of a report safe to print. All formats for people go through this module."""
+"""Makes the texts of a report safe to print, by making control characters visible.
+
+All human-readable output formats use this module.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ def printable_report(report: Value) -> Value:
 
 
 def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:
-    """Return the report with `change` applied to every value of one type, at any depth."""
+    """Return the report with `change` applied to every value of type `kind`, at any depth."""
 
     def apply_change(value: Any) -> Any:
         """Apply the change recursively. Return the same object if nothing in it changes."""

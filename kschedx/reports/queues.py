@@ -14,20 +14,24 @@ _PODS = "pods"
 
 
 class QueueResource(Record):
-    """A queue's amounts of one resource, in millicores for cpu, bytes for memory, else units."""
+    """A queue's share, usage and limits for one resource.
+
+    Amounts are in millicores for cpu, in bytes for memory, and in whole units for other resources.
+    """
 
     allocated: int
     """The amount requested by the queue's pods that have a node."""
     requested: int
     """The amount requested by the queue's scheduled and pending pods together."""
     deserved: int | None = None
-    """The queue's share; null if the scheduler computes none."""
+    """The amount that the queue is entitled to; null if the scheduler does not compute one."""
     capability: int | None = None
-    """The limit that the queue sets; null without one."""
+    """The upper limit in the queue's `spec.capability`; null if it sets none for this resource."""
     at_most: int | None = None
-    """The most that the queue can ever get.
+    """The largest amount that the queue can ever get.
 
-    This is its capability, or the cluster's total minus the guarantees of other queues.
+    This is the cluster's total minus the amounts guaranteed to other queues, or the queue's
+    `capability` if that is lower.
     """
     may_take: int | None = None
     """The additional amount that the queue's pods may get now; null if there is no limit."""

@@ -42,12 +42,15 @@ class PodReport(Report, kw_only=True):
 
     pod: PodReference
     on_node: str = ""
-    """The pod's current node, or empty. The answer treats a scheduled pod as a new one."""
+    """The node that the pod is already on; empty if it has none.
+
+    The answer treats a pod that is already on a node as if it were new.
+    """
     node_count: int
     winners: NodeNames = ()
     """The nodes with the highest score, one of which is chosen; empty if no node fits."""
     held: tuple[ReportedCause, ...] = ()
-    """The causes for which the scheduler does not try to schedule the pod at all."""
+    """The reasons why the scheduler does not even try to schedule the pod, such as a gate."""
     unchecked: tuple[ReportedCause, ...] = ()
     """The rules that could not be checked, each with its reason."""
     not_modelled: tuple[str, ...] = ()
@@ -55,7 +58,7 @@ class PodReport(Report, kw_only=True):
     unknown_fields: tuple[str, ...] = ()
     """Fields of the pod that this scheduler does not know and therefore ignores."""
     scheduler_message: str = ""
-    """The scheduler's own message if no node fits."""
+    """The message that the scheduler would give, if the pod fits no node."""
 
     def ignored_field_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield a paragraph on the pod's fields that the scheduler ignores, if there are any."""

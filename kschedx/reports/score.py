@@ -19,9 +19,9 @@ class ScoreReport(PodReport, kw_only=True):
     feasible: NodeNames
     """The nodes that fit the pod."""
     nodes: tuple[NodeScore, ...] = ()
-    """The nodes' scores, the best first.
+    """The scores of the nodes, the best first.
 
-    Empty if fewer than two nodes fit, as none is scored then.
+    Empty if fewer than two nodes fit, because the scheduler then skips scoring.
     """
     weights: Mapping[str, int] = field(default_factory=dict)
     """The weight of each plugin that scored the nodes, by plugin name."""
@@ -30,7 +30,11 @@ class ScoreReport(PodReport, kw_only=True):
     runner_up: str = ""
     """The best node that does not win; empty if all nodes tie."""
     margins: Mapping[str, int] = field(default_factory=dict)
-    """The first winner's lead over the runner-up in points, by plugin name. It may be negative."""
+    """The points by which the winning node leads the runner-up, by plugin name.
+
+    A value is negative if that plugin prefers the runner-up. If several nodes win, the first of
+    `winners` is compared.
+    """
     by_nomination: Hidden[bool] = False
     """Whether the winner is the pod's nominated node, regardless of scores."""
     takes_turns: Hidden[bool] = False

@@ -26,16 +26,19 @@ class SnapshotReport(Record):
     counts: Mapping[str, int]
     """Number of objects of each kind. Kinds without objects are omitted."""
     complete: bool
-    """Whether a kind without objects is known to be empty. If false, it may not have been read."""
+    """Whether a kind with no objects in the file is known to have none in the cluster.
+
+    If false, such a kind may not have been read.
+    """
     unread: tuple[str, ...] = ()
     """Kinds that could not be read."""
     redacted: bool = False
     tables: bool = False
     """Whether pods and nodes are saved as compact tables, which only kschedx can read."""
     replayed: int = 0
-    """Number of Pending pods that gave equal results before and after redaction."""
+    """Number of Pending pods that were replayed before and after redaction, with equal results."""
     dropped_messages: int = 0
-    """Number of recorded scheduler messages that were omitted as they could not be redacted."""
+    """Number of scheduler messages left out of the file because they could not be redacted."""
     notes: tuple[str, ...] = ()
 
     @published

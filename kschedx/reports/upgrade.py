@@ -33,16 +33,28 @@ class RolloutReport(Report, kw_only=True):
     strategy: str
     outcome: RolloutOutcome
     worst: RolloutRun
-    """The simulation with the worst order of events."""
+    """The simulation of the rollout in which events happen in the least favourable order."""
     best: RolloutRun | None
-    """A simulation in which the rollout is not blocked, if other orders block it; else null."""
+    """A simulation in which the rollout is not blocked, if that depends on the order of events.
+
+    Null if the rollout is always blocked or never is.
+    """
     search: Search
     new_pod: NewPod | None = None
-    """A newly arriving pod that would block the rollout; null if the result depends on none."""
+    """A pod that would block the rollout if it were created while the rollout runs.
+
+    Null if the outcome does not depend on such a pod.
+    """
     new_pods: ArrivalSearch | None = None
-    """The search for arriving pods that could block the rollout; null if there was none."""
+    """The result of searching for pods that could arrive during the rollout and block it.
+
+    Null if no such search was run.
+    """
     policies: tuple[PolicyOutcome, ...] = ()
-    """The outcome with the current scheduler, and with two alternative policies for its queue."""
+    """The rollout's outcome with the real scheduler, and with two hypothetical queue policies.
+
+    Those policies are named "hold" and "reserve".
+    """
     fixes: tuple[Fix, ...] = ()
     """Fixes that let the rollout complete, the least effort first."""
     with_fixes: tuple[RolloutRun, ...] = ()
@@ -52,7 +64,7 @@ class RolloutReport(Report, kw_only=True):
     failed_edits: tuple[FailedEdits, ...] = ()
     assumptions: tuple[str, ...] = ()
     not_checked: tuple[ObjectName, ...] = ()
-    """Hooks, new Jobs and custom resources in the manifests, which are not simulated."""
+    """The objects in the manifests that are not simulated: hooks, new Jobs and custom resources."""
 
     @property
     def title(self) -> str:
@@ -93,7 +105,7 @@ class RolloutReport(Report, kw_only=True):
 
     @property
     def ending(self) -> tuple[str, ...]:
-        """Sentences on the final state after the worst order of events."""
+        """Sentences that describe how the rollout ends if events happen in the worst order."""
         run = self.worst
         lines = [wait.message for wait in run.waits]
         if run.undo is not None and (not run.undo.helps or run.outcome is RolloutOutcome.DEADLOCK):
@@ -112,7 +124,10 @@ class RolloutReport(Report, kw_only=True):
         return "Another order of events does not stop it:"
 
     def difference(self) -> Sequence[TimelineEntry]:
-        """Return the best timeline, from just before it diverges from the worst one."""
+        """Return the events of the best-case simulation, from where it differs from the worst case.
+
+        The list starts just before the first difference.
+        """
         if self.best is None:
             return ()
         best, worst = self.best.timeline, self.worst.timeline
@@ -133,9 +148,9 @@ class RolloutSummary(Record):
     workload: ObjectName
     outcome: RolloutOutcome
     proved: bool
-    """Whether the rollout is certain to complete without a simulation.
+    """Whether the rollout is known to complete, so that no simulation was needed.
 
-    That is so if every step has spare capacity.
+    That is the case if there is spare capacity at every step of the rollout.
     """
     step: int = 0
     """The number of the step at which the rollout gets stuck."""
@@ -162,10 +177,10 @@ class RolloutList(Report, kw_only=True):
     rollouts: tuple[RolloutSummary, ...]
     """The result for each workload, the worst first."""
     room: Mapping[str, int] = field(default_factory=dict)
-    """Number of stuck rollouts that would complete with one more node, by node size."""
+    """For each node size, how many stuck rollouts would complete if one such node were added."""
     assumptions: tuple[str, ...] = ()
     not_checked: tuple[ObjectName, ...] = ()
-    """Hooks, new Jobs and custom resources in the manifests, which are not simulated."""
+    """The objects in the manifests that are not simulated: hooks, new Jobs and custom resources."""
 
     @published
     def outcome(self) -> RolloutOutcome:

@@ -26,7 +26,10 @@ class Disagreement(Record):
     recorded: str
     """The scheduler's message in the pod's condition."""
     recorded_at: str
-    """The time at which the condition last changed its status. The message may be newer."""
+    """The time at which the pod's PodScheduled condition last changed its status.
+
+    The message in the condition may be newer than that.
+    """
     replayed: str
     """The message of the replay; empty if the pod fits a node."""
 
@@ -51,12 +54,12 @@ class VerifyReport(Report, kw_only=True):
     """A comparison of the replay with the cluster's own scheduler."""
 
     pending: Mapping[AgreementStatus, int] = field(default_factory=dict)
-    """Number of Pending pods for each result of comparing the messages."""
+    """Number of Pending pods by whether the recorded and the replayed scheduler message agree."""
     disagreements: tuple[Disagreement, ...] = ()
     not_compared: tuple[SkippedPod, ...] = ()
     """Pending pods whose message cannot be compared."""
     placed: int = 0
-    """Number of scheduled pods that were checked against their own node."""
+    """Number of scheduled pods for which it was checked whether they still fit their node."""
     drifted: tuple[Drift, ...] = ()
     not_checked: tuple[SkippedPod, ...] = ()
     """Pods that could not be checked against their own node."""
@@ -66,7 +69,11 @@ class VerifyReport(Report, kw_only=True):
 
     @published
     def finding(self) -> bool:
-        """Whether any message differs. Drift does not count, as it means the cluster changed."""
+        """Whether any replayed message differs from the one that the cluster's scheduler recorded.
+
+        Pods that no longer fit their node do not count, because they only show that the cluster has
+        changed.
+        """
         return bool(self.disagreements)
 
     @published
@@ -99,7 +106,10 @@ class VerifyReport(Report, kw_only=True):
             yield "Not compared", f"{format_count(count, 'Pending pod')}: {reason}"
 
     def skipped_placed(self) -> Iterator[Paragraph]:
-        """Yield paragraphs on unchecked scheduled pods, unmodelled plugins and notes."""
+        """Yield paragraphs on the scheduled pods that could not be checked against their node.
+
+        Further paragraphs list the plugins that are not replayed, and the report's notes.
+        """
         for reason, count in _reasons(self.not_checked):
             yield "Not checked", f"{format_count(count, 'pod')}: {reason}"
         if self.not_modelled:

@@ -20,7 +20,11 @@ class PendingWorkload(Record, kw_only=True):
     preemption_helps: int | None
     """Number of these pods that preemption would help; None if unknown."""
     new_node_helps: int | None
-    """Number of these pods that would fit one more node like an existing one; None if unknown."""
+    """Number of these pods that one more node would help; None if unknown.
+
+    A node helps if the autoscaler would add one, or if the pod would fit a copy of an existing
+    node.
+    """
     seconds: int
     """Age of the oldest of these pods, in seconds."""
     reason: str

@@ -21,7 +21,10 @@ _RECORDED: Final = {
     AgreementStatus.NONE_RECORDED: ("no recorded message", "missing"),
     AgreementStatus.NOT_COMPARABLE: ("recorded message not compared, see below", "not compared"),
 }
-"""The wording for each result of comparing a recorded message, for one pod and for several."""
+"""Phrases that say whether the scheduler's recorded message matches the replayed one.
+
+Each result has two phrases: one for a single pod, and one for a count of several pods.
+"""
 
 
 class WhyReport(Report, kw_only=True):
@@ -34,7 +37,10 @@ class WhyReport(Report, kw_only=True):
     workload: WorkloadState | None = None
     """The state of the workload; null if the question was not about a workload."""
     lacking: tuple[WorkloadState, ...] = ()
-    """Workloads whose pods are not created. Set only if the question was about all Pending pods."""
+    """Workloads that have fewer pods than they should, because the pods were not created.
+
+    Set only if the question was about all Pending pods.
+    """
     node: PodOnNode | None = None
     """The result for the node that --node names; null without that option."""
     notes: tuple[str, ...] = ()
@@ -87,16 +93,22 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def _numbered_fixes(self) -> list[Fix]:
-        """All fixes in numbered order.
+        """All fixes of the report, in the order of their numbers.
 
-        Those that --all-fixes adds come last, so that the other numbers stay the same.
+        The extra fixes from --all-fixes come last, so that this option does not renumber the
+        others.
         """
         found = (each.fixes for each in self.explanations if each.fixes is not None)
         return sorted((fix for fixes in found for fix in fixes.items), key=lambda fix: fix.extra)
 
     @property
     def summary(self) -> str:
-        """The line below the headline, which describes missing pods; may be empty."""
+        """The line below the headline.
+
+        It describes the workload's state, or where pods are missing.
+
+        Empty if there is nothing to say.
+        """
         if self.workload is not None:
             return self.workload.message
         lacking = [f"{each.kind} {each.namespace}/{each.name}" for each in self.lacking]
@@ -104,7 +116,10 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def hint(self) -> str:
-        """A hint to name one pod, shown below a list of Pending pods; else empty."""
+        """A hint that the user can ask about a single pod to see what would help it.
+
+        Empty unless the report is a list of all Pending pods.
+        """
         if not self.asked or self.workload is not None or not self.explanations:
             return ""
         first = self.explanations[0].pods[0].key
@@ -112,7 +127,10 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def recorded(self) -> str:
-        """A phrase on whether the recorded scheduler messages match the replay; may be empty."""
+        """A phrase that says whether the replay matches the messages of the cluster's scheduler.
+
+        It may be empty.
+        """
         total: Counter[AgreementStatus] = Counter()
         for explanation in self.explanations:
             total.update(explanation.agreements)

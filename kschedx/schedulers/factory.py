@@ -20,7 +20,7 @@ from kschedx.schedulers.kube.cycle import KubeScheduler
 
 
 class SchedulerChoice(Record):
-    """The user's choice of scheduler. By default the scheduler follows from the snapshot."""
+    """The user's choice of scheduler. Anything that is not chosen is derived from the snapshot."""
 
     engine: str | None = None
     """Name of the scheduler engine, which is a key of ENGINES."""
@@ -42,7 +42,10 @@ class Engine(Record):
 
     make: Callable[[Release, SchedulerChoice], Scheduler]
     scheduler_names: frozenset[str] = frozenset()
-    """The schedulerNames that select this engine, unless the user names an engine."""
+    """The values of a pod's schedulerName that select this engine.
+
+    They do not apply if the user has chosen an engine explicitly.
+    """
     follows_cluster: bool = True
     """Whether the scheduler has the same version as the cluster."""
 
@@ -68,7 +71,10 @@ def _volcano(release: Release, request: SchedulerChoice) -> Scheduler:
 
 
 def _legacy(release: Release, request: SchedulerChoice) -> Scheduler:
-    """Create kube-scheduler 1.11. `release` is the API server's version and is not used."""
+    """Create the model of kube-scheduler 1.11.
+
+    `release` is ignored, because it is the version of the API server and not of this scheduler.
+    """
     # Not at the top: few runs need it.
     from kschedx.schedulers.legacy.cycle import LegacyScheduler
     from kschedx.schedulers.legacy.policy import ResolvedPolicy, parse_policy
@@ -88,7 +94,11 @@ ENGINES: Final[dict[str, Engine]] = {
 
 
 def _request_for(name: str, request: SchedulerChoice) -> SchedulerChoice:
-    """Return the request for engine `name`, without a configuration meant for another engine."""
+    """Return the user's scheduler choice as it applies to the engine called `name`.
+
+    A configuration for another engine is dropped, such as Volcano's when `name` is kube-scheduler's
+    engine.
+    """
     if request.configuration is None:
         return request
     from kschedx.schedulers.volcano.configuration import is_configuration
@@ -126,9 +136,10 @@ class _OtherSchedulers(Mapping[str, Scheduler]):
 
 
 def release_of(request: SchedulerChoice, stated: str | None) -> Release:
-    """Return the release given by the user, else the one in the snapshot, else the default.
+    """Return the Kubernetes release to model.
 
-    Raises KschedxError for a version or a feature gate that is not known.
+    The user's choice comes first, then the version `stated` in the snapshot, then the default.
+    Raises KschedxError for an unknown version or feature gate.
     """
     return parse_release(request.version or stated or f"1.{DEFAULT}", request.gates)
 

@@ -25,7 +25,11 @@ class SimulatedAdmission:
         store: ObjectStore,
         not_checked: dict[str, str],
     ) -> None:
-        """`not_checked` receives a reason for each pod whose priority is unknown."""
+        """Set up admission for one simulation.
+
+        If the priority of a new pod is unknown, the reason is added to `not_checked` under the
+        pod's key.
+        """
         self._snapshot = initial.snapshot
         self._admission = Admission(initial.snapshot, server)
         self._serial = initial.last_serial
@@ -38,9 +42,10 @@ class SimulatedAdmission:
         return self._serial
 
     def admit_pod(self, pod: Pod) -> Pod:
-        """Return the pod as the API server stores it.
+        """Return the pod as the API server would store it, with its uid and defaults.
 
-        If the pod's PriorityClass was not read, its values come from another pod of that class.
+        If its PriorityClass is not in the snapshot, the priority and preemption policy are copied
+        from another pod of that class.
         """
         stored = admit_pod(pod, self._admission, f"{SIMULATED_UID_PREFIX}{self.next_serial()}")
         name = stored.spec.priority_class_name

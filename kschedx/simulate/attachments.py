@@ -43,9 +43,9 @@ class Attachments:
         return tuple(attached_elsewhere(pod, snapshot, self._attached))
 
     def detach(self, pod: Pod, snapshot: Snapshot, choose: Callable[[int], int]) -> tuple[str, ...]:
-        """Release a pod's volumes, and return the keys of the pods that get one of them now.
+        """Release a pod's volumes, and return the keys of the waiting pods that now get one.
 
-        `choose` picks one of several nodes that wait for a volume.
+        If several nodes wait for the same volume, `choose` picks the node that gets it.
         """
         served: dict[str, None] = {}
         for disk in disks_of(pod, snapshot):

@@ -1,7 +1,8 @@
 """The simulated autoscaler loop, which adds nodes for pods that fit no existing node.
 
 Upstream: both Karpenter and Cluster Autoscaler look at unschedulable pods every 10 seconds.
-Differences: every machine starts, unless those before it did not, and none is ever removed.
+Differences: every new node starts successfully, unless the snapshot shows that earlier ones failed
+to start. Nodes are never removed.
 """
 
 from __future__ import annotations
@@ -25,23 +26,25 @@ from kschedx.simulate.world import World
 
 SCAN_SECONDS: Final = 10
 MAX_NODES_FOR_ONE_POD: Final = 3
-"""Maximum number of nodes that are added for one pod.
+"""Maximum number of nodes that the autoscaler adds for one pod.
 
-If the pod is still pending then, the scheduler disagrees with the autoscaler.
+If the pod is still pending after that, the scheduler rejects nodes that the autoscaler considers
+suitable. The pod is then reported as not checked.
 """
 
 
 def _cluster_now(world: World) -> ClusterView:
-    """Return the cluster view with the current state of all pods in its snapshot."""
+    """Return the cluster view, with its snapshot updated to the simulation's current pods."""
     pods = {key: live.pod for key, live in world.store.pods.items()}
     snapshot = replace(world.snapshot, objects={**world.snapshot.objects, Pod: pods})
     return world.cluster.with_snapshot(snapshot)
 
 
 def why_no_node(world: World, pods: Iterable[LivePod]) -> str:
-    """Return why the autoscaler adds no node for the first pending one of these pods.
+    """Return why the autoscaler adds no node for the first pending pod in `pods`.
 
-    The result is empty if no pod is pending, if there is no autoscaler, or if it would add a node.
+    The result is empty if no pod is pending, if there is no autoscaler, or if the autoscaler would
+    add a node.
     """
     live = next((pod for pod in pods if not pod.node), None)
     answer = scale_up(world, live.pod) if live is not None else None
@@ -98,7 +101,10 @@ class AutoscalerLoop:
         """The number of nodes that were ordered for each pod, by the pod's uid."""
         self._scan_planned = False
         self._seen: tuple[object, Seconds] = ((), -1)
-        """The pending pods at the last scan, and the time of the last change before that scan."""
+        """The state at the last scan, as (pending pods, time of the latest change).
+
+        No new scan is planned while this state stays the same.
+        """
 
     def sync(self) -> None:
         """Plan a scan of the pending pods, unless nothing has changed since the last scan."""
@@ -111,7 +117,10 @@ class AutoscalerLoop:
         return tuple(live.uid for live in waiting.values()), self._world.pods_changed_at
 
     def _waiting(self) -> dict[str, LivePod]:
-        """Return the unschedulable pods that have neither a nominated nor an ordered node."""
+        """Return the pending pods that still need a new node, by pod key.
+
+        Pods are left out if they have a nominated node, or if a node is already starting for them.
+        """
         world = self._world
         expected = {key for ordered in self._starting_nodes.values() for key in ordered.pods}
         return {

@@ -2,8 +2,8 @@
 
 Upstream: client-go util/workqueue/default_rate_limiters.go ItemExponentialFailureRateLimiter,
 delaying_queue.go insert (v0.35.4); pkg/controller/replicaset/replica_set.go processNextWorkItem.
-Differences: an attempt takes no time. How often a controller syncs after each change, because it has
-changed the status itself, is an estimate from recorded rollouts.
+Differences: an attempt takes no time. A controller's own status updates trigger extra syncs after
+each change; their number is estimated from recorded rollouts.
 """
 
 from __future__ import annotations
@@ -22,7 +22,10 @@ _MAX_DELAY_SECONDS: Final = 1000
 _SYNCS_PER_CHANGE: Final = 3
 _NOTABLE_SECONDS: Final = 1
 _LONGER_DELAY_FACTOR: Final = 8
-"""The factor by which the backoff grows after three more failures."""
+"""The factor by which a retry is delayed if the failure count was underestimated.
+
+Each failure doubles the delay, so 8 corresponds to three more failures.
+"""
 
 
 class _Backoff(Record):
@@ -78,7 +81,7 @@ class BlockedControllers:
         return previous is None or previous.message != refusal.message
 
     def finish_sync(self, owner: Owner, now: Seconds) -> None:
-        """Raise a controller's backoff after a sync with a quota error, or else reset it."""
+        """Increase a controller's backoff if its sync hit a quota, and reset it otherwise."""
         self._planned.discard(owner)
         if owner in self._refused:
             self._refused.remove(owner)
@@ -93,11 +96,12 @@ class BlockedControllers:
     def plan_retries(
         self, namespace: str, now: Seconds, choose: Callable[[int], int]
     ) -> Iterator[tuple[Owner, Seconds]]:
-        """Yield each blocked controller of a namespace with the time of its next retry, once.
+        """Yield (controller, time of next retry) for each blocked controller in a namespace.
 
-        The number of failures is an estimate, and each failure doubles the delay. So `choose` picks
-        the estimated delay, a longer one, or a short one as after an unrelated event that triggers
-        a sync.
+        Controllers whose retry is already planned are skipped. The real delay is uncertain, because
+        it doubles with each failure and the number of failures is an estimate. `choose` therefore
+        picks one of three delays: the estimate, a longer one, or a short one. The short one stands
+        for an unrelated event that triggers a sync.
         """
         for owner, backoff in self._backoffs.items():
             if owner.namespace == namespace and owner not in self._planned:

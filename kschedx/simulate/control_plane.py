@@ -52,10 +52,11 @@ class ControlPlane:
         others: Mapping[str, Scheduler] = MappingProxyType({}),
         autoscaling: Autoscaling | None = None,
     ) -> None:
-        """Set up the control plane for the release `server` of API server and controllers.
+        """Set up the control plane.
 
-        `others` holds further schedulers by schedulerName. Raises KschedxError if the scheduler
-        does not support simulations.
+        `server` is the Kubernetes release of the API server and the controllers. `others` holds
+        further schedulers by schedulerName. Raises KschedxError if `scheduler` does not support
+        simulations.
         """
         scheduler.require(Ability.SIMULATE)
         self.scheduler = scheduler
@@ -67,7 +68,7 @@ class ControlPlane:
         self._initial_states: dict[int, InitialState] = {}
 
     def with_separate_caches(self) -> ControlPlane:
-        """Return a copy with separate, empty caches of scheduling decisions and views."""
+        """Return a copy that has its own empty caches for scheduling decisions and views."""
         other = copy.copy(self)
         other.decisions = self.scheduler.decisions()
         other.views = SharedViews(self.scheduler.accounting)
@@ -98,11 +99,17 @@ class InitialState(Record, dict=True):
     active: Mapping[Owner, int]
     """The number of active pods of each controller."""
     dead_nodes: frozenset[str]
-    """Names of the nodes that are missing, unreachable or not Ready, whose kubelets never act."""
+    """Names of the nodes that are missing, unreachable or not Ready.
+
+    Their kubelets do nothing in the simulation.
+    """
 
     @cached_property
     def last_serial(self) -> int:
-        """The highest serial number that an earlier simulation has used in this snapshot's uids."""
+        """The highest serial number in the uids of pods that an earlier simulation created.
+
+        It is 0 if the snapshot has no such pods.
+        """
         uids = (
             live.uid
             for live in self.store.pods.values()
@@ -137,8 +144,8 @@ class InitialState(Record, dict=True):
     ) -> InitialState:
         """Build the initial state of a snapshot in O(pods + nodes).
 
-        Unchanged parts are reused from `like`. That saves time and keeps the scheduling decisions
-        that are cached by view.
+        `like` is the initial state of a similar snapshot, whose unchanged parts are reused. That
+        saves time, and the scheduling decisions that were cached for these parts stay usable.
         """
         cluster = ClusterView.of(snapshot, accounting, like.cluster if like is not None else None)
         calendar = Calendar.of(snapshot)

@@ -11,15 +11,21 @@ from kschedx.simulate.events import CLIENT, GONE, STOPPED
 
 
 class PlannedEvent(NamedTuple):
-    """An event that is due at a later time. The first three fields define the order."""
+    """An event that is due at a later time. Events are sorted by `at`, `name` and `number`."""
 
     at: Seconds
     name: str
-    """Sort key for simultaneous events: the pod's key for a removal, otherwise empty."""
+    """A tie-breaker for events that are due at the same time.
+
+    It is the pod's key if the event removes a pod, and empty otherwise.
+    """
     number: int
     code: str
     subject: Any
-    """The key of a pod, an owner, a new pod or a function to call, depending on the code."""
+    """What the event applies to, depending on `code`.
+
+    It is a pod key, a workload, a new pod or a function to call.
+    """
     uid: str
     """The uid of the pod. The event does not apply to a later pod with the same name."""
 
@@ -49,7 +55,8 @@ class EventQueue:
     def pop(self, choose: Callable[[int], int] | None = None) -> PlannedEvent:
         """Remove and return the next event.
 
-        Kubelets are independent. If two pods stop at the same time, `choose` picks the first.
+        If two pods stop at the same time, real kubelets may report them in either order. `choose`
+        then decides which event is returned first.
         """
         first = heapq.heappop(self._heap)
         if choose is None or first.code != STOPPED or not self._heap:

@@ -1,8 +1,8 @@
 """The simulated eviction API, which deletes a pod unless its disruption budget forbids that.
 
 Upstream: pkg/registry/core/pod/storage/eviction.go Create, checkAndDecrement (v1.35.4).
-Differences: of several evictions under one budget at the same moment always one succeeds, and the
-others conflict.
+Differences: if several pods of one budget are evicted at the same moment, one eviction succeeds and
+the others always get a conflict.
 """
 
 from __future__ import annotations
@@ -21,9 +21,10 @@ ALWAYS_ALLOW: Final = "AlwaysAllow"
 CONFLICT_SECONDS: Final = Fraction(1, 2)
 """Delay after which the API server itself retries an eviction that had a conflict."""
 NOT_COUNTED_SECONDS: Final = 100
-"""Time until a client reports that a budget has no current status yet.
+"""Seconds until an eviction fails because the budget's status is not yet up to date.
 
-The client first follows the response "retry after 10 s" ten times.
+The API server responds "retry after 10 s", and the client retries ten times before it reports the
+error.
 """
 
 
@@ -74,10 +75,10 @@ class EvictionApi:
         return EvictionAttempt(EvictionResponse.EVICTED, budgets)
 
     def _check_and_decrement(self, live: LivePod, key: str) -> EvictionResponse | None:
-        """Return why the budget forbids the eviction.
+        """Return why the budget `key` forbids the pod's eviction, or None if it allows it.
 
-        If it allows it, count the disruption against the budget where that applies, and return
-        None.
+        An allowed eviction lowers the budget's `disruptionsAllowed` by one, unless the pod is not
+        Ready and the budget's policy for unhealthy pods exempts it.
         """
         world = self._world
         budget = world.snapshot.all(PodDisruptionBudget)[key]

@@ -28,7 +28,7 @@ from kschedx.engine.scheduler import Decisions
 MAX_RUNS: Final = 8
 """Maximum number of orders of events that one search simulates.
 
-In 167 recorded rollouts, 60 orders found no outcome that these 8 missed.
+On 167 recorded rollouts, raising the limit from 8 to 60 found no further outcome.
 """
 MAX_ALTERNATIVES: Final = 100
 """Maximum number of alternative orders derived from one run.
@@ -36,17 +36,24 @@ MAX_ALTERNATIVES: Final = 100
 A large rollout has thousands, far more than are ever simulated.
 """
 MAX_NODE_EVALUATIONS: Final = 50_000
-"""Maximum number of node evaluations, after which no further order of events is simulated."""
+"""The work limit of a search through orders of events.
+
+No further simulation starts once the scheduler has checked a pod against a node this many times.
+"""
 
 
 @dataclass
 class Choices:
-    """The choices that define one order of events. Option 0 is always the least favourable."""
+    """The choices that define one order of events in a simulation.
+
+    An example is which of two equally good nodes a pod gets. In each choice, option 0 is the one
+    most likely to make the scenario fail.
+    """
 
     fixed: tuple[int, ...] = ()
-    """The option indexes that are prescribed for the first choices."""
+    """The options to take in the first choices of the simulation, one index per choice."""
     last: bool = False
-    """Whether the choices after `fixed` take the last option instead of the first."""
+    """Whether choices that `fixed` does not cover take their last option, not their first."""
     made: list[int] = field(default_factory=list)
     options: list[int] = field(default_factory=list)
     """The number of options that each choice had."""
@@ -72,7 +79,10 @@ class Choices:
         return not self.last and not any(self.made)
 
     def alternatives(self) -> list[Choices]:
-        """Return the orders of events that differ from this one in one choice, the latest first."""
+        """Return the orders of events that branch off from this one at a single choice.
+
+        Those that branch off latest come first.
+        """
         changed = (
             Choices((*self.made[:number], option), last=self.last)
             for number in range(len(self.made) - 1, len(self.fixed) - 1, -1)
@@ -83,7 +93,7 @@ class Choices:
 
 
 class Run(Protocol):
-    """The result of one simulation, as far as the search needs it."""
+    """The result of one simulation. `explore` only needs to know whether it succeeded."""
 
     @property
     def succeeds(self) -> bool: ...
@@ -96,7 +106,10 @@ class Exploration(Record, Generic[R]):
     """The result of a search through orders of events, with its worst and best simulation."""
 
     worst: R
-    """The first simulation that fails, or the least favourable one if all succeed."""
+    """The first simulation that fails.
+
+    If all succeed, it is the one in which every choice took the least favourable option.
+    """
     best: R
     """The first simulation that succeeds, or `worst` if all fail."""
     runs: int
@@ -110,9 +123,11 @@ def explore(
     order: str = "both",
     max_runs: int = MAX_RUNS,
 ) -> Exploration[R]:
-    """Simulate orders of events until one fails and another succeeds, or a limit is reached.
+    """Simulate different orders of events to find one that fails and one that succeeds.
 
-    If `order` is "worst" or "best" instead of "both", only that order is simulated.
+    The search stops when it has found both, has no orders left or reaches a limit such as
+    `max_runs`. If `order` is "worst" or "best", only the least or the most favourable order is
+    simulated.
     """
     looked_at = decisions.node_evaluations
     first = Choices(last=order == "best")

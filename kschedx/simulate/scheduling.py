@@ -44,9 +44,10 @@ def run(world: World) -> bool:
 
 
 def _plugins_if_skippable(world: World, pod: PodView) -> frozenset[str] | None:
-    """Return the plugins that reject the pod if its attempt can be skipped, otherwise None.
+    """Return the plugins that reject the pod, or None if its attempt must be simulated in full.
 
-    An attempt can be skipped if it fails without preemption and the pod's workload is not watched.
+    A scheduling attempt can be skipped if it would fail without preempting anything. It is never
+    skipped for a pod of a workload under test.
     """
     live = world.store.pods.get(pod.key)
     if live is None or live.node or live.view is not pod:
@@ -58,9 +59,9 @@ def _plugins_if_skippable(world: World, pod: PodView) -> frozenset[str] | None:
 
 
 def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
-    """Choose whether this pod or the next in the queue is tried first.
+    """Return the pod to schedule first: `entry`, or the next pod in the queue.
 
-    Either order is possible if both have the same priority and failed at the same moment.
+    Either may come first if both have the same priority and failed at the same moment.
     """
     other = world.queue.peek()
     if (
@@ -126,7 +127,10 @@ def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
 
 
 def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None) -> LivePod:
-    """Delete the victims and nominate the pod; without a candidate, clear its nomination."""
+    """Delete the preemption's victims, and nominate their node for the pod.
+
+    If preemption found no node, the pod's earlier nomination may be cleared instead.
+    """
     if preemption is None or not preemption.enabled or not preemption.eligible:
         return live
     if not preemption.nominated:

@@ -36,7 +36,10 @@ class Sessions:
         self._due: Seconds | None = None
 
     def next_at(self) -> Seconds | None:
-        """Return when the next session begins; None if it would change nothing of interest."""
+        """Return when the next scheduling session begins, or None if no session is needed.
+
+        A session is needed after pods have changed, if it can affect the pods under test.
+        """
         world = self._world
         if self._due is None and world.pods_changed_at != self._seen:
             self._seen = world.pods_changed_at
@@ -57,7 +60,7 @@ class Sessions:
         ]
 
     def _is_relevant(self, waiting: list[LivePod]) -> bool:
-        """Whether any pod under test belongs to this scheduler."""
+        """Return whether this scheduler handles a new pod or a pod of a workload under test."""
         world = self._world
         return any(map(self._is_under_test, waiting)) or any(
             self._scheduler.serves(live.view)
@@ -66,7 +69,7 @@ class Sessions:
         )
 
     def _is_under_test(self, live: LivePod) -> bool:
-        """Whether the pod is new in the simulation or belongs to a watched workload."""
+        """Return whether the pod is new in the simulation or belongs to a workload under test."""
         world = self._world
         return (
             live.key not in world.initial.store.pods
@@ -104,7 +107,10 @@ class Sessions:
 
 
 def _ensure_pod_group(world: World, live: LivePod) -> LivePod:
-    """Add a pod that has no PodGroup to one, as Volcano's controller does, and return the pod."""
+    """Return the pod as a member of a PodGroup.
+
+    A pod without a group is given one, as Volcano's controller would do.
+    """
     if group_name(live.pod):
         return live
     group = new_group(live.view)

@@ -32,13 +32,13 @@ MAX_REPEATED_EVICTIONS: Final = 10
 More preemptions mean that the victims keep coming back.
 """
 MAX_REFUSALS: Final = 100
-"""Maximum number of one controller's pods that a kubelet may reject at one moment.
+"""Maximum number of pods of one controller that a kubelet may reject at one moment.
 
-Beyond it the simulation is considered endless: the pods are recreated and rejected again, as in a
-real cluster.
+Above this number, the simulation is considered endless. As in a real cluster, the pods would be
+recreated and rejected forever.
 """
 _EVENTS_PER_POD: Final = 10
-"""Additional events that a simulation may have for each pod of a watched workload."""
+"""Number of events allowed beyond MAX_EVENTS for each pod of a workload under test."""
 _OVERDUE_SECONDS: Final = 60
 """Time past its deletion timestamp after which a terminating pod is considered stuck."""
 _START_FAILURES: Final = frozenset(
@@ -126,7 +126,7 @@ class Simulation:
                 kubelet.start(world, live)
 
     def apply_workloads(self, workloads: Iterable[Workload]) -> None:
-        """Write changed workloads one after the other, as kubectl does, and watch them."""
+        """Apply the changed workloads in order, as kubectl does, and mark them as under test."""
         world = self.world
         world.changes.append((world.now, len(world.events)))
         for item in workloads:
@@ -138,7 +138,10 @@ class Simulation:
         world.last_change = world.now
 
     def wait(self) -> None:
-        """Advance the clock to `Timing.still_seconds` after the last change, if that is set."""
+        """Advance the clock until the cluster has been unchanged for `Timing.still_seconds`.
+
+        Do nothing if `Timing.still_seconds` is not set.
+        """
         world = self.world
         if world.timing.still_seconds is not None:
             world.now = max(world.now, world.last_change + world.timing.still_seconds)

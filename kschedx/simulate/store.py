@@ -23,7 +23,10 @@ class ObjectStore:
                 owned.setdefault(live.owner, {})[key] = None
         self.pods = pods
         self.owned: dict[Owner, Mapping[str, None]] = dict(owned)
-        """The keys of each owner's pods. Copies of the store share the values."""
+        """The keys of the pods that each owner controls.
+
+        Copies of the store share the inner mappings, so replace them instead of changing them.
+        """
         self.workloads: dict[Owner, Workload] = {}
         self._replica_sets: dict[Owner, tuple[Owner, ...]] = {}
         self._top_owner_cache: dict[Owner, Owner] = {}

@@ -42,11 +42,15 @@ from kschedx.simulate.orders import Choices
 from kschedx.snapshot.snapshot import Snapshot
 
 MIN_REPORTED_BACKOFF_SECONDS: Final = 10
-"""Minimum delay of a controller's retry, after quota is freed, that is recorded as an event."""
-MAX_PODS_PER_CONTROLLER: Final = 1000
-"""Maximum number of pods that a controller creates, unless it had more in the snapshot.
+"""Shortest backoff of a quota-blocked controller that is recorded as an event.
 
-Further pods are only counted, because a manifest may ask for two billion.
+The backoff is the time from when quota is freed until the controller retries.
+"""
+MAX_PODS_PER_CONTROLLER: Final = 1000
+"""Maximum number of pods that are simulated for one controller.
+
+The limit is raised to the controller's number of pods in the snapshot, if that is higher. Further
+pods are only counted, because a manifest may ask for two billion.
 """
 MAX_FREED_SLOTS: Final = 32
 """Maximum number of stopped pods that `World.freed` keeps, each with a view of the cluster."""
@@ -65,11 +69,11 @@ class SchedulingPolicy(Record):
         return 0
 
     def on_removed(self, world: World, live: LivePod) -> None:
-        """Handle a pod that has left its node, by default by retrying pending pods."""
+        """React to a pod that has left its node. By default, retry the pending pods."""
         world.wake(live)
 
     def on_assumed(self, world: World, live: LivePod) -> None:
-        """Handle a pod that has been assigned to a node, by default by doing nothing."""
+        """React to a pod that has been assigned to a node. By default, do nothing."""
 
 
 DEFAULT_POLICY: Final = SchedulingPolicy()
@@ -111,7 +115,7 @@ class World:
         self.controllers: dict[Owner, object] = {}
         """The controller of each workload, which `controller_of` creates on first use."""
         self.new_workloads: set[Owner] = set()
-        """Workloads that the simulation creates, whose controllers start without history."""
+        """Workloads that are created during the simulation, and so have no pods in the snapshot."""
         self.dirty: dict[Owner, None] = {}
         """Workloads whose controllers need to sync."""
         self.changed_pods: dict[str, LivePod] = {}
@@ -121,18 +125,24 @@ class World:
         """Number of pods of each controller that are only counted, not simulated."""
         self.events: list[SimulationEvent] = []
         self.changes: list[tuple[Seconds, int]] = []
-        """The time of each change of watched workloads, and the number of events before it."""
+        """For each change to the workloads under test: its time and the number of prior events."""
         self.not_checked: dict[str, str] = {}
-        """The reason why the result is unknown, by the key of the affected pod or workload."""
+        """The reasons why the simulation's result is unknown, by the affected pod or workload."""
         self.busy_for: Owner | None = None
-        """The controller that must create its next pod before the scheduler continues, if any."""
+        """The controller that the scheduler is waiting for, if any.
+
+        Scheduling pauses until this controller has created its next pod.
+        """
         self.watched: set[Owner] = set()
         """The workloads under test. Alternative orders of events are explored for these only."""
         self.never_ready: Callable[[LivePod], bool] = lambda live: False
         self.arrivals: dict[str, Pod] = {}
-        """Pods to create, each by the key of the pod whose stop triggers its creation."""
+        """Pods to create during the simulation.
+
+        Each is stored under the key of an existing pod, and is created when that pod stops.
+        """
         self.freed: list[tuple[LivePod, ClusterView]] = []
-        """Stopped pods of watched workloads, each with the cluster view just after it stopped."""
+        """Stopped pods of the workloads under test, each with the cluster just after it stopped."""
         self.evictions: Counter[tuple[str, str, str]] = Counter()
         """Number of preemptions, by the preempting pod's key, its uid and the node."""
         self.kubelet_rejections: Counter[tuple[Owner, str, Seconds]] = Counter()
@@ -164,7 +174,10 @@ class World:
         return owner in self.store.workloads
 
     def cap_pods_to_create(self, owner: Owner, existing: int, missing: int) -> int:
-        """Return how many of an owner's missing pods to create, and count the rest."""
+        """Return how many of an owner's `missing` pods to create, given the limit per controller.
+
+        The number of pods beyond the limit is recorded in `unsimulated_pods`.
+        """
         item = self.store.workloads.get(owner)
         parent = owner_of(item.metadata) if item is not None else None
         siblings = self.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
@@ -199,7 +212,7 @@ class World:
             self.set_objects(bind_immediate_claims(stored, self.snapshot, self.server))
 
     def bind_claims(self, pod: PodView, node: str) -> None:
-        """Bind the pod's waiting claims to volumes that the node can use, and to its devices."""
+        """Bind the pod's unbound claims to volumes usable on the node, and allocate its devices."""
         labels = self.cluster.nodes[node].labels
         changed: list[Object] = list(bind_pod_claims(pod, labels, self.snapshot, self.server))
         if self.scheduler.serves(pod):
@@ -248,7 +261,11 @@ class World:
     # Pods
 
     def enqueue(self, live: LivePod) -> None:
-        """Add a pending pod to the scheduling queue, as held if the scheduler would not try it."""
+        """Add a pending pod to the scheduling queue.
+
+        The pod is marked as held if the scheduler would not try it, such as a pod with scheduling
+        gates.
+        """
         held = self.scheduler.hold_verdict(live.view, self.cluster)
         served = any(other.serves(live.view) for other in self.batch_schedulers)
         if held is not None and not served and self.store.workload_of(live) in self.watched:
@@ -258,7 +275,10 @@ class World:
         self.queue.add(live.view, self.now, held=held is not None)
 
     def _why_held_is_unknown(self, live: LivePod, held: Verdict) -> str:
-        """Return why it is unknown whether a held pod is ever tried; empty if it never is."""
+        """Return why kschedx cannot tell whether a held pod will ever be scheduled.
+
+        A held pod is one that the scheduler does not try. Return "" if it is known to stay held.
+        """
         cause, namespace = held.causes[0], live.pod.namespace
         read = self.snapshot.read(ResourceClaimTemplate, namespace)
         if isinstance(cause, DeviceClaimPending) and not read:

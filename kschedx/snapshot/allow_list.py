@@ -248,7 +248,10 @@ _FIELDS: Final[Mapping[Text, str]] = {
     """,
 }
 TEXTS: Final = {field: text for text, fields in _FIELDS.items() for field in fields.split()}
-"""The category of each string field, by "Type.field". For a map of objects, that of its keys."""
+"""The category of each string field, keyed by "Type.field".
+
+If the field is a map of objects, the category applies to the map's keys.
+"""
 
 ANNOTATIONS: Final[Mapping[str, Text]] = {
     "controller.kubernetes.io/pod-deletion-cost": Text.NUMBER,

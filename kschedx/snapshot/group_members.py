@@ -31,7 +31,10 @@ class Members(Record):
 
 
 def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) -> list[Members]:
-    """Assign nodes to the groups that the status or a node label names, each to at most one."""
+    """Return the node groups with their nodes. Each node belongs to at most one group.
+
+    The groups come from Cluster Autoscaler's `statuses` and from the nodes' group labels.
+    """
     left = {node.name: node for node in sorted(nodes, key=lambda node: node.name)}
     names = {own.name for own in statuses}
     marked = _take(left, [n for n in left.values() if n.labels.get(known.OWN_LABEL) in names])
@@ -45,7 +48,10 @@ def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) ->
 
 
 def with_group_label(node: Node, status: NodeGroupStatus) -> Node:
-    """Return the node with a label for its group, so that matching no longer needs its name."""
+    """Return the node with a label that names its node group.
+
+    The group can then be found even if the node's name changes.
+    """
     return node.with_label(known.OWN_LABEL, status.name)
 
 
@@ -66,7 +72,11 @@ def group_creator(nodes: Collection[Node]) -> str:
 
 
 def _form(name: str) -> tuple[dict[str, str], str]:
-    """Parse a node group's name into its parts and the pattern for its machines' name suffix."""
+    """Parse a node group's name into parts, such as its prefix and zone.
+
+    Return the parts, and a pattern for what follows the prefix in the names of the group's
+    machines.
+    """
     for form in known.NAME_FORMS:
         if match := form.pattern.fullmatch(name):
             return match.groupdict(), form.suffix
@@ -74,7 +84,10 @@ def _form(name: str) -> tuple[dict[str, str], str]:
 
 
 def _by_machine(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> Iterator[Members]:
-    """Yield the groups matched by machine name prefix, removing their nodes from `left`."""
+    """Yield the node groups whose nodes can be recognised by the prefix of their machine names.
+
+    `left` holds the nodes that have no group yet. Matched nodes are removed from it.
+    """
     machines = {name: _machine(node) for name, node in left.items()}
     forms = [(own, *_form(own.name)) for own in statuses]
     for own, parts, suffix in sorted(forms, key=lambda each: -len(each[1].get("prefix", ""))):
@@ -95,7 +108,11 @@ def _machine(node: Node) -> str:
 
 
 def _by_label(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> Iterator[Members]:
-    """Yield a group for each status, matching nodes by label and removing them from `left`."""
+    """Yield the node groups in `statuses`, each with the nodes that have its group label.
+
+    Statuses with the same label and zone form one group. `left` holds the nodes that have no group
+    yet. Matched nodes are removed from it.
+    """
     labels = {group_label(node) for node in left.values()} - {""}
     together: dict[tuple[str, str], list[NodeGroupStatus]] = {}
     # A label that a managed group names exactly is not looked for in the names of others.
@@ -114,9 +131,10 @@ def _nodes_with_label(left: dict[str, Node], label: str, zone: str) -> list[Node
 
 
 def _complete_group(group: Members, left: dict[str, Node], marked: Sequence[Node]) -> Members:
-    """Add the group's nodes that name matching missed, such as simulated nodes.
+    """Add the nodes that belong to the group by their labels, such as simulated nodes.
 
-    The group is then renamed after the group label of its nodes.
+    `marked` holds the nodes that kschedx has labelled with a group, and `left` those without a
+    group yet. If the group's nodes have a group label, its value becomes the group's name.
     """
     names = {own.name for own in group.statuses}
     nodes = (*group.nodes, *(node for node in marked if node.labels[known.OWN_LABEL] in names))

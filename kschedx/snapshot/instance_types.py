@@ -29,7 +29,10 @@ _VM_OVERHEAD_PER_MILLE: Final = 75
 _ARM_OVERHEAD_MIB: Final = 64
 _EVICTION_MIB: Final = 100
 _CPU_SHARES: Final = ((0, 1000, 600), (1000, 2000, 100), (2000, 4000, 50), (4000, None, 25))
-"""Cpu reserved for the kubelet, as (from millicores, to millicores, share in 1/10,000)."""
+"""The share of a node's CPU that is reserved for the kubelet, by range of millicores.
+
+Each entry is (start, end, share in 1/10,000). For example, 6% of the first core is reserved.
+"""
 
 UNKNOWN_LABELS: Final = frozenset(
     f"{AWS}/instance-{name}"

@@ -172,12 +172,15 @@ APPLIED: Final[tuple[type[Workload], ...]] = (
     *ROLLED_OUT,
     *(kind for kind in WORKLOADS if kind.runs_to_completion),
 )
-"""Kinds that keep all their fields, to compare with a manifest, not only those for scheduling."""
+"""Kinds whose objects are kept with all their fields, to compare them with manifests.
+
+For other kinds, only the fields that affect scheduling are kept.
+"""
 BY_TYPE: Final[dict[type[Object], Kind]] = {kind.type: kind for kind in ALL}
 WORKLOAD_WORDS: Final = tuple(
     (*BY_TYPE[kind].short, kind.__name__.lower())[0] for kind in WORKLOADS
 )
-"""The shortest word of kubectl for each workload kind, such as "deploy"."""
+"""The shortest name that kubectl accepts for each workload kind, such as "deploy"."""
 _BY_GROUP: Final[dict[tuple[str, str], Kind]] = {
     (group, kind.kind): kind for kind in ALL for group in kind.groups
 }

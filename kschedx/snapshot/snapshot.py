@@ -19,9 +19,10 @@ TAKEN_AT: Final = "kschedx.io/taken-at"
 COMPLETE: Final = "kschedx.io/complete"
 UNREAD: Final = "kschedx.io/unread"
 REDACTED: Final = "kschedx.io/redacted"
-"""Annotation that is "true" on the List of a saved snapshot if it is redacted.
+"""Annotation on the List of a saved snapshot. It is "true" if the snapshot is redacted.
 
-The other annotations hold its version, its time, "true" if it is complete, and its unread kinds.
+VERSION, TAKEN_AT, COMPLETE and UNREAD are the annotations for its Kubernetes version, its time,
+whether it is complete ("true"), and the kinds that could not be read.
 """
 
 T = TypeVar("T", bound=Object)
@@ -51,7 +52,10 @@ class Snapshot(Record):
     objects: Mapping[type[Object], Mapping[str, Object]] = field(default_factory=dict)
     """All objects by type, and then by key ("namespace/name" or "name")."""
     complete: bool = False
-    """Whether the snapshot has all objects of the cluster, so that an absent kind has none."""
+    """Whether the snapshot has all objects of the cluster.
+
+    If so, a kind that is missing from the snapshot has no objects in the cluster either.
+    """
     unread: frozenset[str] = frozenset()
     """Kinds that could not be read (forbidden, not served), even if `complete` is set."""
     read_in: Mapping[type[Object], frozenset[str]] | None = None
@@ -61,16 +65,22 @@ class Snapshot(Record):
     Objects that a what-if or a simulation adds later do not count.
     """
     only_namespace: str | None = None
-    """The namespace that was read because the user may not list all pods; otherwise None."""
+    """The namespace whose pods were read, if listing all pods is forbidden; otherwise None."""
     context_namespace: str | None = None
     """The namespace of a live cluster's kubeconfig context. Names are looked up there first."""
     version: str | None = None
     """The Kubernetes version that the source states, such as "v1.35.4"."""
     taken_at: str | None = None
     redacted: bool = False
-    """Whether strings are pseudonyms, so that lookups by name, such as of instance types, fail."""
+    """Whether names and other strings are replaced by pseudonyms.
+
+    If so, lookups by name fail, such as the lookup of a node's instance type.
+    """
     has_what_if_changes: bool = False
-    """Whether a what-if added or removed objects, so that recorded messages may not apply."""
+    """Whether `--with` or `--without` added or removed objects.
+
+    If so, the scheduler messages recorded in the snapshot may no longer apply.
+    """
     notes: tuple[str, ...] = ()
     """Notes for the user from loading, such as about duplicate objects and skipped kinds."""
     sources: Mapping[tuple[type[Object], str], Source] = field(default_factory=dict)

@@ -1,1 +1,1 @@
-"""The kinds that create pods: their contract in `workload.py`, and one file for each kind."""
+"""The kinds that create pods, one per file. Their base classes are in `workload.py`."""

@@ -1,8 +1,8 @@
 """Job.
 
 Upstream: api/batch/v1, pkg/apis/batch/validation/validation.go (v1.35.4).
-Differences: any Job may change its completions together with its parallelism, not only an indexed
-one.
+Differences: any Job may change `completions` together with `parallelism`. Upstream allows that only
+for an Indexed Job.
 """
 
 from __future__ import annotations

@@ -21,5 +21,8 @@ class ReplicationController(Scalable, frozen=True, kw_only=True):
 
     @property
     def selector(self) -> None:
-        """None, because the selector of this kind is a plain map that an update may change."""
+        """Always None, because a ReplicationController has no immutable label selector.
+
+        Its `spec.selector` is a plain map, which an update may change.
+        """
         return None

@@ -29,7 +29,11 @@ class RolloutLimits(Record):
 def validate_type(
     field: str, stated: str, other: str, *, has_rolling: bool
 ) -> Iterator[InvalidField]:
-    """Check the type of a strategy. `other` is the valid type besides RollingUpdate."""
+    """Validate `stated`, the type of the update strategy at the path `field`.
+
+    It must be RollingUpdate or `other`, such as Recreate. `has_rolling` says whether the strategy
+    sets `rollingUpdate`, which is not allowed with `other`.
+    """
     if stated not in (ROLLING_UPDATE, other):
         yield InvalidField(f"{field}.type", f"must be RollingUpdate or {other}")
     elif stated == other and has_rolling:

@@ -1,8 +1,8 @@
-"""The contract for workload kinds: all that is known of a workload without a simulation.
+"""The base classes of workload kinds, with all that is known without a simulation.
 
-A kind extends `Workload`, or any of `Scalable`, `Templated` and `Rollable`. The defaults suit a
-kind that has `spec.template`, `spec.selector` and `spec.replicas` as a Deployment has them. The
-behaviour over time is the other contract, in `simulate/controllers/controller.py`.
+Each kind extends `Workload`, or any of `Scalable`, `Templated` and `Rollable`. The default
+implementations assume `spec.template`, `spec.selector` and `spec.replicas`, as in a Deployment. How
+a kind behaves over time is defined in `simulate/controllers/controller.py`.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ class Workload(Object, frozen=True, kw_only=True):
     uses_replica_sets: ClassVar[bool] = False
     """Whether the pods belong to ReplicaSets of the workload, as those of a Deployment do."""
     compares_amounts: ClassVar[bool] = False
-    """Whether two templates are equal if a quantity is only written differently, as 1Ki and 1024."""
+    """Whether quantities in pod templates are compared by value, so that 1Ki equals 1024."""
     immutable_fields: ClassVar[tuple[str, ...]] = ()
     """The fields of the spec, besides the selector, that an update must not change."""
 
@@ -110,7 +110,7 @@ class Workload(Object, frozen=True, kw_only=True):
 
     @property
     def replaces_waiting_pods(self) -> bool:
-        """Whether a pod that never became Ready is replaced when the template changes."""
+        """Whether a template change also replaces pods that have never become Ready."""
         return self.replaces_pods and not self.creates_pods_in_order
 
     def validate(self) -> Iterator[InvalidField]:
@@ -120,10 +120,10 @@ class Workload(Object, frozen=True, kw_only=True):
     def validate_update(
         self, before: Self, fields: Collection[str], template_fields: Collection[str]
     ) -> Iterator[InvalidField]:
-        """Yield the immutable fields that an update from `before` changes.
+        """Yield the immutable fields that differ between `before` and this workload.
 
-        `fields` and `template_fields` name all that changes in the spec and in the pod template,
-        including fields that the type does not have.
+        `fields` names the changed fields of the spec, and `template_fields` those of the pod
+        template. Both may include fields that kschedx does not model.
         """
         if before.selector and before.selector != self.selector:
             yield InvalidField("spec.selector", RECREATE_OBJECT)
@@ -155,7 +155,7 @@ class Templated(Workload, frozen=True, kw_only=True):
             yield InvalidField("spec.template.spec.restartPolicy", "must be Always")
 
     def _selects_template(self) -> bool:
-        """Whether the selector matches the template. A missing or invalid selector passes."""
+        """Whether the selector matches the template's labels; true if it is missing or invalid."""
         try:
             return not self.selector or parse(self.selector).matches(self.template.metadata.labels)
         except SelectorError:
@@ -204,14 +204,18 @@ class Rollable(Templated, frozen=True, kw_only=True):
 
     @property
     def has_simple_rollout(self) -> bool:
-        """Whether the rollout certainly completes if each new pod fits where its old pod ran.
+        """Whether a check of capacity is enough to show that the rollout completes.
 
-        A rollout is then simulated only if capacity is short. `surge_pods` must fit, too.
+        The check is that each new pod fits where its old pod ran, and that `surge_pods` extra pods
+        fit too. Such a rollout is simulated only if that check fails.
         """
         return False
 
     def one_pod_at_a_time(self) -> Self:
-        """Return a copy whose controller does what a person does if `replaces_pods` is false."""
+        """Return a copy that replaces its pods one at a time, if it has the OnDelete strategy.
+
+        This imitates a person who deletes the old pods by hand. Use it if `replaces_pods` is false.
+        """
         return self
 
 

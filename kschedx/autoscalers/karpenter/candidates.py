@@ -74,7 +74,11 @@ def sort_node_pools(node_pools: Iterable[NodePool]) -> list[NodePool]:
 
 
 def is_provisionable(pod: Pod) -> bool:
-    """Return whether Karpenter provisions for the pod, which must be marked Unschedulable."""
+    """Return whether Karpenter would consider adding a node for the pod.
+
+    The pod must be marked Unschedulable and have no assigned or nominated node. DaemonSet pods and
+    static pods do not qualify.
+    """
     return (
         any(
             condition.type == "PodScheduled" and condition.reason == "Unschedulable"
@@ -119,7 +123,7 @@ def _owned_by(pod: Pod, *kinds: str) -> bool:
 
 
 def rejection(pod: Pod, snapshot: Snapshot) -> str:
-    """Return Karpenter's message on why it ignores a pending pod; empty if it does not."""
+    """Return Karpenter's reason for ignoring a pending pod; empty if it considers the pod."""
     reasons = []
     pool_requirement = of_pod(pod, preferences=True).get(NODE_POOL)
     if pool_requirement is not None and pool_requirement.operator == DOES_NOT_EXIST:

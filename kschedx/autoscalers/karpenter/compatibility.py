@@ -41,10 +41,10 @@ def _accepts_absence(requirement: KarpenterRequirement) -> bool:
 def mismatch(
     node: Requirements, pod: Requirements, well_known: Collection[str] = ()
 ) -> UnknownLabel | Clashes | None:
-    """Return why a node with these requirements cannot run the pod; None if it can.
+    """Return why the node's label requirements conflict with the pod's; None if they do not.
 
-    The `well_known` labels may have any value if the node does not define them, as on a node that
-    has yet to be created.
+    A label in `well_known` is no conflict if the node does not define it. A node that has yet to be
+    created can still get any value for it.
     """
     for key, requirement in pod.items():
         if key not in node and not _accepts_absence(requirement) and key not in well_known:

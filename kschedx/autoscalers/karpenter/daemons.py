@@ -33,8 +33,8 @@ _ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE
 class DaemonPods:
     """One representative pod for each DaemonSet, used to compute the overhead on a node.
 
-    A required node affinity term that is dropped for one instance type stays dropped for all later
-    ones. This reproduces a bug in upstream.
+    This reproduces a bug in Karpenter. If an instance type fails a pod's required node affinity
+    term, the term may be dropped. It is then also missing when later instance types are checked.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:

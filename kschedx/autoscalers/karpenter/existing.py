@@ -124,7 +124,10 @@ class StateNode:
 
     @property
     def capacity(self) -> dict[str, int]:
-        """The node's capacity, plus one `nodes` resource to count against NodePool limits."""
+        """The node's capacity, with an extra resource `nodes` that is always one node.
+
+        NodePool limits use that resource to count nodes.
+        """
         return {**self._amounts("capacity"), room.NODES: 1000}
 
     @property
@@ -187,10 +190,10 @@ class ExistingNode:
         self.taints = source.taints
         self.pods: list[Pod] = []
         self.rejected_keys: set[str] = set()
-        """Equivalence keys of the pods that were found not to fit this node.
+        """The pods that did not fit this node, each as the key that it shares with similar pods.
 
-        The set is cleared when a new pod changes the node's requirements, because a rejected pod
-        may fit afterwards.
+        The set is cleared when an added pod changes the node's requirements, because a rejected pod
+        may then fit.
         """
         host = source.labels.get(HOSTNAME) or source.name
         self._requirements: Requirements = intersect_requirements(

@@ -1,7 +1,8 @@
 """Construction of the Node objects that planned nodes and NodeClaims will become.
 
 Upstream: sigs.k8s.io/karpenter pkg/cloudprovider (v1.15.0).
-Differences: AWS buys spot machines by depth of supply, not by price alone.
+Differences: spot instances are chosen by price alone. AWS also considers how much spare capacity
+each type has.
 """
 
 from __future__ import annotations
@@ -46,7 +47,10 @@ def node_of(planned: PlannedNode, name: str) -> Node:
 
 
 def _aliases(labels: Mapping[str, str], provider: str) -> dict[str, str]:
-    """Return the alias labels that the kubelet and the provider's disk driver would add."""
+    """Return the labels that repeat one of `labels` under another key.
+
+    The kubelet and the provider's disk driver add such labels, for example for the zone.
+    """
     others = {label for own in PROVIDERS.values() for label in own.zone_labels}
     others -= set(PROVIDERS[provider].zone_labels)
     aliases = {

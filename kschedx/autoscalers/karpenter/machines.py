@@ -124,7 +124,10 @@ def parse_instance_type(item: api.InstanceType) -> ParsedInstanceType:
 
 
 def _zones(item: api.InstanceType) -> KarpenterRequirement:
-    """Return the requirement for the offered zones; any zone if an offering names none."""
+    """Return a requirement that allows the zones in which the instance type is offered.
+
+    If an offering has no zone, all zones are allowed.
+    """
     zones = {offering.zone for offering in item.offerings}
     return anything(ZONE) if "" in zones else exactly(ZONE, *zones)
 
@@ -160,7 +163,10 @@ def sort_by_price(
 def unmet_min_values(
     machines: Collection[ParsedInstanceType], requirements: Requirements
 ) -> dict[str, int]:
-    """Return the number of offered values for each label whose minValues is not reached."""
+    """Return the labels for which the instance types offer fewer values than `minValues`.
+
+    Each label is mapped to the number of values that they offer.
+    """
     missing = {}
     for key, requirement in requirements.items():
         if requirement.min_values is None or not machines:

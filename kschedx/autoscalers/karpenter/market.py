@@ -21,7 +21,7 @@ from kschedx.ecosystem.karpenter_labels import HOSTNAME
 
 
 class DaemonOverheadGroup(Record):
-    """A group of instance types that run the same DaemonSets, with the overhead of these."""
+    """Instance types that run the same DaemonSets, and what those DaemonSets use on a node."""
 
     machines: frozenset[ParsedInstanceType]
     needs: ResourceAmounts
@@ -40,7 +40,7 @@ class Load(Record):
 
 
 class InstanceTypeFilter:
-    """All instance types of a provisioning pass, with a cache of matches by requirements."""
+    """Filters the instance types that Karpenter can choose from, and caches the matches."""
 
     def __init__(self, machines: Sequence[ParsedInstanceType]) -> None:
         self._machines = machines
@@ -52,7 +52,11 @@ class InstanceTypeFilter:
     def _compatible_types(
         self, requirements: Requirements
     ) -> tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]]:
-        """Return the instance types whose labels match, and those with a matching offering."""
+        """Return two sets of instance types that match the requirements.
+
+        The types in the first set have matching labels. Those in the second have a matching
+        offering.
+        """
         key = frozenset(own for label, own in requirements.items() if label != HOSTNAME)
         cached = self._cache.get(key)
         if cached is None:
@@ -69,10 +73,11 @@ class InstanceTypeFilter:
         *,
         relax_min_values: bool,
     ) -> tuple[frozenset[ParsedInstanceType], Mapping[str, int]] | NoInstanceType:
-        """Filter instance types by requirements, offerings and size; if none is left, say why.
+        """Return the `machines` that meet the requirements, are on offer and can hold `load`.
 
-        On success, also return the number of offered values for each label whose minValues is not
-        reached. Unless `relax_min_values` is set, such a label is a failure.
+        If there are none, return the reason. Offering fewer values for a label than its `minValues`
+        is a failure too, unless `relax_min_values` is set. In that case the result also has the
+        number of values for each such label.
         """
         pod = load.request.pod if load.request is not None else None
         needs = room.total(load.taken, load.request.needs if load.request is not None else {})

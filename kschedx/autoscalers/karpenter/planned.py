@@ -109,13 +109,19 @@ class PlannedNode:
         host: str,
         shared: SharedPassState,
     ) -> None:
-        """Create an empty node; `machines` are the instance types within the NodePool's limits."""
+        """Create a planned node without pods, with the hostname `host`.
+
+        `machines` are the instance types that would not exceed the NodePool's limits.
+        """
         self.template = template
         self.machines = machines
         self.host = host
         self.pods: list[Pod] = []
         self.rejected_keys: set[str] = set()
-        """Equivalence keys of rejected pods; cleared when the node's requirements change."""
+        """The pods that did not fit this node, each as the key that it shares with similar pods.
+
+        The set is cleared when the node's requirements change.
+        """
         self.needs: ResourceAmounts = {}
         self.min_values_relaxed = False
         """Whether the NodePool's minValues had to be lowered for this node."""
@@ -171,7 +177,11 @@ class PlannedNode:
         self._shared.reservations.hold(self.host, fit.reservations)
 
     def finish(self) -> None:
-        """Finalize the node: turn reservations into requirements and add DaemonSet overhead."""
+        """Finish the node after all pods have been added.
+
+        If it holds capacity reservations, it is restricted to them. The requests of DaemonSet pods
+        are added to its total.
+        """
         requirements = {key: value for key, value in self.requirements.items() if key != HOSTNAME}
         held = self._shared.reservations.held_by(self.host)
         if held:

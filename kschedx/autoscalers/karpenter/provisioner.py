@@ -235,7 +235,10 @@ class _Pass:
                 self._limits[name] = room.subtract(self._limits[name], own.capacity)
         self._hosts = count(1)
         self._refusal_cache: dict[tuple[str, str, int], NodePoolRefusal] = {}
-        """Cached rejections, by pod equivalence key, NodePool and number of allowed types."""
+        """A cache of the reasons why a NodePool rejected a pod.
+
+        The key is (the pod's `equivalence_key`, NodePool name, number of allowed instance types).
+        """
 
     def _make_topology(
         self,
@@ -377,7 +380,11 @@ class _Pass:
         return NodePoolRefusals(reasons)
 
     def _add(self, node: PlannedNode, request: PodToProvision, fit: Fit) -> None:
-        """Add a planned node, counting its largest instance type against the NodePool's limits."""
+        """Add a new node with its first pod to the plan.
+
+        The node's largest possible capacity is subtracted from what the NodePool's limits still
+        allow.
+        """
         node.min_values_relaxed = any(
             own.min_values is not None and (fit.requirements[key].min_values or 0) < own.min_values
             for key, own in node.requirements.items()
@@ -402,9 +409,10 @@ class _Pass:
         return able or LimitReached(template.name, left)
 
     def _finish(self, refused: dict[str, NodePoolRefusals]) -> None:
-        """Finalize the planned nodes, keeping no more instance types than the provider accepts.
+        """Finish the planned nodes, and keep only the cheapest instance types for each.
 
-        A node that then misses a strict minValues is dropped, and its pods are added to `refused`.
+        The cloud provider accepts at most MAX_INSTANCE_TYPES. If the remaining types violate a
+        strict `minValues`, the node is dropped and its pods are added to `refused`.
         """
         kept = []
         for node in self.planned:

@@ -1,7 +1,7 @@
 """Plain explanations, with numbers, of why a NodePool creates no node for a pod.
 
-Karpenter's own messages mislead if several checks fail at once. One of them lists three causes,
-none of which has to be true.
+Karpenter's own messages are misleading if several checks fail at once. For example, one message
+lists three causes even if none of them applies.
 """
 
 from __future__ import annotations
@@ -72,9 +72,10 @@ def _labels(reason: UnknownLabel | Clashes, subject: str) -> str:
 
 
 def _condition(requirement: KarpenterRequirement, operator: str = "in ") -> str:
-    """Format a plain list of values as "in (a, b)", and anything else as Karpenter does.
+    """Format what a requirement allows, such as "in (a, b)" or "not in (a, b)".
 
-    `operator` is the text before a list of allowed values.
+    `operator` replaces the leading "in ". Anything but a plain list of values is formatted as
+    Karpenter does.
     """
     limits = (requirement.at_least, requirement.at_most, requirement.min_values)
     if not requirement.values or any(limit is not None for limit in limits):
@@ -85,9 +86,10 @@ def _condition(requirement: KarpenterRequirement, operator: str = "in ") -> str:
 def _limit(
     left: ResourceAmounts, template: Template, machines: Collection[ParsedInstanceType], which: str
 ) -> str:
-    """Describe the NodePool limit that even the smallest of the instance types would exceed.
+    """Describe the NodePool limit that even the smallest of `machines` would exceed.
 
-    `which` is the phrase that refers to this type.
+    `left` is what the limits still allow. `which` is how the text refers to that instance type,
+    such as "the smallest type".
     """
     limits = template.node_pool.spec.limits
     for name, rest in sorted(left.items()):
@@ -109,7 +111,10 @@ def _domains(refusal: NoDomain) -> str:
 
 
 def _no_instance_type(refusal: NoInstanceType, template: Template, request: PodToProvision) -> str:
-    """Describe the first check that leaves no instance type, applying the checks in order."""
+    """Describe why no instance type suits the pod.
+
+    The checks (labels, offerings, size and so on) are applied in order, until one leaves no type.
+    """
     if refusal.too_few_values:
         return f"too little choice for minValues of {join_names(refusal.too_few_values)}"
     wanted = {
@@ -133,7 +138,7 @@ def _no_instance_type(refusal: NoInstanceType, template: Template, request: PodT
 
 
 def _unmet(wanted: Iterable[KarpenterRequirement], machines: Collection[ParsedInstanceType]) -> str:
-    """Describe the first requirement that no instance type meets, even taken on its own."""
+    """Describe the first requirement in `wanted` that none of the instance types meets."""
     for requirement in wanted:
         if all(clash(machine.requirements, {requirement.key: requirement}) for machine in machines):
             if requirement.key in (ZONE, CAPACITY_TYPE):

@@ -26,7 +26,7 @@ from kschedx.autoscalers.karpenter.room import (
 
 _MAX_COUNTS_SHOWN: Final = 25
 _CPU_LOOKS_LIKE_A_TYPO: Final = 10**9
-"""The cpu request, in millicores, from which Karpenter suspects a typo: a million cores."""
+"""Karpenter suspects a typo if a pod requests this many millicores (a million cores)."""
 
 
 class NodePoolRefusal(Record):
@@ -144,7 +144,10 @@ class TooManyVolumes(NodePoolRefusal):
 
     kind: ClassVar[str] = "volumeLimit"
     driver: str = ""
-    """The CSI driver whose limit is exceeded on all instance types; empty if there is none."""
+    """The CSI driver whose limit is exceeded on all instance types.
+
+    It is empty if no single driver exceeds its limit on all of them.
+    """
     volumes: int = 0
     limit: int = 0
 
@@ -159,7 +162,10 @@ class TooManyVolumes(NodePoolRefusal):
 
 
 class PassedChecks(Record):
-    """The checks, single and in pairs, that at least one instance type has passed."""
+    """Which checks, and which pairs of checks, at least one instance type has passed.
+
+    The checks are for label requirements, size and offerings.
+    """
 
     requirements_met: bool
     fits: bool
@@ -182,7 +188,10 @@ class NoInstanceType(NodePoolRefusal):
     too_few_values: tuple[str, ...] = ()
     """Labels for which the NodePool's minValues is not met."""
     left: ResourceAmounts = field(default_factory=dict)
-    """The NodePool's remaining limits, if they exclude some instance types; otherwise empty."""
+    """The resources that the NodePool's limits still allow.
+
+    It is empty unless the limits rule out some instance types.
+    """
 
     def __str__(self) -> str:
         requirements = ", ".join(sorted(map(str, self.requirements.values())))

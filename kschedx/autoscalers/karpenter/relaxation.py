@@ -16,10 +16,10 @@ _ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE
 
 
 def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
-    """Return the pod with its next preference removed; None if nothing is left to relax.
+    """Return a copy of the pod with one more preference removed; None if none is left.
 
-    `tolerate_preferences` means that some NodePool has a PreferNoSchedule taint, which the pod
-    tolerates as the last step.
+    Set `tolerate_preferences` if some NodePool has a PreferNoSchedule taint. The last step then
+    adds a toleration for such taints.
     """
     affinity = pod.spec.affinity
     relaxed = _relax_affinity(affinity) if affinity is not None else None
@@ -37,7 +37,10 @@ def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
 
 
 def without_first_term(pod: Pod) -> Pod | None:
-    """Return the pod without its first required node affinity term; None unless it has several."""
+    """Return the pod without the first term of its required node affinity.
+
+    Return None if it has fewer than two terms.
+    """
     affinity = pod.spec.affinity
     relaxed = _next_term(affinity) if affinity is not None else None
     return pod.with_spec(affinity=relaxed) if relaxed is not None else None

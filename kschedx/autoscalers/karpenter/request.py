@@ -19,7 +19,10 @@ class PodToProvision(Record, dict=True):
     requirements: Requirements
     """The pod's requirements on node labels, including its highest-weighted preference."""
     strict: Requirements
-    """The pod's requirements without preferences; only these limit its topology domains."""
+    """The pod's requirements on node labels, without its preferences.
+
+    Topology rules use these to decide which domains, such as zones, the pod can run in.
+    """
     volumes: Mapping[str, frozenset[str]]
     volume_requirements: tuple[Requirements, ...]
     """The alternative node requirements of the pod's volumes; a node has to meet one.
@@ -33,7 +36,11 @@ class PodToProvision(Record, dict=True):
         return f"{self.pod.namespace} {self.pod.spec!r}"
 
     def with_relaxed_pod(self, pod: Pod, *, preferences: bool) -> PodToProvision:
-        """Return this request for the relaxed pod, with its requirements recomputed."""
+        """Return a copy for `pod`, which is the same pod with fewer preferences.
+
+        The requirements are computed again. `preferences` says whether they include a preferred
+        node affinity term.
+        """
         return PodToProvision(
             pod,
             self.needs,

@@ -89,7 +89,10 @@ class KarpenterRequirement(Record):
 
     @property
     def operator(self) -> str:
-        """The node selector operator that matches the requirement; numeric bounds give Exists."""
+        """The requirement's operator: In, NotIn, Exists or DoesNotExist.
+
+        A requirement that has only a numeric bound, such as Gt, counts as Exists.
+        """
         if self.complement:
             return NOT_IN if self.values else EXISTS
         return IN if self.values else DOES_NOT_EXIST
@@ -151,7 +154,10 @@ def _within(value: str, low: int | None, high: int | None) -> bool:
 
 @lru_cache(maxsize=65536)
 def exactly(key: str, *values: str) -> KarpenterRequirement:
-    """Return a requirement that allows only these values; with none, the label must be absent."""
+    """Return a requirement that allows only the given values for the label `key`.
+
+    If no values are given, the label must be absent.
+    """
     return KarpenterRequirement(ALIASES.get(key, key), _normalize_values(key, values))
 
 
@@ -224,10 +230,11 @@ def of_labels(labels: Mapping[str, str]) -> dict[str, KarpenterRequirement]:
 
 
 def of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
-    """Return the requirements from a pod's nodeSelector and first required affinity term.
+    """Return a pod's requirements on node labels.
 
-    If `preferences` is set, the highest-weighted preferred term is included. Other terms apply only
-    after relaxation has removed these.
+    They come from its `nodeSelector` and the first term of its required node affinity. If
+    `preferences` is set, the preferred term with the highest weight is included. Karpenter tries
+    the other terms only after it has dropped these terms.
     """
     result = of_labels(pod.spec.node_selector)
     affinity = pod.spec.affinity.node_affinity if pod.spec.affinity is not None else None

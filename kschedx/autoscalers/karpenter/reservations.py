@@ -36,9 +36,10 @@ class Reservations:
     def available_to(
         self, host: str, machines: Iterable[ParsedInstanceType], requirements: Requirements
     ) -> frozenset[str] | Deferred:
-        """Return the reservations that a planned node can hold; empty if it needs none.
+        """Return the IDs of the capacity reservations that the planned node `host` can use.
 
-        If it needs one but cannot get it, return the reason for deferring the pod.
+        The result is empty if the node needs none. If it needs one and none is free, return the
+        reason why the pod has to wait.
         """
         if not self._free:
             return frozenset()

@@ -1,7 +1,7 @@
 """Resource arithmetic as Karpenter does it, with exact amounts in thousandths.
 
 Upstream: sigs.k8s.io/karpenter pkg/utils/resources/resources.go (v1.15.0).
-Differences: an amount is printed in the unit of its first addend that is not zero.
+Differences: a sum is printed in the unit of its first non-zero term.
 """
 
 from __future__ import annotations
@@ -56,7 +56,10 @@ def smallest(one: ResourceAmounts, other: ResourceAmounts) -> dict[str, int]:
 
 
 def fits(need: ResourceAmounts, room: ResourceAmounts) -> bool:
-    """Return whether the needed resources fit; nothing fits if any free amount is negative."""
+    """Return whether `need` fits into the free resources in `room`.
+
+    The result is false if any amount in `room` is negative.
+    """
     for name, value in need.items():  # asked millions of times: loops are faster than all()
         if value > room.get(name, 0):
             return False

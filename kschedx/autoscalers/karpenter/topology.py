@@ -1,11 +1,12 @@
 """Karpenter's handling of topology spread, pod affinity and pod anti-affinity.
 
-Pods are counted by domain for each rule. Unlike kube-scheduler, Karpenter also counts domains that
-no node has yet: every value that a NodePool or its instance types name.
+Each rule counts its pods by domain, such as by zone. Unlike kube-scheduler, Karpenter also counts
+domains that have no node yet, if a NodePool or one of its instance types offers them.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{topology,topologygroup,
 topologydomaingroup,topologynodefilter}.go (v1.15.0).
-Differences: of equally good domains the first by name is taken, upstream takes any.
+Differences: if several domains are equally good, kschedx takes the first by name. Upstream takes
+any of them.
 """
 
 from __future__ import annotations
@@ -63,7 +64,7 @@ class PodOnExistingNode(Record):
 
 
 class TopologyNodeFilter(Record):
-    """The filter that selects the nodes which a topology spread constraint counts."""
+    """Decides which nodes count for a topology spread constraint."""
 
     terms: tuple[Requirements, ...] = ()
     tolerations: tuple[Toleration, ...] = ()
@@ -81,10 +82,10 @@ class TopologyNodeFilter(Record):
         )
 
     def identity(self) -> Hashable:
-        """Return a key that is equal for filters which Karpenter treats as identical.
+        """Return a key that is equal for two filters if Karpenter treats them as identical.
 
-        It reproduces a bug in upstream: label values are ignored, and items that occur twice cancel
-        out.
+        This reproduces a bug in Karpenter. Label values are ignored, and a term or toleration that
+        occurs twice counts as absent.
         """
         return (
             self.taints,
@@ -117,7 +118,9 @@ def _filter_of(pod: Pod, constraint: TopologySpreadConstraint) -> TopologyNodeFi
 
 @dataclass(slots=True, eq=False)
 class TopologyGroup:
-    """A spread or affinity rule with its pod counts, shared by the pods that have it.
+    """A spread or affinity rule, with the number of matching pods in each domain.
+
+    Pods that have the same rule share one object.
 
     Upstream: TopologyGroup.
     """
@@ -183,7 +186,10 @@ class TopologyGroup:
     def allowed_domains(
         self, pod: Pod, of_pod: KarpenterRequirement, of_node: KarpenterRequirement
     ) -> KarpenterRequirement:
-        """Return the domains that the rule allows for the pod on this node; possibly none."""
+        """Return the domains, such as zones, in which the rule allows the pod; possibly none.
+
+        `of_pod` and `of_node` are the domains that the pod and the node allow.
+        """
         if self.label == HOSTNAME and len(of_node.values) == 1:
             (host,) = of_node.values
             return exactly(self.label, *((host,) if self._allows_host(pod, of_pod, host) else ()))
@@ -229,7 +235,11 @@ class TopologyGroup:
         return min(counts, default=2**31 - 1)
 
     def _may_be_first(self, pod: Pod, of_pod: KarpenterRequirement) -> bool:
-        """Return whether the pod matches its own affinity and no allowed domain has a match yet."""
+        """Return whether the pod may be the first of a group of pods with affinity to each other.
+
+        The pod must match its own affinity term. Also, no matching pod may run yet in a domain that
+        `of_pod` allows.
+        """
         return self.selects(pod) and (
             len(self.counts) == len(self.empty)
             or not any(count and of_pod.allows(domain) for domain, count in self.counts.items())
@@ -267,7 +277,10 @@ class Topology:
         self._preferences = preferences
         self._rules: dict[Hashable, TopologyGroup] = {}
         self._inverse_anti_affinities: dict[Hashable, TopologyGroup] = {}
-        """Required anti-affinity rules, indexed to keep matching pods away from their owners."""
+        """The required anti-affinity rules of all pods, for checking in the reverse direction.
+
+        A new pod that matches such a rule must stay away from the pods that have the rule.
+        """
         for located in placed:
             self._add_inverse_anti_affinity(located.pod, located.labels)
 
@@ -295,7 +308,11 @@ class Topology:
     def narrow(
         self, pod: Pod, taints: Sequence[Taint], of_pod: Requirements, of_node: Requirements
     ) -> dict[str, KarpenterRequirement] | NoDomain:
-        """Restrict the node's requirements to the domains that all rules allow for the pod."""
+        """Restrict the node's requirements to the domains that all rules allow for the pod.
+
+        `of_pod` and `of_node` are the label requirements of the pod and of the node. If a rule
+        allows no domain, return the reason.
+        """
         left: list[KarpenterRequirement] = []
         for rule in self._rules_for(pod, taints, of_node):
             pod_domains = of_pod.get(rule.label) or anything(rule.label)
@@ -423,7 +440,10 @@ class Topology:
 
 
 class Domains:
-    """The label values that new nodes can have, with the taints of the NodePools offering them."""
+    """The topology domains, such as zones, in which new nodes can be created.
+
+    For each domain, it also has the taints of the NodePools that offer the domain.
+    """
 
     def __init__(
         self,
@@ -458,7 +478,7 @@ class Domains:
         return taints_by_domain
 
     def register_with(self, pod: Pod, rule: TopologyGroup) -> TopologyGroup:
-        """Register with the rule the domains of new nodes that the pod may use; return the rule."""
+        """Add to the rule each domain in which the pod could get a new node. Return the rule."""
         for domain, groups in self._taints_by_domain(rule.label).items():
             if rule.filter.taints != HONOR or any(
                 not untolerated_taints(taints, pod.spec.tolerations) for taints in groups

@@ -61,7 +61,10 @@ def claim_error(pod: Pod, snapshot: Snapshot) -> str:
 
 
 def unread_kind(pod: Pod, snapshot: Snapshot) -> str:
-    """Return the kind that the snapshot lacks to check the pod's claims; empty if none."""
+    """Return a kind that is needed to check the pod's claims but is not in the snapshot.
+
+    An example is "StorageClass". The result is empty if nothing is missing.
+    """
     for name in _claims(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         if claim is None:
@@ -177,7 +180,10 @@ def topology_alternatives(pod: Pod, snapshot: Snapshot) -> tuple[Requirements, .
 def _intersect_alternatives(
     found: Sequence[Requirements], places: Sequence[Requirements]
 ) -> list[Requirements]:
-    """Intersect each pair of alternatives, dropping contradictory pairs unless all are."""
+    """Intersect each alternative in `found` with each alternative in `places`.
+
+    Pairs that contradict each other are dropped. If all pairs do, all are kept.
+    """
     pairs = [(one, other) for one in found for other in places]
     possible = [(one, other) for one, other in pairs if clash(one, other) is None]
     return [intersect_requirements(one, other.values()) for one, other in possible or pairs]

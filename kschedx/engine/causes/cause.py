@@ -1,4 +1,7 @@
-"""The base class of all causes that keep a pod from being scheduled, and the generic causes."""
+"""The base class of all causes that keep a pod from being scheduled.
+
+This module also has the causes that any rule can report, such as NotModelled.
+"""
 
 from __future__ import annotations
 
@@ -9,9 +12,9 @@ from kschedx.api.record import Record
 
 
 class Outcome(enum.IntEnum):
-    """The result of a filter rule for a pod on a node, ordered from best to worst.
+    """The result of a filter rule for a pod on a node. Values are ordered from best to worst.
 
-    An unknown result does not count as a fit.
+    NOT_CHECKED means that the result is unknown, which does not count as a fit.
     """
 
     FITS = 0
@@ -41,8 +44,8 @@ UNRESOLVABLE: Final = Outcome.UNRESOLVABLE
 class Cause(Record):
     """One reason why a pod cannot be scheduled. Each subclass holds the details in its fields.
 
-    Subclasses set `code` (kebab-case, part of the public JSON) and, if evictions can help,
-    `default_outcome`.
+    Every subclass sets `code`, a kebab-case identifier that appears in the JSON output. A subclass
+    also sets `default_outcome` if evicting pods can help.
     """
 
     code: ClassVar[str]
@@ -60,7 +63,7 @@ class Cause(Record):
         raise NotImplementedError
 
     def shared_sentence(self) -> str:
-        """Describe the cause without names specific to one pod, so that pods can be grouped."""
+        """Describe the cause without pod-specific names, so that similar pods get the same text."""
         return self.sentence()
 
     def facts(self) -> dict[str, Any]:
@@ -75,18 +78,24 @@ class Cause(Record):
         return self.code.replace("-", " ")
 
     def generic_subject(self) -> str:
-        """Return the cause's table label without the value that differs from node to node.
+        """Return the cause's table label without node-specific values, such as a taint's value.
 
-        If many nodes differ in that value alone, they share one row as well.
+        If many nodes differ only in such a value, they share one table row with this label.
         """
         return self.subject()
 
     def detail(self) -> str:
-        """Return the text that a table shows below the label for a single node; may be empty."""
+        """Return details of the cause on one node, which a table shows below the cause's label.
+
+        The text may be empty.
+        """
         return self.sentence()
 
     def short_by(self) -> int | None:
-        """Return the missing amount, used to find the closest node; None if there is no amount."""
+        """Return by how much the node falls short, or None if the cause has no amount.
+
+        This is used to find the node on which the pod comes closest to fitting.
+        """
         return None
 
 
@@ -99,7 +108,10 @@ class SnapshotLacks(Cause):
     what: str = ""
     """The object that the rule needs, such as "PersistentVolumeClaim prod/data"."""
     namespace: str = ""
-    """The namespace whose objects are missing; empty if cluster-scoped or missing everywhere."""
+    """The namespace for which the snapshot lacks objects of this kind.
+
+    Empty if the kind is cluster-scoped, or if it is missing in all namespaces.
+    """
 
     @classmethod
     def named(cls, kind: str, key: str) -> SnapshotLacks:
@@ -124,7 +136,7 @@ class SnapshotLacks(Cause):
 
 
 class NotModelled(Cause):
-    """A scheduling rule applies that kschedx does not model."""
+    """The pod is subject to a scheduling rule that kschedx does not model."""
 
     code: ClassVar[str] = "not-modelled"
     default_outcome: ClassVar[Outcome] = Outcome.NOT_CHECKED

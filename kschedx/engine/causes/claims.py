@@ -73,7 +73,7 @@ class ClaimBeingDeleted(ClaimCause):
 
 
 class ClaimNotBound(ClaimCause):
-    """The claim is not bound yet, and its binding does not wait for the pod to be scheduled."""
+    """The claim is not bound yet, and it does not use WaitForFirstConsumer binding."""
 
     code: ClassVar[str] = "claim-not-bound"
     storage_class: str
@@ -179,7 +179,7 @@ class ProvisionedElsewhere(ClaimCause):
 
 
 class NoVolumeToBind(ClaimCause):
-    """No existing volume on this node matches the claim, and its StorageClass provisions none."""
+    """The claim matches no volume that the node can use, and its StorageClass cannot create one."""
 
     code: ClassVar[str] = "no-volume-to-bind"
     storage_class: str

@@ -1,7 +1,7 @@
 """Details of a failed device allocation: a node's devices, and why each cannot be used.
 
-The texts are written to follow "n1 has", as in "8 devices: 7 in use by train/old-0; 1 free; 2
-needed".
+The descriptions complete a sentence that starts with "NODE has". An example is "8 devices: 7 in use
+by train/old-0; 1 free; 2 needed".
 """
 
 from __future__ import annotations
@@ -17,38 +17,47 @@ from kschedx.api.words import format_count, join_names
 
 _QUANTITY: Final = re.compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
 _MAX_TEXT_LENGTH: Final = 120
-"""The maximum length at which part of a selector is shown; longer text is truncated."""
+"""Maximum number of characters shown of a device selector's CEL expression."""
 
 
 class Obstacle(Record):
-    """The reason why a device cannot be allocated to a request: the first check that fails."""
+    """The reason why a device cannot be allocated to a device request.
+
+    If several checks fail for the device, this is the first one.
+    """
 
     code: ClassVar[str]
 
     @published
     def reason(self) -> str:
-        """The code that identifies the kind of obstacle, such as "in-use"."""
+        """A code for the reason why the device cannot be allocated, such as "in-use"."""
         return self.code
 
     def text(self) -> str:
-        """Describe the devices that have this obstacle, such as "in use"."""
+        """Return a phrase that says why the device cannot be allocated, such as "in use"."""
         raise NotImplementedError
 
     def text_of_all(self) -> str:
-        """Describe the obstacle when all devices have it, such as "all in use"."""
+        """Return a phrase that says why no device can be allocated, such as "all in use".
+
+        It is used when all devices are unusable for this same reason.
+        """
         return f"all {self.text()}"
 
     def describe_values(self) -> str:
-        """Describe the device's values that fail the request; empty if there are none to show."""
+        """Describe the device's values that fail a selector, such as "memory is 16Gi".
+
+        Return "" if there are none to show.
+        """
         return ""
 
     def holders(self) -> tuple[str, ...]:
-        """Return the pods or claims that use the device, or the capacity that it lacks."""
+        """Return the names of the pods or claims that use the device or its shared capacity."""
         return ()
 
 
 def _rest_in_use_suffix(claims: Sequence[str]) -> str:
-    """Return the suffix that introduces the claims which use the remaining capacity, if any."""
+    """Return ", the rest in use" if any claims use part of a device's capacity, otherwise ""."""
     return ", the rest in use" if claims else ""
 
 
@@ -75,7 +84,7 @@ class InUse(Obstacle):
 
 
 class TakenByThisPod(Obstacle):
-    """The device is already chosen for a request of the same pod."""
+    """The device is already chosen for one of the pending pod's own requests."""
 
     code: ClassVar[str] = "taken-by-this-pod"
     claim: str
@@ -92,14 +101,14 @@ class NotSelected(Obstacle):
     device_class: str
     """The DeviceClass that defines the selector; empty if the request defines it."""
     selector: int
-    """The selector's index in its list, starting at 0."""
+    """The selector's index in the `selectors` of the DeviceClass or request, starting at 0."""
     expression: str
     part: str
     """The smallest part of the CEL expression that caused the mismatch."""
     readings: tuple[tuple[str, str | None], ...] = ()
-    """The device values that the failing part read, as pairs of expression and value.
+    """The device values that `part` of the selector reads, as (CEL expression, value) pairs.
 
-    The value is None if the device lacks it.
+    A value is None if the device does not have it.
     """
 
     def describe_values(self) -> str:
@@ -112,9 +121,10 @@ class NotSelected(Obstacle):
         )
 
     def _near_miss_hint(self, value: str) -> str:
-        """Return a hint if the value is up to 5% below a quantity that the selector asks for.
+        """Return a hint such as ", a little less than 80Gi" if the device narrowly misses.
 
-        Drivers report a little less than a device's nominal size.
+        This applies if `value` is up to 5% below a quantity in the selector. It is common, because
+        drivers report a little less than a device's nominal size.
         """
         for wanted in _QUANTITY.findall(self.part) if is_quantity(value) else ():
             if is_quantity(wanted) and 0.95 * nano(wanted) <= nano(value) < nano(wanted):
@@ -138,12 +148,12 @@ def _last_name(source: str) -> str:
 
 
 class CapacityShort(Obstacle):
-    """The device has too little of a requested capacity left, or lacks that capacity."""
+    """The device has too little left of a requested capacity, such as memory, or lacks it."""
 
     code: ClassVar[str] = "capacity-short"
     capacity: str
     needed: str
-    """The requested quantity, rounded as the device's request policy demands."""
+    """The requested quantity, rounded according to the device's `requestPolicy`."""
     left: str | None
     """The quantity that is still free; None if the device lacks this capacity."""
     total: str | None
@@ -207,14 +217,14 @@ class ConstraintViolated(Obstacle):
 
     code: ClassVar[str] = "constraint-violated"
     constraint: int
-    """The constraint's index in the claim's list, starting at 0."""
+    """The constraint's index in the claim's `spec.devices.constraints`, starting at 0."""
     attribute: str
     distinct: bool
     """Whether the constraint requires distinct attribute values instead of equal ones."""
     value: str | None
     """This device's value for the attribute; None if it lacks the attribute."""
     others: tuple[str, ...] = ()
-    """The attribute values of the devices already chosen."""
+    """The values of the constrained attribute on the devices already chosen for the claim."""
 
     def text(self) -> str:
         if self.value is None:
@@ -235,14 +245,14 @@ class FeatureOff(Obstacle):
 
 
 class DeviceGroup(Record):
-    """Devices of one pool that are unusable for the same reason, or that are all usable."""
+    """Devices of one pool that share a state: all usable, or all unusable for the same reason."""
 
     driver: str
     pool: str
     devices: tuple[str, ...]
     """Names of the devices in this group."""
     obstacle: Obstacle | None
-    """The reason why the devices cannot be used; None if they are free and match."""
+    """The reason why the devices cannot be used; None if they are free and match the request."""
 
     @property
     def other_class(self) -> bool:
@@ -251,17 +261,26 @@ class DeviceGroup(Record):
 
 
 class RequestFindings(Record):
-    """One device request and the node's devices for it, ignoring the pod's other requests."""
+    """One device request, and which of a node's devices could satisfy it.
+
+    The pod's other requests are ignored.
+    """
 
     claim: str
-    """The claim's "namespace/name", or the pod's name for an extended resource without a claim."""
+    """The "namespace/name" of the ResourceClaim that contains the request.
+
+    For an extended resource that has no claim, this is the pod's name.
+    """
     request: str
-    """The request's name, as "request" or "request/alternative"."""
+    """The request's name, or "request/subrequest" for an entry of `firstAvailable`."""
     device_class: str
     count: int | None
     """The number of devices requested; None if the request is for all matching devices."""
     resource: str = ""
-    """The extended resource that the request stands for; empty for an ordinary claim."""
+    """The extended resource, such as "nvidia.com/gpu", from which this request is derived.
+
+    Empty if the request comes from an ordinary ResourceClaim.
+    """
     groups: tuple[DeviceGroup, ...] = ()
 
     @property
@@ -287,7 +306,7 @@ class RequestFindings(Record):
 
     @property
     def missing(self) -> int:
-        """The number of devices that the request lacks, even if no other request takes any."""
+        """How many more devices the node would need to satisfy this request alone."""
         if self.count is not None:
             return max(0, self.count - self.free)
         matching = [group for group in self.groups if not isinstance(group.obstacle, NotSelected)]
@@ -325,7 +344,11 @@ class RequestFindings(Record):
 
 
 def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
-    """Yield for each distinct obstacle its device count, its text, and its "all ..." text."""
+    """Yield (device count, phrase, phrase for all) for each reason why devices are unusable.
+
+    An example is (2, "in use by prod/a", "all in use by prod/a"). The last phrase is for the case
+    that all devices are unusable for this reason.
+    """
     groups_by_text: dict[tuple[str, str], list[DeviceGroup]] = {}
     for group in groups:
         if group.obstacle is not None:
@@ -345,7 +368,7 @@ def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
 
 
 class UnusablePool(Record):
-    """A device pool of the node from which no device can be allocated."""
+    """A pool of devices on the node that cannot be used, for example because it is incomplete."""
 
     driver: str
     pool: str
@@ -381,7 +404,10 @@ class UnusablePool(Record):
 
 
 def best_alternatives(requests: Sequence[RequestFindings]) -> list[RequestFindings]:
-    """Return for each request the alternative that lacks the fewest devices."""
+    """Return one entry for each device request: the alternative that lacks the fewest devices.
+
+    The alternatives of a request are the entries of its `firstAvailable` list.
+    """
     best: dict[tuple[str, str], RequestFindings] = {}
     for alternative in requests:
         key = alternative.claim, alternative.request.partition("/")[0]

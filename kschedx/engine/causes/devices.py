@@ -1,7 +1,7 @@
 """Causes related to a pod's ResourceClaims, their DeviceClasses and the devices of a node.
 
-The details (`NoDevices.requests`, `NoDevices.stopped_at`) are computed only if the caller asks for
-all rejections.
+The fields `NoDevices.requests` and `NoDevices.stopped_at` are filled in only if the caller asks for
+every rejection on a node, not just the first.
 """
 
 from __future__ import annotations
@@ -20,26 +20,32 @@ from kschedx.engine.causes.device_findings import (
 
 
 class TooFewDevices(Cause):
-    """The scheduler cannot allocate devices for all of the pod's claims on this node."""
+    """The scheduler cannot allocate all the devices that the pod's claims need on this node."""
 
     claims: tuple[str, ...]
     """The claims ("namespace/name") that still need devices, in the pod's order."""
     resources: tuple[str, ...] = ()
-    """The pod's extended resources that devices have to provide on this node."""
+    """The pod's extended resource requests that must be met by DRA devices on this node."""
     classes: tuple[str, ...] = ()
-    """The DeviceClasses that the claims request.
+    """The DeviceClasses that the pod's claims request.
 
-    Texts show these instead of claim names, which differ between replicas.
+    Messages name the classes rather than the claims, because claim names differ between replicas.
     """
     requests: tuple[RequestFindings, ...] = ()
-    """Each device request with the node's devices for it, in request order."""
+    """The pod's device requests in order, each with the node's devices that could satisfy it."""
     stopped_at: RequestFindings | None = None
-    """The request at which the most complete partial allocation failed, if any."""
+    """The device request at which the search for an allocation failed, if any.
+
+    Of all the combinations of devices that were tried, the one that got furthest counts.
+    """
     pools: tuple[UnusablePool, ...] = ()
 
     @property
     def lacking(self) -> list[RequestFindings]:
-        """The requests that lack devices even on their own, each with its best alternative."""
+        """The requests that the node cannot satisfy, even if the other requests are ignored.
+
+        For a request with `firstAvailable`, the alternative that lacks the fewest devices is used.
+        """
         return [request for request in best_alternatives(self.requests) if request.missing]
 
     @property
@@ -48,9 +54,9 @@ class TooFewDevices(Cause):
         return sum(request.missing for request in self.lacking)
 
     def distance(self) -> tuple[bool, bool, int]:
-        """Return a sort key that puts the node closest to satisfying the requests first.
+        """Return a sort key that is lowest for the node that comes closest to having the devices.
 
-        Nodes with matching devices come first, then nodes with any devices.
+        Nodes with matching devices sort first, then nodes with other devices, then nodes with none.
         """
         short = self.lacking or self.requests
         matching = any(request.matching_count for request in short)
@@ -72,9 +78,10 @@ class TooFewDevices(Cause):
         return len(best_alternatives(self.requests)) > 1
 
     def describe_on(self, nodes: str, has: str = "has") -> str:
-        """Describe the devices of `nodes`, such as "n1 has 2 devices, all in use by prod/a".
+        """Describe the devices on a node, such as "n1 has 2 devices, all in use by prod/a".
 
-        The text is empty if the details were not computed.
+        `nodes` is the subject of the sentence, such as "n1", and `has` is its verb. Return "" if no
+        details about the devices were computed.
         """
         detail = self.detail()
         if not detail:
@@ -109,7 +116,7 @@ class NoDevices(TooFewDevices):
 
     code: ClassVar[str] = "no-devices"
     invalid_pools: bool = False
-    """Whether the scheduler reports an invalid device pool of the node as the reason."""
+    """Whether the scheduler's message blames an invalid device pool on the node."""
 
     def sentence(self) -> str:
         on_node = self.describe_on("the node")
@@ -211,7 +218,7 @@ class LeftoverClaim(DeviceClaimCause):
 
 
 class ResourceNotOffered(Cause):
-    """Neither the node nor a DeviceClass offers an extended resource."""
+    """The pod requests an extended resource that neither the node nor a DeviceClass offers."""
 
     code: ClassVar[str] = "resource-not-offered"
     resource: str
@@ -224,7 +231,11 @@ class ResourceNotOffered(Cause):
 
 
 class MappedClaimInUse(DeviceClaimCause):
-    """Another pod uses the claim, which cannot be shared as its device maps to node resources."""
+    """Another pod already uses the ResourceClaim, and the claim cannot be shared.
+
+    Sharing is not allowed because the claim's device counts against the node's own resources, such
+    as cpu.
+    """
 
     code: ClassVar[str] = "device-claim-not-shared"
 
@@ -233,14 +244,17 @@ class MappedClaimInUse(DeviceClaimCause):
 
 
 class PodLevelTooSmall(Cause):
-    """The pod-level resources are smaller than those of the pod's containers and devices."""
+    """The pod's `spec.resources` is less than its containers and devices need together."""
 
     code: ClassVar[str] = "pod-level-resources-too-small"
     resource: str
     kind: str
     """The pod-level value that is too small: "request" or "limit"."""
     container: str = ""
-    """The container whose limit, plus its devices, exceeds the pod-level limit, if any."""
+    """The container that exceeds the pod-level limit, if any.
+
+    The resources of its devices are added to the container's own limit.
+    """
 
     def sentence(self) -> str:
         whose = f"container {self.container}" if self.container else "the containers"
@@ -316,7 +330,7 @@ class DeviceClassNotFound(DeviceClaimCause):
 
     code: ClassVar[str] = "device-class-not-found"
     request: str
-    """The request's name, as "request" or "request/alternative"."""
+    """The request's name, or "request/subrequest" for an entry of `firstAvailable`."""
     device_class: str
 
     def sentence(self) -> str:
@@ -333,7 +347,10 @@ class DeviceClassNotFound(DeviceClaimCause):
 
 
 class RequestNotSupported(DeviceClaimCause):
-    """The scheduler does not know this kind of device request, or its feature gate is off."""
+    """The scheduler does not support a device request.
+
+    Either the kind of request is unknown, or the feature gate that it needs is off.
+    """
 
     code: ClassVar[str] = "device-request-not-supported"
     request: str
@@ -357,16 +374,22 @@ class SelectorFailed(Cause):
     device_class: str
     """The DeviceClass that defines the selector; empty if the claim defines it."""
     selector: int
-    """The selector's index in its list, starting at 0."""
+    """The selector's index in the `selectors` of the DeviceClass or request, starting at 0."""
     expression: str
     error: str
     """The scheduler's error message."""
     device: str = ""
-    """The "driver/pool/device" on which evaluation fails; empty if the selector is invalid."""
+    """The device for which the selector fails, as "driver/pool/device".
+
+    Empty if the selector itself is invalid.
+    """
     request: str = ""
-    """The request that uses the selector, as "request" or "request/alternative"."""
+    """Name of the device request that uses the selector.
+
+    For an entry of `firstAvailable`, it has the form "request/subrequest".
+    """
     missing: str = ""
-    """The value that the selector reads but the device lacks, as written in the expression."""
+    """The part of the CEL expression that reads a value that the device does not have."""
 
     def sentence(self) -> str:
         whose = (
@@ -383,7 +406,7 @@ class SelectorFailed(Cause):
 
 
 class PoolBlocksAll(DeviceClaimCause):
-    """A request for all devices cannot be met because a device pool is incomplete or invalid."""
+    """A request with `allocationMode: All` fails because a device pool is incomplete or invalid."""
 
     code: ClassVar[str] = "device-pool-not-ready"
     request: str
@@ -400,7 +423,7 @@ class PoolBlocksAll(DeviceClaimCause):
 
 
 class ConstraintBlocksAll(DeviceClaimCause):
-    """A request for all devices includes a device that violates a constraint of the claim."""
+    """A request with `allocationMode: All` fails because a device violates a claim constraint."""
 
     code: ClassVar[str] = "device-constraint-excludes"
     request: str
@@ -419,7 +442,7 @@ class TooManyDevices(DeviceClaimCause):
 
     code: ClassVar[str] = "too-many-devices"
     request: str
-    """The request that exceeds the limit."""
+    """Name of the request that takes the claim over the maximum number of devices."""
     adding: int
     before: int
     """The number of devices that the claim's earlier requests need."""
@@ -438,7 +461,7 @@ class ConstraintNotSupported(DeviceClaimCause):
 
     code: ClassVar[str] = "device-constraint-not-supported"
     constraint: int
-    """The constraint's index in the claim's list, starting at 0."""
+    """The constraint's index in the claim's `spec.devices.constraints`, starting at 0."""
 
     def sentence(self) -> str:
         return f"constraint {self.constraint + 1} of {self._claim} is not supported"

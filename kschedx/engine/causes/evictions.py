@@ -9,7 +9,7 @@ from kschedx.engine.causes.cause import Cause
 
 
 class ActionNotConfigured(Cause):
-    """The action that could evict the pod is not enabled in Volcano's configuration."""
+    """Volcano's configuration does not enable the action (preempt or reclaim) to evict the pod."""
 
     code: ClassVar[str] = "action-not-configured"
     action: str
@@ -49,7 +49,10 @@ class QueueWithinShare(Cause):
 
 
 class SystemPod(Cause):
-    """The running pod is a system pod, which is never evicted."""
+    """The running pod is a system pod, which Volcano's conformance plugin protects from eviction.
+
+    System pods are those in kube-system and those with a system PriorityClass.
+    """
 
     code: ClassVar[str] = "system-pod"
 
@@ -58,7 +61,7 @@ class SystemPod(Cause):
 
 
 class PriorityNotLower(Cause):
-    """The running pod's PodGroup has at least the priority of the pending PodGroup."""
+    """The running pod's PodGroup does not have a lower priority than the pending PodGroup."""
 
     code: ClassVar[str] = "priority-not-lower"
     priority: int
@@ -85,7 +88,7 @@ class GroupAtMinimum(Cause):
 
 
 class NoRoomForQueue(Cause):
-    """The pending PodGroup's queue would exceed its share, so it may not reclaim resources."""
+    """The pending PodGroup may not reclaim resources, because its queue would exceed its share."""
 
     code: ClassVar[str] = "no-room-for-queue"
     queue: str
@@ -95,7 +98,10 @@ class NoRoomForQueue(Cause):
 
 
 class PluginRefuses(Cause):
-    """A plugin without a more specific cause protects the running pod from eviction."""
+    """A Volcano plugin protects the running pod from eviction.
+
+    This is the fallback for plugins that have no Cause class of their own.
+    """
 
     code: ClassVar[str] = "plugin-refuses"
     plugin: str

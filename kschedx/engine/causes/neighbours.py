@@ -23,7 +23,7 @@ class AffinityUnreadable(Cause):
 
 
 class AffinityLabelMissing(Cause):
-    """The node lacks the topology key of an affinity term, so that it is in no domain."""
+    """The node lacks the label that a pod affinity term uses as its `topologyKey`."""
 
     code: ClassVar[str] = "missing-affinity-label"
     topology_key: str
@@ -51,7 +51,7 @@ class NoPodToBeNear(Cause):
     where: str
     """A description of the namespaces that the term covers, such as "namespace prod"."""
     terms: int
-    """The number of affinity terms, all of which a single pod has to match."""
+    """The number of required pod affinity terms. One and the same pod has to match all of them."""
     elsewhere: bool
     """Whether a matching pod runs in another topology domain."""
 
@@ -84,7 +84,7 @@ class PodToBeApartFrom(Cause):
     pod: str
     """The "namespace/name" of one of the conflicting pods."""
     count: int
-    """The number of conflicting pods, each counted once for every term that it matches."""
+    """The number of conflicting pods. A pod counts once for each anti-affinity term it matches."""
 
     def sentence(self) -> str:
         return (
@@ -97,7 +97,7 @@ class PodToBeApartFrom(Cause):
 
 
 class RepelledByPod(Cause):
-    """The anti-affinity of a running pod excludes the pending pod from the node's domain."""
+    """A running pod's anti-affinity keeps the pending pod out of the node's topology domain."""
 
     code: ClassVar[str] = "repelled-by-pod"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
@@ -109,7 +109,7 @@ class RepelledByPod(Cause):
     pod: str
     """The "namespace/name" of one running pod whose anti-affinity excludes the pending pod."""
     count: int
-    """The number of running pods' anti-affinity terms that exclude the pending pod."""
+    """The number of anti-affinity terms that exclude the pending pod, summed over running pods."""
 
     def sentence(self) -> str:
         return (
@@ -122,7 +122,7 @@ class RepelledByPod(Cause):
 
 
 class SpreadLabelMissing(Cause):
-    """The node lacks the topology key of a spread constraint, so that it is in no domain."""
+    """The node lacks the label that a topology spread constraint uses as its `topologyKey`."""
 
     code: ClassVar[str] = "missing-spread-label"
     topology_key: str
@@ -154,17 +154,23 @@ class SkewTooLarge(Cause):
     itself: int
     """1 if the pending pod matches the constraint's selector, otherwise 0."""
     minimum: int
-    """The lowest number of matching pods in any domain, as the constraint counts them."""
+    """The lowest number of matching pods in any eligible topology domain (the global minimum)."""
     minimum_domain: str
     max_skew: int
     domains: int
-    """The number of topology domains that the constraint counts."""
+    """The number of topology domains that are eligible for the spread constraint."""
     min_domains: int
-    """The constraint's minDomains; with fewer domains, the minimum is treated as 0."""
+    """The constraint's `minDomains`.
+
+    If fewer domains are eligible, the skew is computed against a global minimum of 0 pods.
+    """
 
     @property
     def skew(self) -> int:
-        """The matching pods in the node's domain, including this pod, minus the minimum."""
+        """The skew that placing the pod on this node would cause.
+
+        This is the number of matching pods that the node's domain would then have, minus `minimum`.
+        """
         return self.count + self.itself - self.minimum
 
     def sentence(self) -> str:

@@ -118,7 +118,10 @@ class NodeAffinityMismatch(Cause):
 
     code: ClassVar[str] = "node-affinity-mismatch"
     failed: tuple[FailedRequirement, ...]
-    """The unmet requirements of the nodeSelector and of the closest node affinity term."""
+    """The requirements of the pod's nodeSelector and node affinity that the node does not meet.
+
+    Of several node affinity terms, only the one with the fewest unmet requirements is included.
+    """
     alternatives: int = 0
     """The number of node affinity terms; a node has to match one of them."""
 
@@ -150,7 +153,7 @@ class EnforcedAffinityMismatch(Cause):
 
 
 class AffinityTermsConflict(Cause):
-    """Each node affinity term requires several different node names, so no node can match."""
+    """No node can match, because every node affinity term requires conflicting node names."""
 
     code: ClassVar[str] = "affinity-terms-conflict"
 
@@ -164,7 +167,7 @@ class NodesNotSatisfying(Cause):
     code: ClassVar[str] = "narrowed-out"
     plugins: tuple[str, ...]
     simultaneously: bool = False
-    """Whether no node at all satisfies the plugins together."""
+    """Whether the PreFilter plugins allow sets of nodes that have no node in common."""
 
     def sentence(self) -> str:
         return f"excluded by {' and '.join(self.plugins)} before the scheduler checks any node"

@@ -11,7 +11,7 @@ from kschedx.engine.causes.cause import Cause, Outcome
 
 
 class Shortage(Record):
-    """A resource of which a queue or the cluster has too little left; cpu is in millicores."""
+    """A shortage of one resource in a queue or in the cluster. Amounts of cpu are in millicores."""
 
     resource: str
     asked: int
@@ -27,7 +27,10 @@ class Shortage(Record):
 
 
 def _describe_shortages(shortages: tuple[Shortage, ...], verb: str, who: str) -> str:
-    """Describe the shortages, such as "may use 40 cpu and 38 are taken; the gang asks 8"."""
+    """Describe the shortages, such as "may use 40 cpu and 38 are taken; the gang asks 8".
+
+    In this example, `verb` is "may use" and `who` is "the gang".
+    """
     limits, asks = [], []
     for shortage in shortages:
         asked, taken, limit = shortage.format_amounts()
@@ -76,7 +79,7 @@ class QueueNotOpen(Cause):
 
 
 class QueueFull(Cause):
-    """Admitting the PodGroup's minimum resources would exceed the queue's limit."""
+    """The PodGroup is not admitted, because its `minResources` would exceed its queue's limit."""
 
     code: ClassVar[str] = "queue-full"
     queue: str
@@ -91,9 +94,9 @@ class ClusterOvercommitted(Cause):
 
     code: ClassVar[str] = "cluster-overcommitted"
     shortages: tuple[Shortage, ...]
-    """The resources that are short.
+    """The resources of which the cluster has too little.
 
-    Each limit is the cluster's total times the overcommit factor, minus the amount in use.
+    The `limit` of each is the cluster's total times the overcommit factor, minus the amount in use.
     """
 
     def sentence(self) -> str:
@@ -106,7 +109,7 @@ class ClusterOvercommitted(Cause):
 
 
 class BeyondDeserved(Cause):
-    """Scheduling the pod would take its queue beyond its deserved share."""
+    """Scheduling the pod would make its queue use more than its fair share (`deserved`)."""
 
     code: ClassVar[str] = "beyond-deserved"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
@@ -121,12 +124,12 @@ class BeyondDeserved(Cause):
 
 
 class ClusterFull(Cause):
-    """The queue may use the whole cluster, but the cluster has too little left for the pod."""
+    """The cluster has too few free resources for the pod, although its queue may use them all."""
 
     code: ClassVar[str] = "cluster-full"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     shortages: tuple[Shortage, ...]
-    """The resources that are short; each limit is the total of all nodes."""
+    """The resources of which the cluster has too little. Each `limit` is the total of all nodes."""
 
     def sentence(self) -> str:
         return f"the cluster {_describe_shortages(self.shortages, 'has', 'the pod')}"
@@ -150,7 +153,7 @@ class TooFewPods(Cause):
     pods: int
     needed: int
     role: str = ""
-    """The job's task that lacks pods; empty if the group as a whole lacks them."""
+    """Name of the Volcano task that has too few pods; empty if the whole PodGroup has too few."""
 
     def sentence(self) -> str:
         exist = "exists" if self.pods == 1 else "exist"

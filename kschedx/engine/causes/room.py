@@ -26,7 +26,11 @@ class InsufficientResource(Cause):
     allocatable: int
     """The node's allocatable amount of the resource."""
     preemptible: bool = True
-    """Whether evicting pods may free enough; since 1.34 the scheduler detects if it cannot."""
+    """Whether the scheduler assumes that evicting pods could free enough of the resource.
+
+    This is always true before 1.34. Since then, it is false if the request exceeds the node's
+    allocatable amount.
+    """
 
     @property
     def outcome(self) -> Outcome:
@@ -80,7 +84,7 @@ class HostPortTaken(Cause):
     host_ip: str
     """The host IP that the pending pod asks for; "0.0.0.0" means all addresses."""
     holder: str
-    """The "namespace/name" of the first pod on the node that uses the port."""
+    """The "namespace/name" of the pod that already uses the port; the first one if several do."""
     held_ip: str = EVERY_ADDRESS
     """The host IP on which the other pod uses the port."""
 
@@ -151,7 +155,7 @@ class VolumeLimitReached(Cause):
     attached: int
     """The number of the driver's volumes that are attached to the node."""
     lingering: int
-    """The number of attached volumes that no pod on the node uses."""
+    """The number of volumes that are still attached to the node but that none of its pods use."""
     adding: int
     """The number of additional volumes that the pod needs attached."""
     limit: int
@@ -175,7 +179,7 @@ class VolumeLimitReached(Cause):
 class DriverNotInstalled(Cause):
     """The pod needs a CSI driver that is not installed on the node.
 
-    This applies only to drivers that are set to prevent scheduling on such nodes.
+    This applies only if the driver's CSIDriver object asks the scheduler to avoid such nodes.
     """
 
     code: ClassVar[str] = "csi-driver-not-installed"

@@ -1,4 +1,8 @@
-"""Edits of PersistentVolumeClaims that a pod waits for, or that tie other pods to certain nodes."""
+"""Edits of PersistentVolumeClaims.
+
+They cover claims that a pending pod waits for, and claims that keep other pods from moving to
+another node.
+"""
 
 from __future__ import annotations
 
@@ -33,16 +37,17 @@ from kschedx.fixes.edits.edit import CLAIM_TEMPLATES, Cost, Edit, Step
 _DEFAULT_REQUEST: Final[dict[str, Quantity]] = {"storage": "1Gi"}
 """The storage request that is assumed for a claim that does not exist yet."""
 _DROPPED_ANNOTATIONS: Final = ("pv.kubernetes.io/", "volume.kubernetes.io/", BETA_CLASS)
-"""Prefixes of the annotations that a recreated claim loses.
+"""Prefixes of the annotations that are removed when a claim is recreated.
 
-Binding and provisioning set them, or they override the StorageClass.
+These annotations either record the old binding and provisioning, or override the StorageClass.
 """
 
 
 def pinning_claims(pod: Pod, cluster: ClusterView) -> tuple[str, ...]:
     """Return the claims of a StatefulSet pod whose volumes tie the pod to certain nodes.
 
-    Only claims that the controller recreates count. It names them after the volume and the pod.
+    Only claims that the StatefulSet would recreate are included. They are recognized by their name,
+    such as "data-web-0" for volume "data" of pod "web-0".
     """
     owner = pod.metadata.controller
     if owner is None or owner.kind != "StatefulSet":
@@ -91,7 +96,10 @@ class MovePodsWithoutClaims(MovePods):
     def of(
         cls, node: str, pods: tuple[str, ...], claims: tuple[str, ...], cluster: ClusterView
     ) -> MovePodsWithoutClaims:
-        """Create the edit, without the pods' new nodes, which the replay determines."""
+        """Create the edit that moves these pods off the node and deletes their claims.
+
+        The pods' new nodes are filled in later, when the edit is replayed.
+        """
         volumes = [volume_of(claim, cluster.snapshot) for claim in claims]
         lost = tuple(
             volume.name
@@ -131,11 +139,18 @@ class RecreateClaim(Edit):
     former: str
     """The claim's StorageClass, which binds immediately."""
     storage_class: str
-    """The new StorageClass. If it equals `former`, that class is recreated to bind late."""
+    """The StorageClass of the recreated claim.
+
+    If it equals `former`, the class itself is recreated with the WaitForFirstConsumer mode.
+    """
 
     @classmethod
     def of(cls, claim: PersistentVolumeClaim, cluster: ClusterView) -> RecreateClaim | None:
-        """Create the edit. Return None if the claim's class binds late or provisions nothing."""
+        """Create the edit that recreates this claim, or return None if that cannot help.
+
+        It cannot help if the claim's StorageClass already uses WaitForFirstConsumer, or has no
+        provisioner.
+        """
         classes = cluster.snapshot.all(StorageClass)
         former = classes.get(class_of(claim))
         volume = cluster.snapshot.get(PersistentVolume, claim.spec.volume_name)
@@ -235,7 +250,10 @@ class ProvideClaim(Edit):
     def _template_patch(
         self, pod: Pod, cluster: ClusterView
     ) -> tuple[ObjectIdentity, tuple[Operation, ...]] | None:
-        """Return the StatefulSet that creates the claim, if any, and the patch for its template."""
+        """Return the StatefulSet that creates the claim, and a patch that sets its StorageClass.
+
+        The patch changes the claim's template. Return None if no StatefulSet creates the claim.
+        """
         item = template_owner(pod, cluster.snapshot)
         if not isinstance(item, StatefulSet):
             return None

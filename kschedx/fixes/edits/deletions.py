@@ -70,7 +70,10 @@ class EndDeletion(DeletePods):
 
 
 class MovePods(DeletePods):
-    """An edit that deletes other pods whose replacements get other nodes in the replay."""
+    """An edit that moves other pods out of the way by deleting them.
+
+    The replay has shown that their replacements get other nodes.
+    """
 
     code: ClassVar[str] = "move-pods"
     places: tuple[str, ...] = ()
@@ -95,7 +98,7 @@ class MovePods(DeletePods):
 
 
 class RecreatePods(Edit):
-    """An edit that deletes stuck pods, so that their controller recreates them up to date."""
+    """An edit that deletes stuck pods, so that they are recreated from the current template."""
 
     code: ClassVar[str] = "recreate-pods"
     cost: ClassVar[Cost] = Cost.REPAIRED

@@ -110,7 +110,7 @@ def _template(claim: str, pod: Pod, cluster: ClusterView) -> ResourceClaimTempla
 
 
 def _unallocated_claims(template: ResourceClaimTemplate, cluster: ClusterView) -> Iterator[str]:
-    """Yield the unallocated claims of pending pods that were created from a template."""
+    """Yield the unallocated ResourceClaims that pending pods got from this template."""
     claims = cluster.snapshot.all(ResourceClaim)
     for view in cluster.waiting.values():
         for entry in view.pod.spec.resource_claims:
@@ -158,7 +158,7 @@ class RequestFewerDevices(DeviceEdit):
 class TolerateDeviceTaint(DeviceEdit):
     """An edit that adds a toleration to a device request.
 
-    A pod's tolerations do not apply there.
+    The tolerations in a pod's spec do not apply to the taints of devices.
     """
 
     code: ClassVar[str] = "tolerate-device-taint"
@@ -204,7 +204,10 @@ class DeleteDeviceClaim(Edit):
 
 
 class CheckAttribute(DeviceEdit):
-    """An edit that guards a request's selector with has(), for devices that lack an attribute."""
+    """An edit that adds a has() check to the CEL selector of a device request.
+
+    Without the check, the selector fails on devices that lack the attribute that it reads.
+    """
 
     code: ClassVar[str] = "check-attribute"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -262,7 +265,10 @@ class DeviceClassEdit(Edit):
 
 
 class CheckAttributeInClass(DeviceClassEdit):
-    """An edit that guards a DeviceClass's selector with has(), for devices without an attribute."""
+    """An edit that adds a has() check to the CEL selector of a DeviceClass.
+
+    Without the check, the selector fails on devices that lack the attribute that it reads.
+    """
 
     code: ClassVar[str] = "check-attribute-in-class"
     selector: int

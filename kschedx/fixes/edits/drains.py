@@ -16,7 +16,10 @@ from kschedx.fixes.edits.edit import Cost, Edit, Step
 
 
 class AddDrainOptions(Edit):
-    """An edit that adds options without which kubectl drain refuses pods or times out."""
+    """An edit that adds options, such as --ignore-daemonsets, to a kubectl drain command.
+
+    Without them, the command refuses to evict some pods or times out.
+    """
 
     code: ClassVar[str] = "add-drain-options"
     cost: ClassVar[Cost] = Cost.REPAIRED

@@ -26,7 +26,7 @@ class Cost(enum.IntEnum):
     """The disruption that an edit causes, from least to most. Cheaper edits are tried first."""
 
     REPAIRED = 0
-    """Something broken is repaired, or something idle is used."""
+    """The edit repairs a mistake or uses idle capacity, such as by uncordoning a node."""
     NODE_ADDED = 1
     POD_CHANGED = 2
     """The pod requests less, or its spec changes without giving up a placement rule."""
@@ -58,23 +58,26 @@ _FOLLOW_UP: Final[Mapping[str, str]] = {
     "CronJob": ", then recreate its Job",
     "Deployment": "",
 }
-"""The advice that follows a manifest change, by kind. The default is to recreate the pods."""
+"""The advice on what to do after changing a manifest, for each kind of object.
+
+For kinds that are not listed, the advice is to recreate the pods.
+"""
 
 
 class Step(Record):
     """The instructions for making one edit."""
 
     code: str
-    """The edit's code."""
+    """The stable identifier of the kind of edit, such as "set-partition"."""
     message: str
     """The edit in words, such as "uncordon n1"."""
     target: ObjectIdentity | None = None
     """The object that the edit changes; null if it changes no existing object."""
     patch: tuple[Operation, ...] = ()
-    """JSON patch (RFC 6902) of the target.
+    """The change to the target, as a JSON patch (RFC 6902).
 
-    It is empty if only a command makes the edit, if the target is a custom resource, or if the
-    target is a workload whose template lacks the field that its pod has.
+    It is empty if the edit can only be made with a command, or if the target is a custom resource.
+    It is also empty if the field to change is in the pod but not in its workload's template.
     """
     command: str = ""
     """The command that makes the edit; empty if the edit has to be made by hand."""
@@ -124,7 +127,10 @@ class Edit(Record):
 
     @property
     def rule(self) -> tuple[str, ...]:
-        """A key for the pod's rule that the edit loosens, if other kinds of edit loosen it too."""
+        """A key for the placement rule that the edit loosens, such as the pod's node affinity.
+
+        It shows when two kinds of edit loosen the same rule. It is empty if no other kind can.
+        """
         return ()
 
     @property
@@ -200,9 +206,10 @@ class PodEdit(Edit):
         raise NotImplementedError
 
     def command(self, template: Pod, workload: Sequence[str]) -> str:
-        """Return a command that is shorter than the patch; empty if there is none.
+        """Return a kubectl command that makes the edit more briefly than a patch; may be empty.
 
-        `workload` are kubectl's arguments, such as ("deployment/web", "-n", "default").
+        `workload` holds the kubectl arguments that name the workload, such as ("deployment/web",
+        "-n", "default").
         """
         return ""
 

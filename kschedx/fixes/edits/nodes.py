@@ -18,7 +18,10 @@ from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.edit import KUBELET, NODE_OWNER, Cost, Edit, Step
 
 _MAX_NAMED_NODES: Final = 3
-"""Maximum number of nodes that are listed by name. More are counted, and selected by label."""
+"""Maximum number of nodes that an edit lists by name.
+
+With more nodes, the message gives their number and the command selects them by label.
+"""
 
 
 class NodeEdit(Edit):
@@ -137,7 +140,7 @@ class LabelNodes(Edit):
     values: tuple[tuple[str, str], ...]
     """The label's value for each node, as (node, value), in the cluster's order."""
     source: str
-    """The label, or "name", that each node's value is copied from."""
+    """The label from which each node's value is copied, or "name" for the node's name."""
 
     @property
     def ask(self) -> str:
@@ -173,7 +176,10 @@ class LabelNodes(Edit):
 
 
 class AddNode(Edit):
-    """An edit that adds a node like an existing one, with only the pods that every node runs."""
+    """An edit that adds a copy of an existing node.
+
+    The new node is empty, except for pods that run on every node, such as DaemonSet pods.
+    """
 
     code: ClassVar[str] = "add-node"
     cost: ClassVar[Cost] = Cost.NODE_ADDED
@@ -185,7 +191,10 @@ class AddNode(Edit):
     untainted: bool = False
     """Whether the new node has none of the existing node's taints."""
     room: tuple[tuple[str, int], ...] = ()
-    """The amount that the new node needs of each resource for which the existing one is too small."""
+    """The resources of which the new node needs more than the existing node has.
+
+    Each is given as (resource, amount needed).
+    """
 
     @property
     def ask(self) -> str:
@@ -200,7 +209,10 @@ class AddNode(Edit):
         return cls(like.name, *size, labels, untainted)
 
     def with_capacity_for(self, asked: Mapping[str, int], cluster: ClusterView) -> AddNode:
-        """Return the edit with a node large enough for these requests and its DaemonSet pods."""
+        """Return this edit with the new node made large enough for the requests in `asked`.
+
+        The node also gets room for its DaemonSet pods.
+        """
         bare = self.apply_to_cluster(cluster)
         taken, size = bare.nodes[self.name].requested, cluster.nodes[self.like].allocatable
         needed = [(name, amount + taken.get(name, 0)) for name, amount in sorted(asked.items())]

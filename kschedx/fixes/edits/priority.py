@@ -47,7 +47,7 @@ class RaisePriority(PodEdit):
         return pod.with_spec(priority=None, priority_class_name=self.class_name)
 
     def _admit(self, pod: Pod) -> Pod:
-        """Return the edited pod with the priority that admission sets from its class."""
+        """Return the edited pod with `spec.priority` set, as the API server would set it."""
         return self.apply_to_pod(pod).with_spec(priority=self.priority)
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
@@ -72,7 +72,10 @@ class RaisePriority(PodEdit):
 
 
 class AllowPreemption(RaisePriority):
-    """An edit that replaces a PriorityClass with preemptionPolicy Never by one that preempts."""
+    """An edit that gives the pod a PriorityClass that allows preemption.
+
+    It applies to pods whose `preemptionPolicy` is Never.
+    """
 
     code: ClassVar[str] = "allow-preemption"
 

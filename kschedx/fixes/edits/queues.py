@@ -151,9 +151,11 @@ class GroupEdit(Edit):
     def _patch(
         self, cluster: ClusterView, spec: Mapping[str, Any], in_job: Mapping[str, Any] | None
     ) -> Step:
-        """Return the step that patches the PodGroup, or its job, which would revert the patch.
+        """Return the step that applies the patch `spec` to the PodGroup.
 
-        `in_job` is the equivalent patch of a Volcano Job, or None if the field is immutable there.
+        If a controller owns the group, it would revert the patch, so the step changes that owner
+        instead. `in_job` is the equivalent patch for a Volcano Job, or None if the field is
+        immutable in a Job.
         """
         group = self._group(cluster)
         item, name, owner = _GROUP, group.name, group.metadata.controller
@@ -167,7 +169,10 @@ class GroupEdit(Edit):
 
 
 class LowerMinMember(GroupEdit):
-    """An edit that lowers a PodGroup's minMember. The other pods start when capacity is free."""
+    """An edit that lowers a PodGroup's `minMember`, so that the group starts with fewer pods.
+
+    The remaining pods start when capacity becomes free.
+    """
 
     code: ClassVar[str] = "lower-min-member"
     before: int
@@ -241,7 +246,7 @@ class RaiseGroupPriority(GroupEdit):
 
 
 class SuspendJob(GroupEdit):
-    """An edit that suspends another job of the same queue that has not started yet."""
+    """An edit that suspends a competing job in the same queue, before that job has started."""
 
     code: ClassVar[str] = "suspend-job"
     cost: ClassVar[Cost] = Cost.OTHER_POD

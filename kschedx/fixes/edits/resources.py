@@ -73,9 +73,9 @@ class LowerRequest(PodEdit):
 def largest_request(
     pod: Pod, container: Container, resource: str, fits: Callable[[Pod], bool]
 ) -> LowerRequest | None:
-    """Return the edit that lowers a container's request just enough; None if no request fits.
+    """Return an edit that lowers a container's request just enough for the pod to fit.
 
-    `fits` says whether a pod's requests are small enough.
+    `fits` says whether a pod's requests are small enough. Return None if no positive request fits.
     """
     quantity = container.resources.requests.get(resource)
     if quantity is None:
@@ -108,9 +108,10 @@ class LowerPodRequest(PodEdit):
 
     @classmethod
     def of(cls, pod: Pod, resource: str, free: int, cluster: ClusterView) -> LowerPodRequest | None:
-        """Create the edit with the largest request that fits; None if lowering it cannot help.
+        """Create an edit that lowers the pod-level request until the pod fits the `free` amount.
 
-        The API server rejects a request below the sum of the containers' requests.
+        Return None if that is impossible. The API server rejects a pod-level request that is below
+        the sum of the containers' requests.
         """
         requests = pod.spec.resources.requests if pod.spec.resources is not None else {}
         if resource not in requests:
@@ -153,7 +154,10 @@ class LowerOverhead(Edit):
 
     @classmethod
     def of(cls, pod: Pod, resource: str, short_by: int) -> LowerOverhead | None:
-        """Create the edit with the largest overhead that fits; None if no positive one does."""
+        """Create an edit that lowers the overhead by `short_by`, the amount that the node lacks.
+
+        Return None unless the pod's overhead is larger than that amount.
+        """
         if resource not in pod.spec.overhead or not pod.spec.runtime_class_name:
             return None
         before = amount(resource, pod.spec.overhead[resource])
@@ -181,7 +185,10 @@ class LowerOverhead(Edit):
 
 
 class InitStepsFirst(PodEdit):
-    """An edit that runs regular init containers before sidecars, so their requests do not add up."""
+    """An edit that moves a pod's regular init containers in front of its sidecars.
+
+    They then finish before the sidecars start, so their requests are not added to the sidecars'.
+    """
 
     code: ClassVar[str] = "init-steps-first"
     cost: ClassVar[Cost] = Cost.REPAIRED

@@ -45,7 +45,10 @@ class SetStrategy(Edit):
 
 
 class SetPartition(Edit):
-    """An edit that sets a StatefulSet's partition, so that only its last pod is updated as a test."""
+    """An edit that sets a StatefulSet's partition, so that one pod is updated first as a test.
+
+    That pod is the one with the highest ordinal.
+    """
 
     code: ClassVar[str] = "set-partition"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -78,7 +81,7 @@ class LowerPartition(SetPartition):
 
 
 class ScaleDown(Edit):
-    """An edit that lowers the replicas of another workload."""
+    """An edit that scales down another workload to free capacity."""
 
     code: ClassVar[str] = "scale-down"
     cost: ClassVar[Cost] = Cost.OTHER_POD
@@ -133,7 +136,10 @@ class HoldPods(Edit):
 
     @property
     def message(self) -> str:
-        """The instruction to suspend the pods. A scheduling gate can only be set on a new pod."""
+        """The instruction to suspend the pods, or to recreate them with a scheduling gate.
+
+        A gate cannot be added to an existing pod.
+        """
         them = "it" if len(self.pods) == 1 else "them"
         gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
         return f"suspend {join_names(self.pods)} until the rollout is done{gate}"
@@ -151,7 +157,7 @@ class HoldNewPods(Edit):
     code: ClassVar[str] = "hold-new-pods"
     cost: ClassVar[Cost] = Cost.REPAIRED
     like: str
-    """The workload that would create a competing pod, such as "Deployment prod/web"."""
+    """The workload that must not create pods, such as "Deployment prod/web"."""
 
     @property
     def message(self) -> str:

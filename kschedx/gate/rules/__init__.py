@@ -1,1 +1,4 @@
-"""The rules of `check`, one file each. `rule.py` is their contract, and `table.py` lists them."""
+"""The rules of `check`, one in each file.
+
+`rule.py` defines their base class, and `table.py` lists them.
+"""

@@ -27,7 +27,10 @@ from kschedx.simulate.scenarios.drain.report import BlockedPod, DrainOutcome, Dr
 from kschedx.snapshot.snapshot import key_of
 
 MAX_DRAINED_NODES: Final = 10
-"""Maximum number of nodes to drain for each budget, starting with the most of its pods."""
+"""Maximum number of nodes whose drain is simulated for each disruption budget.
+
+The nodes that run the most pods of the budget are tried first.
+"""
 _OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 
 
@@ -138,7 +141,11 @@ def _pod_like(item: Object) -> Pod:
 
 
 def _budgets(applied: Applied) -> dict[str, _Budget]:
-    """Return the budgets that are in the manifests or cover a workload that they change."""
+    """Return the disruption budgets to check.
+
+    These are the budgets in the manifests, and those that cover a workload which the manifests
+    change.
+    """
     index = BudgetIndex(applied.with_non_workloads.all(PodDisruptionBudget), ())
     targets = {target.owner: target for target in applied.targets}
     items = [target.item for target in applied.targets]
@@ -179,7 +186,11 @@ class _Drains:
         self._runs: dict[str, DrainRun] = {}
 
     def pods_over_allowance(self, budget: _Budget) -> Counter[str]:
-        """Count the budget's pods on each node that has more than may be evicted at once."""
+        """Count the pods that the disruption budget covers on each node.
+
+        A node is included only if it has more such pods than the budget allows to be evicted at
+        once.
+        """
         state = self._applied.control_plane.initial_state(self._applied.after)
         index, spec = state.budgets, budget.item.spec
         pods = [state.store.pods[key] for key in index.pods.get(key_of(budget.item), ())]

@@ -58,7 +58,11 @@ class NotChecked(CheckRule):
                 yield blocked.finding(self.code)
 
     def _report_unmodelled(self, applied: Applied) -> Iterator[Finding]:
-        """Report unmodelled kinds and plugins, unknown classes, and a simulation that does not end."""
+        """Report workloads that kschedx cannot simulate reliably.
+
+        The reason is a controller or scheduler plugin that is not modelled, a class such as a
+        PriorityClass that the snapshot lacks, or a simulation that does not end.
+        """
         for target in applied.targets:
             if reason := target.why_not_simulated:
                 yield self._shared_finding(target.shown, reason, "controller")

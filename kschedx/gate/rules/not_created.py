@@ -70,7 +70,8 @@ class PodsNotCreated(CheckRule):
     def _existing_hooks(self, delivery: Delivery) -> Iterator[Finding]:
         """Report hooks that cannot be created because the Job of an earlier run still exists.
 
-        Helm 3 creates a hook. Other tools apply it, which does nothing if the Job is unchanged.
+        Helm 3 always tries to create the Job, which fails. Other tools apply it instead, which has
+        no effect if the Job has succeeded and is unchanged.
         """
         applies = (
             delivery.release.server_side or delivery.manifests.hook_rules.deploy_tool is ARGO_CD

@@ -1,4 +1,4 @@
-"""The rule rollout-at-risk: a change that stops in some order of events."""
+"""The rule rollout-at-risk: a rollout that may get stuck, depending on the order of events."""
 
 from __future__ import annotations
 
@@ -10,9 +10,11 @@ from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 
 
 class RolloutAtRisk(CheckRule):
-    """Reports rollouts that stop in some orders of events, and next rollouts that lack capacity now.
+    """Reports rollouts that may get stuck, depending on the order of events.
 
-    `gate/hooks.py` also uses this rule, for hooks that get a node only before the rollouts.
+    It also reports workloads for whose next rollout the cluster currently lacks capacity.
+    `gate/hooks.py` uses this rule too, for hooks that get a node only if they start before the
+    rollouts.
     """
 
     code = "rollout-at-risk"

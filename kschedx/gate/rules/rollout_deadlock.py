@@ -1,4 +1,4 @@
-"""The rule rollout-deadlock: a change that stops and never completes."""
+"""The rule rollout-deadlock: a rollout that gets stuck and never completes."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 
 
 class RolloutDeadlock(CheckRule):
-    """Reports changed workloads whose rollout stops in every order of events."""
+    """Reports changed workloads whose rollout gets stuck, whatever the order of events."""
 
     code = "rollout-deadlock"
     severity = Severity.ERROR

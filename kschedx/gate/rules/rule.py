@@ -39,11 +39,15 @@ class CheckRule(ABC):
     description: ClassVar[str]
     """The text of the rule's row in docs/ci.md."""
     scope: ClassVar[RuleScope] = RuleScope.OTHER
-    """The part of the change that the rule checks. POD_CREATION and PLACEMENT include hooks."""
-    stops_pods: ClassVar[bool] = False
-    """Whether a finding means that some pods of the workload do not run.
+    """The part of the change that the rule checks.
 
-    The next rollout of such a workload is not checked, so the rule must not use `next_rollouts`.
+    Rules with the scope POD_CREATION or PLACEMENT also check the pods of Helm and Argo CD hooks.
+    """
+    stops_pods: ClassVar[bool] = False
+    """Whether a finding of this rule means that some pods of the workload do not run.
+
+    `CheckContext.next_rollouts` skips the workloads with such findings. It therefore depends on
+    this rule, and the rule must not use it.
     """
     leaves_unchecked: ClassVar[bool] = False
     """Whether a finding means that its object was not checked."""

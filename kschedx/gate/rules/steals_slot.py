@@ -32,7 +32,10 @@ class StealsSlot(CheckRule):
             yield from self._takers(applied, rolling, run)
 
     def _takers(self, applied: Applied, rolling: ObjectName, run: RolloutRun) -> Iterator[Finding]:
-        """Report the workloads of the manifests whose pods took what this rollout freed."""
+        """Report the workloads in the manifests whose pods took capacity that a rollout had freed.
+
+        `rolling` is the workload that rolls out, and `run` is its simulated rollout.
+        """
         by_workload: dict[ObjectName, list[str]] = {}
         for thief in run.thieves:
             target = applied.by_pod.get(thief.pod)
@@ -49,7 +52,10 @@ class StealsSlot(CheckRule):
 def _stopped_running_rollouts(
     applied: Applied, simulate: Simulate
 ) -> Iterator[tuple[ObjectName, RolloutRun]]:
-    """Yield the rollouts in progress in the cluster that a Pending pod of the manifests stops."""
+    """Yield the rollouts that are already in progress and get stuck because of the manifests.
+
+    In each of them, a new Pending pod takes the capacity that the rollout frees.
+    """
     if all(applied.world.store.pods[key].node for key in applied.by_pod):
         return
     in_manifests = {target.owner for target in applied.targets}

@@ -14,7 +14,10 @@ from kschedx.gate.volcano_jobs import JobOutcome
 from kschedx.simulate import kubelet
 
 MAX_FIX_SEARCHES: Final = 5
-"""Maximum number of findings that get a fix. Each search runs the scheduler dozens of times."""
+"""Maximum number of findings for which a fix is searched.
+
+Each search runs the scheduler dozens of times.
+"""
 
 
 class Unschedulable(CheckRule):
@@ -55,7 +58,10 @@ class Unschedulable(CheckRule):
                 yield Finding(self.code, workload.target.shown, message, amount=excess)
 
     def _pods_with_node_name(self, applied: Applied) -> Iterator[Finding]:
-        """Report pods whose spec.nodeName is a missing node, or one whose kubelet rejects them."""
+        """Report pods that cannot start on the node named in their spec.nodeName.
+
+        Either the node does not exist, or its kubelet rejects the pod.
+        """
         nodes = applied.world.cluster.nodes
         for target in applied.new_or_scaled:
             for live in applied.pods(target):

@@ -71,7 +71,10 @@ def _events(events: Sequence[DrainEvent]) -> Markup:
 
 
 def _workloads(run: DrainRun) -> Markup:
-    """Render a table of each workload's Ready pods before, at the minimum and at the end."""
+    """Render a table with the number of Ready pods of each workload.
+
+    It shows the number before the drain, the lowest number during it, and the number at the end.
+    """
     columns = ["workload", "before", "lowest", "end", "why"]
     rows = [
         (

@@ -1,4 +1,4 @@
-"""Renders fixes as HTML, each with whom to ask, its effect and its commands."""
+"""Renders fixes as HTML. Each fix shows whom to ask for it, its effect and its commands."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from kschedx.render.html.page import section
 def fixes_section(
     fixes: Fixes, waiting: str, numbers: Sequence[int] = (), *, level: int = 2
 ) -> Markup:
-    """Render the advice on waiting, the fixes in the recommended order, and the harmful fixes."""
+    """Render the fixes in the recommended order, followed by the harmful fixes to avoid.
+
+    `waiting` is advice on whether waiting would help. It is shown above the fixes.
+    """
     stopped = f"stopped after {fixes.replays} replays; other changes may help too"
     return section(
         fixes.message,
@@ -25,9 +28,10 @@ def fixes_section(
 
 
 def fix_list(fixes: Sequence[Fix], more: Sequence[str] = (), numbers: Sequence[int] = ()) -> Markup:
-    """Render one card for each fix.
+    """Render one numbered card for each fix.
 
-    `more` has extra content for each card, and `numbers` replaces the default numbers from 1.
+    `more` has extra content for each card. The cards are numbered from 1, unless `numbers` gives
+    their numbers.
     """
     if not fixes:
         return Markup()
@@ -69,7 +73,7 @@ def commands(lines: Sequence[str], name: str) -> Markup:
 def simulated_section(
     fixes: Sequence[Fix], avoid: Sequence[Fix], more: Sequence[str] = ()
 ) -> Markup:
-    """Render the fixes that let a rollout or drain complete, then the harmful ones."""
+    """Render the fixes that let a rollout or drain complete, then the harmful fixes to avoid."""
     heading = (
         "What would help (each simulated)"
         if fixes

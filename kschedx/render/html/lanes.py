@@ -27,7 +27,10 @@ class Period(Record):
     """The node's name, or "" for pods without a node."""
     pods: tuple[str, ...]
     state: str
-    """One of running, stopping, starting, pending, other and stuck (a state that never ends)."""
+    """The pods' state: "running", "stopping", "starting", "pending", "other" or "stuck".
+
+    "stuck" marks a state that never ends.
+    """
     start: Seconds
     end: Seconds | None = None
     """The end of the period. None if it lasts until the pod's next state, or forever."""
@@ -139,7 +142,10 @@ def _merge_periods(spells: Iterable[Period]) -> list[Period]:
 
 
 def _lane(name: str, spells: Sequence[Period], scale: _Scale) -> Markup:
-    """Draw one node's lane. Overlapping bars get separate rows, and a pod stays in its row."""
+    """Draw the part of the timeline that shows one node's pods as bars.
+
+    Bars that overlap in time get separate rows. Successive bars of one pod stay in the same row.
+    """
     rows: list[list[Period]] = []
     for spell in sorted(spells, key=lambda spell: (spell.start, spell.pods)):
         row = next((row for row in rows if _follows(row[-1], spell)), None)

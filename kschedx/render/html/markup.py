@@ -18,9 +18,10 @@ _EMPTY = frozenset({"input", "line", "meta", "rect"})
 
 
 def tag(name: str, /, *content: str, **attributes: _Value) -> Markup:
-    """Build an HTML element. `class_` becomes class, and `aria_label` becomes aria-label.
+    """Build an HTML element, with keyword arguments as its attributes.
 
-    Attributes that are False or empty are left out.
+    `class_` becomes `class`, and `aria_label` becomes `aria-label`. Attributes that are False or
+    empty are left out.
     """
     written = "".join(
         _attribute(key.rstrip("_").replace("_", "-"), value)

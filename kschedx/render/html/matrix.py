@@ -1,4 +1,7 @@
-"""An HTML table of nodes and the causes that block them. Equal nodes share a row."""
+"""An HTML table with a row for each node and a column for each cause that blocks the pod.
+
+Nodes with identical cells share a row.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +17,23 @@ from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.page import names, scrollable
 
 _MAX_CAUSES: Final = 8
-"""Maximum number of columns. The text and JSON output list more causes."""
+"""Maximum number of causes in the HTML table of nodes. The text and JSON output list more."""
 _MAX_GROUPS: Final = 40
-"""Maximum number of distinct sets of causes. Sets with the most nodes come first."""
+"""Maximum number of combinations of causes shown when the table of nodes has too many rows.
+
+The combinations with the fewest causes come first.
+"""
 _MAX_ROWS: Final = 200
-"""Number of rows above which nodes with the same causes share a row, even if details differ."""
+"""Maximum number of rows in the table of nodes.
+
+If there would be more, nodes with the same causes are merged into one row, even if their details
+differ.
+"""
 _MAX_UNMERGED_ROWS: Final = 5
-"""Number of rows in a merged group that stay separate, those closest to fitting first."""
+"""Number of rows that stay separate when nodes with the same causes are merged into one row.
+
+The rows that stay are those of the nodes that come closest to fitting the pod.
+"""
 
 
 class _Row(Record):
@@ -30,9 +43,9 @@ class _Row(Record):
 
 
 def matrix(result: Explanation | AlsoBlocked, *, max_names: int) -> Markup:
-    """Render the table of nodes and causes, or nothing if no node is blocked.
+    """Render the table of nodes and causes, or nothing if no node rejects the pod.
 
-    `max_names` limits the node names that one row can expand to.
+    `max_names` is the maximum number of node names listed in one row.
     """
     causes = result.blockers[:_MAX_CAUSES]
     if not causes:
@@ -98,7 +111,10 @@ def _blocked_cell(blocker: Blocker, missing: str) -> Markup:
 
 
 def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Iterator[_Row]:
-    """Yield one row for each set of nodes with equal cells, in the order of the report."""
+    """Yield the rows of the table of nodes and causes, in the order of the report.
+
+    Nodes with identical cells share a row.
+    """
     details = [
         {node: detail.text for detail in blocker.details for node in detail.nodes}
         for blocker in causes
@@ -135,7 +151,11 @@ def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Itera
 
 
 def _with_closest(row: _Row, causes: Sequence[Blocker]) -> _Row:
-    """Fill an empty cell with the detail of the cause's closest node, if it is in this row."""
+    """Return the row with details filled into its empty cells, where the report has them.
+
+    For some causes, the report has details only for the node that comes closest to fitting the pod.
+    They are added if that node is in this row.
+    """
     cells = (
         blocker.lines()[0]
         if cell == "" and not blocker.details and blocker.nearest in row.nodes
@@ -150,7 +170,7 @@ def _blocked_nodes(result: Explanation | AlsoBlocked) -> dict[str, None]:
 
 
 def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict[str, str]) -> str:
-    """Return what a node lacks for one cause, or "" if there is no further detail."""
+    """Return the table cell that says how one cause applies to one node, or "" without details."""
     if name in details or node is None:
         return details.get(name, "")
     same = (cause.message for cause in node.causes if cause.subject == blocker.subject)
@@ -158,6 +178,10 @@ def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict
 
 
 def _distance(node: NodeResult | None) -> float:
-    """Return how much the node lacks, as the sum of the missing fractions of the pod's requests."""
+    """Return how far the node is from fitting the pod, where 0 means that no resource is short.
+
+    Each resource adds the missing fraction of the pod's request, such as 0.25 if 1 of 4 CPUs is
+    missing.
+    """
     rooms = node.room if node is not None else ()
     return sum(room.short_by / room.need for room in rooms if room.need)

@@ -15,9 +15,10 @@ from kschedx.reports.report import PodReport, Report
 
 
 def page(report: Report, *content: str, title: str = "", summary: str = "", more: str = "") -> str:
-    """Render a complete HTML document.
+    """Render a complete HTML document for a report.
 
-    `title` is the report's subject, and `more` is shown beside the scheduler's name.
+    `title` says what the report is about. `more` is extra text that is shown beside the scheduler's
+    name.
     """
     premise = report.premise if isinstance(report, PodReport) else ""
     tone = tones.of_report(report)
@@ -113,7 +114,11 @@ def scrollable(name: str, content: str) -> Markup:
 
 
 def names(nodes: Sequence[str], shown: str, max_names: int) -> Markup:
-    """Render node names. A long list is collapsed behind `shown` and cut to `max_names` names."""
+    """Render a list of node names.
+
+    A long list is collapsed, with the text `shown` as its label. When expanded, it shows at most
+    `max_names` names.
+    """
     if len(nodes) <= _FEW:
         return Markup(" ".join(tag("span", node, class_="name") for node in nodes))
     rest = len(nodes) - max_names

@@ -14,7 +14,7 @@ _MAX_VICTIMS: Final = 50
 
 
 def render_preempt(report: PreemptReport) -> str:
-    """Render the candidate nodes, the values that rank them, and the consequences."""
+    """Render a preemption report: the candidate nodes, their ranking, and what happens next."""
     shown = report.candidates[:_MAX_CANDIDATES]
     left = len(report.candidates) - len(shown)
     evicts = [

@@ -49,7 +49,10 @@ def render_rollout(report: RolloutReport) -> str:
 
 
 def _lanes(run: RolloutRun, *, legend: bool = True) -> Markup:
-    """Draw the timeline of the pods that have events, and of the old pods that remain."""
+    """Draw the timeline of a simulated rollout, with bars for the pods on each node.
+
+    Old pods that the rollout never replaces are included too.
+    """
     events = [entry for entry in run.timeline if entry.event in _STATES]
     if not events:
         return Markup()

@@ -25,7 +25,11 @@ _COLOURS: Final = ("daemons", "own", "others", "reserved", "free")
 
 
 def usage_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
-    """Render the nodes' resource bars, the closest to fitting first. Equal nodes share bars."""
+    """Render bars that show the resource usage of each node.
+
+    The nodes that come closest to fitting the pod are shown first. Nodes with the same values share
+    their bars.
+    """
     causes: dict[str, list[str]] = {}
     for blocker in result.blockers if result.nodes else ():
         for name in blocker.nodes if blocker.cause.code != InsufficientResource.code else ():
@@ -59,7 +63,11 @@ def usage_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
 
 
 def _distance(row: _Row) -> tuple[int, float]:
-    """Return a sort key by the number of other causes, then by how much the node lacks."""
+    """Return a sort key that puts first the nodes that come closest to fitting the pod.
+
+    It compares the number of causes other than resources, and then the size of the resource
+    shortage.
+    """
     rooms, others = row
     return len(others), sum(room.short_by / room.need for room in rooms)
 
@@ -84,7 +92,7 @@ def _item(row: _Row, nodes: Sequence[str], widest: dict[str, int]) -> Markup:
 
 
 def _bar(room: NodeRoom, widest: int) -> Markup:
-    """Draw a node's usage of one resource, with the pod's request on top of it."""
+    """Draw a bar for a node's usage of one resource, with the pod's request after the used part."""
     parts, at = [], 0
     for colour, (name, amount) in zip(_COLOURS, room.shares.items(), strict=True):
         if amount > 0:

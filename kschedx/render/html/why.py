@@ -22,11 +22,17 @@ from kschedx.reports.why import WhyReport
 _MAX_NAMES: Final = 6_000
 """Maximum number of node names on a page, divided among the groups of pods."""
 _ROWS: Final = 8
-"""Typical number of table rows for one group of pods, used to divide the node names."""
+"""Estimated number of table rows for one group of pods.
+
+It is used to compute how many node names each row may list.
+"""
 _MAX_GROUPS: Final = 60
-"""Maximum number of pod groups that are shown in full. Further groups get one line each."""
+"""Maximum number of groups of similar pods shown in full. Further groups get one line each."""
 _MAX_EXPANDED_GROUPS: Final = 4
-"""Number of pod groups above which each group's nodes are collapsed."""
+"""Maximum number of groups of pods for which the page starts with the node details expanded.
+
+With more groups, the details of all groups start collapsed.
+"""
 
 
 def render_why(report: WhyReport) -> str:

@@ -11,9 +11,10 @@ from kschedx.reports.check import CheckReport, Problem
 
 
 def render_check(report: CheckReport, style: Style, *, verbose: bool = False) -> str:
-    """Render all findings as text, wrapped to the style's width except for commands.
+    """Render all findings as text. Lines other than commands are wrapped to the style's width.
 
-    Without findings, the result is one line of any length. With `verbose`, all notes are included.
+    With `verbose`, all notes are included. Without `verbose` and without findings, the result is a
+    single unwrapped line.
     """
     page = Page(style)
     if not report.findings and not verbose:

@@ -42,7 +42,11 @@ def render_drain(report: DrainReport, style: Style) -> str:
 
 
 def _write_workloads(page: Page, workloads: Sequence[WorkloadReadiness]) -> None:
-    """Write the Ready pods before, at the minimum and at the end, for workloads that lose any."""
+    """Write a table of the workloads that lose Ready pods during the drain.
+
+    It shows the number of Ready pods before the drain, the lowest number, and the number at the
+    end.
+    """
     shown = [each for each in workloads if min(each.lowest, each.after) < each.before]
     if not shown:
         return

@@ -13,7 +13,7 @@ from kschedx.fixes.fix import Fix, Fixes
 from kschedx.render.text.page import Page
 
 _GAP: Final = 2
-"""Columns between a number and its fix."""
+"""Number of spaces between the number and the text of a fix in a numbered list."""
 
 
 def write_fixes(
@@ -24,7 +24,10 @@ def write_fixes(
     *,
     indent: int = 0,
 ) -> None:
-    """Write the advice on waiting, the fixes in the recommended order, and the harmful fixes."""
+    """Write the fixes in the recommended order, followed by the harmful fixes to avoid.
+
+    If `explanation` has advice on whether waiting would help, that is written above the fixes.
+    """
     page.gap()
     heading, waiting = fixes.message, explanation.waiting if explanation is not None else ""
     if explanation is not None and explanation.resolves_itself:
@@ -40,7 +43,7 @@ def write_fixes(
 
 
 def write_simulated(page: Page, fixes: Sequence[Fix], avoid: Sequence[Fix]) -> None:
-    """Write the fixes that let a rollout or drain complete, then the harmful ones."""
+    """Write the fixes that let a rollout or drain complete, then the harmful fixes to avoid."""
     if fixes or avoid:
         page.gap()
         heading = "(each simulated)" if fixes else "(each simulated): no safe fix found"

@@ -30,9 +30,9 @@ THEME: Final = Theme(
     },
     inherit=False,
 )
-"""The colours for each meaning. The text is understandable without them.
+"""The colour for each kind of text, such as headings. Output is readable without colours.
 
-They are the terminal's own 16 colours, so that light and dark backgrounds both work.
+Only the terminal's own 16 colours are used, so that light and dark backgrounds both work.
 """
 PIPE_WIDTH: Final = 100
 """The page width if the output is not a terminal."""
@@ -134,7 +134,10 @@ class Page:
             self.paragraphs(paragraphs)
 
     def timeline(self, events: Sequence[tuple[str, str, str]], *, max_events: int) -> None:
-        """Write events as (time, message, detail). Beyond `max_events`, omit those in the middle."""
+        """Write a timeline of events, each given as (time, message, detail).
+
+        If there are more than `max_events`, those in the middle are omitted.
+        """
         if not events:
             return
         grid = Table.grid(padding=(0, 2, 0, 0))

@@ -62,7 +62,7 @@ def _write_queue(page: Page, queue: QueueRow) -> None:
 
 
 def _write_members(page: Page, group: GroupExplanation) -> None:
-    """Write the group's pods that do not run yet, those without a node first."""
+    """Write a table of the PodGroup's pending pods, with one row for each reason why they wait."""
     members = list(group.members())
     if not members:
         return

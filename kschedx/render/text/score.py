@@ -38,7 +38,10 @@ def _write_nodes(page: Page, report: ScoreReport) -> None:
 
 
 def _parts(score: NodeScore, plugins: Iterable[str], report: ScoreReport) -> str:
-    """Format a node's weighted scores, with the raw score where normalization changed it."""
+    """Format a node's weighted score from each plugin, such as "NodeAffinity 200 (raw 5)".
+
+    The raw score is shown only if normalization changed it.
+    """
     parts = []
     for plugin in plugins:
         points, raw = score.weighted[plugin], score.raw[plugin]

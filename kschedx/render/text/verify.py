@@ -1,4 +1,8 @@
-"""Renders a VerifyReport as text, with the rate of agreement, the differences and the drift."""
+"""Renders a VerifyReport as text.
+
+It shows how many replayed messages match the real scheduler's, those that differ, and the pods that
+no longer fit their node.
+"""
 
 from __future__ import annotations
 

@@ -97,7 +97,10 @@ def _write_causes(page: Page, explanation: Explanation) -> None:
 
 
 def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
-    """Write the autoscaler section, with as many NodePools or node groups as fit its line limit."""
+    """Write the section on the autoscaler.
+
+    It lists as many NodePools or node groups as fit within `_MAX_SCALE_UP_LINES` lines.
+    """
     count = min(len(scale_up.answers), _MAX_SCALE_UP_LINES)
     while count > 1:
         trial = Page(page.style)
@@ -109,7 +112,10 @@ def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
 
 
 def _write_groups(page: Page, scale_up: ScaleUp, count: int) -> None:
-    """Write the autoscaler's verdict, and why the first `count` node groups add no node."""
+    """Write whether the autoscaler adds a node, and why it cannot use each node group.
+
+    At most `count` node groups are listed.
+    """
     page.block([("Autoscaler", scale_up.message)])
     shown = scale_up.answers[:count]
     if shown:

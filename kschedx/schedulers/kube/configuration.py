@@ -2,8 +2,9 @@
 
 Upstream: kube-scheduler config/v1/types.go, types_pluginargs.go; component-base
 config/v1alpha1/types.go; api core/v1/types.go (v0.34.4 to v0.37.2).
-Differences: a field of any of these versions is accepted in all of them. Settings that affect no
-verdict (client, leader election, ...) are ignored, but their names must be right.
+Differences: a field that exists in any of these versions is accepted in all of them. Settings that
+do not affect scheduling, such as leader election, are ignored, but a misspelled field name in them
+is still an error.
 """
 
 from __future__ import annotations
@@ -60,7 +61,10 @@ class KubeConfiguration(Record):
 
     @property
     def texts(self) -> frozenset[str]:
-        """All scheduler names and strings in plugin arguments, which can include node labels."""
+        """The profiles' scheduler names, and all strings in their plugin arguments.
+
+        The strings can include node labels, so redaction of a snapshot must not change them.
+        """
         texts = {profile.scheduler_name for profile in self.profiles}
         return frozenset(texts.union(*(_texts(profile.args) for profile in self.profiles)))
 
@@ -77,10 +81,10 @@ def _texts(value: Any) -> Iterator[str]:
 
 
 FieldSchema: TypeAlias = "Mapping[str, FieldSchema] | tuple[FieldSchema] | None"
-"""The schema of a configuration value.
+"""The schema of a value in the scheduler configuration.
 
-A mapping lists the allowed fields, a tuple stands for a list and holds the schema of its items, and
-None allows any value.
+A mapping describes an object and lists its allowed fields. A tuple describes a list and holds the
+schema of its items. None allows any value.
 """
 
 
@@ -157,7 +161,10 @@ _ARGS: Final[Mapping[str, FieldSchema]] = {
     | {"defaultConstraints": (_SPREAD_CONSTRAINT,), "defaultingType": None},
     "VolumeBinding": _OBJECT | {"bindTimeoutSeconds": None, "shape": _UTILIZATION},
 }
-"""The schema of each plugin's arguments. Upstream accepts any arguments for other plugins."""
+"""The schema of the arguments of each known plugin.
+
+For a plugin that is not listed here, upstream accepts any arguments.
+"""
 
 
 class UnknownConfigurationField(Record):
@@ -291,9 +298,9 @@ def _extender(value: object, place: str) -> Extender:
 def parse_configuration(
     value: object, source: str = "scheduler configuration"
 ) -> KubeConfiguration:
-    """Build a Configuration from parsed YAML or JSON. `source` names the file in errors.
+    """Build a KubeConfiguration from parsed YAML or JSON. `source` names the file in errors.
 
-    Raises KschedxError, with the place, for invalid values and unknown fields.
+    Raises KschedxError for an invalid value or an unknown field. The error says where it is.
     """
     try:
         return _configuration(value)

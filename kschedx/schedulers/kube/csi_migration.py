@@ -34,7 +34,10 @@ class InTreePlugin(Record):
     name: str
     driver: str
     topology_key: str = ""
-    """The CSI driver's zone label; empty if migration keeps a volume's node affinity as it is."""
+    """The node label that the CSI driver uses for zones.
+
+    Empty if migration to CSI leaves a volume's node affinity unchanged.
+    """
 
 
 EBS: Final = InTreePlugin(
@@ -51,7 +54,10 @@ PORTWORX: Final = InTreePlugin("kubernetes.io/portworx-volume", "pxd.portworx.co
 
 BY_NAME: Final = {plugin.name: plugin for plugin in (EBS, GCE_PD, CINDER, AZURE_DISK, PORTWORX)}
 NEVER_MIGRATED: Final = frozenset({"kubernetes.io/azure-file", "kubernetes.io/vsphere-volume"})
-"""In-tree plugins whose volumes can be translated, but that the scheduler never counts as CSI."""
+"""In-tree plugins whose volumes never count towards a CSI driver's volume limit.
+
+That is so even though their volumes can be translated to CSI volumes.
+"""
 
 
 def migrated_on(plugin: InTreePlugin, node: CSINode | None, release: Release) -> bool:
@@ -176,9 +182,9 @@ def _has_values(terms: tuple[NodeSelectorTerm, ...], key: str) -> bool:
 
 
 def _zone_key(volume: PersistentVolume, terms: tuple[NodeSelectorTerm, ...]) -> str:
-    """Return the zone label that the volume uses, in its node affinity or else in its labels.
+    """Return the key of the zone label that the volume uses, either the current or the beta one.
 
-    Upstream: getTopologyLabel.
+    The volume's node affinity is checked first, then its labels. Upstream: getTopologyLabel.
     """
     keys = {e.key for term in terms for e in term.match_expressions}
     for used in (keys, volume.labels):

@@ -55,11 +55,10 @@ class KubeScheduler(PodByPodScheduler):
         configuration: KubeConfiguration | None = None,
         other_names: Iterable[KubeBasedName] = (),
     ) -> None:
-        """Build the profiles.
+        """Build the scheduler's profiles from `configuration` and `other_names`.
 
-        A configured profile overrides one of the same name in `other_names`.
-
-        Raises KschedxError for invalid plugin arguments.
+        `other_names` are further schedulerNames to serve. If both have the same name, the profile
+        from `configuration` is used. Raises KschedxError for invalid plugin arguments.
         """
         configuration = configuration or KubeConfiguration()
         self.release = release
@@ -119,9 +118,9 @@ class KubeScheduler(PodByPodScheduler):
         return Filters(profile, pod, cluster, self.profiles)
 
     def hypothetical_rules(self, pod: PodView, cluster: ClusterView) -> HypotheticalRules:
-        """Return the filters that would apply once the pod's PreFilter rejections were fixed.
+        """Return the filters that would apply to the pod if no PreFilter plugin rejected it.
 
-        Raises KeyError if no profile serves the pod.
+        Raises KeyError if no profile has the pod's schedulerName.
         """
         return assume_resolved(
             self.profiles[pod.pod.spec.scheduler_name], pod, cluster, self.profiles
@@ -217,9 +216,10 @@ class KubeScheduler(PodByPodScheduler):
     def _with_other_nodes(
         self, attempt: Attempt, filters: Filters, cluster: ClusterView, *, every_rule: bool
     ) -> Attempt:
-        """Add filter results and scores for all nodes when the pod fits its nominated node.
+        """Add filter results and scores for the other nodes, when the pod fits its nominated node.
 
-        They are only for reports. The real scheduler skips these nodes, so errors are ignored.
+        The real scheduler does not check the other nodes in that case. The results are only for
+        reports, so errors are ignored.
         """
         traces = {
             name: filters.trace_or_failure(filters.states, node, every=every_rule)

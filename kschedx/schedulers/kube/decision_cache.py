@@ -1,7 +1,7 @@
-"""A cache of scheduling decisions, each reused until something that it depends on changes.
+"""A cache of scheduling decisions. A decision is reused until one of its inputs changes.
 
-Node views and nominated pods are immutable, so the same objects give the same answer. Tests check
-that the answers equal those of KubeScheduler.session.
+NodeViews and nominated pods are immutable, so the same objects always give the same decision. Tests
+check that cached decisions equal those of KubeScheduler.session.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ from kschedx.snapshot.snapshot import Snapshot
 Nominated = Mapping[str, Sequence[PodView]]
 """Nominated pods by node name."""
 _Rejection = tuple[str, frozenset[str], Outcome]
-"""A node's rejection as (plugin name, subjects of the causes, outcome)."""
+"""Why a node rejects a pod, as (plugin name, the `subject` of each cause, outcome)."""
 _FITS: Final[_Rejection] = "", frozenset(), Outcome.FITS
 _SLICE: Final = 32
 _MAX_CACHED_VIEWS: Final = 2048
-"""Maximum number of cached pod or node views, beyond those of the current cluster."""
+"""Maximum number of cached PodViews or NodeViews, in addition to the current cluster's."""
 
 
 class _State(Record):
@@ -59,12 +59,18 @@ _Changes = tuple[Sequence[NodeView], Sequence[NodeView]]
 
 
 class _Differences:
-    """A cache of the differences between node lists, which all waiting pods need after a change."""
+    """A cache of which nodes differ between two lists of nodes.
+
+    After a change to the cluster, every waiting pod needs the same comparison.
+    """
 
     def __init__(self) -> None:
         self._new: Sequence[NodeView] = ()
         self._found: dict[int, tuple[Sequence[NodeView], _Changes]] = {}
-        """Differences by id() of the old list. The list is kept so that its id is not reused."""
+        """The changed nodes, keyed by the id() of the old node list.
+
+        Each entry also holds the old list, so that Python cannot reuse its id.
+        """
 
     def between(self, old: Sequence[NodeView], new: Sequence[NodeView]) -> _Changes:
         if self._new is not new:
@@ -96,7 +102,10 @@ def _changed_indexes(old: Sequence[NodeView], new: Sequence[NodeView]) -> list[i
 
 
 class _Rejections:
-    """The cached filter result of each node, with totals. Pods with the same spec share it."""
+    """A cache of each node's filter result for one pod spec, with a count for each rejection.
+
+    All pods with that spec share the cache.
+    """
 
     def __init__(self, filters: Filters) -> None:
         self.filters = filters
@@ -107,7 +116,10 @@ class _Rejections:
         """Names of the nodes in `fits` on which some rule could not be checked."""
         self._by_node: dict[str, _Rejection] = {}
         self._by_view: dict[NodeView, _Rejection] = {}
-        """Results for node views without nominated pods. Other simulations reuse the views."""
+        """Cached filter results by NodeView, only for nodes without nominated pods.
+
+        Other simulations use the same NodeView objects, so they can reuse the results.
+        """
         self._totals: Counter[_Rejection] = Counter()
         self._refusal: Decision | None = None
 
@@ -218,7 +230,10 @@ class _Shape:
         self.decision = Decision()
         """The cached decision, which is valid for `state`."""
         self.spec = ""
-        """The key of the pods' cached filter results; empty if they need a full cycle."""
+        """The key under which the filter results for these pods are cached.
+
+        Empty if the results cannot be cached, so that the pods need a full scheduling cycle.
+        """
 
 
 class DecisionCache(Decisions):
@@ -306,7 +321,8 @@ class DecisionCache(Decisions):
     ) -> _Rejections | None:
         """Update and return the cached filter results for a pod spec.
 
-        Returns None if the filters depend on more than the spec, the node and the nominations.
+        Returns None if the results cannot be cached. They can be cached only if they depend on
+        nothing but the pod spec, the node and its nominated pods.
         """
         try:
             if spec not in self._rejections:
@@ -338,7 +354,10 @@ class DecisionCache(Decisions):
     def _place(
         self, pod: PodView, cluster: ClusterView, rejections: _Rejections
     ) -> Decision | None:
-        """Return the decision for a pod that fits some nodes, or None if it needs a full cycle."""
+        """Choose a node for a pod that fits at least one node, and return the decision.
+
+        Returns None if that takes a full scheduling cycle.
+        """
         if len(rejections.fits) == 1:
             return Decision(tuple(rejections.fits), node_count=len(cluster.nodes))
         profile = rejections.filters.profile

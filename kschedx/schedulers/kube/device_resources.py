@@ -1,8 +1,9 @@
 """Resources that are provided by devices (DRA) instead of node capacity.
 
 Upstream: dynamic-resource-allocation deviceclass/extendedresourcecache (v0.37.2).
-Differences: if the snapshot has no DeviceClasses, a resource that some node reports counts as
-ordinary, and any other one as unknown. 1.34 with the gate (alpha) enabled is treated like 1.35.
+Differences: if the snapshot has no DeviceClasses, a resource is treated as an ordinary one if some
+node reports it, and as unknown otherwise. Version 1.34 with the alpha feature gate enabled is
+treated like 1.35.
 """
 
 from __future__ import annotations
@@ -23,9 +24,9 @@ def is_served(resource: str) -> bool:
 
 
 def serving_classes(cluster: ClusterView) -> Mapping[str, DeviceClass]:
-    """Return the DeviceClass that provides each resource.
+    """Return the DeviceClass that provides each extended resource.
 
-    If several do, the newest wins, then the first by name.
+    If several classes provide a resource, the newest one wins. Ties go to the first by name.
     """
     found: dict[str, DeviceClass] = {}
     classes = cluster.snapshot.all(DeviceClass).values()
@@ -41,7 +42,7 @@ class DeviceResources(Record):
     """The resources in a pod's requests that DRA devices may provide."""
 
     backed: frozenset[str] = frozenset()
-    """Resources that a DeviceClass provides on nodes that do not report them."""
+    """Resources that a DeviceClass provides. Devices supply them on nodes that report none."""
     unknown: frozenset[str] = frozenset()
     """Resources that a DeviceClass might provide, when the snapshot has no DeviceClasses."""
 
@@ -52,7 +53,10 @@ NO_DEVICES: Final = DeviceResources()
 def device_resources(
     requests: Iterable[tuple[str, int]], cluster: ClusterView, release: Release
 ) -> DeviceResources:
-    """Return the requested resources that DRA devices may provide, in O(nodes) at worst."""
+    """Return those of the requested resources that DRA devices may provide.
+
+    This takes O(nodes) time at worst.
+    """
     if not release.enabled("DRAExtendedResource"):
         return NO_DEVICES
     names = {name for name, amount in requests if amount > 0 and is_served(name)}

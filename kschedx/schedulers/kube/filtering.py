@@ -73,7 +73,10 @@ def prepare(profile: Profile, pod: PodView, cluster: ClusterView) -> Preparation
 
 
 class _Unprepared(FilterPlugin):
-    """A stand-in for a filter whose PreFilter is disabled. It raises upstream's error when run."""
+    """A stand-in for a filter whose PreFilter is disabled in the profile.
+
+    Running it raises the same error that the real scheduler gives.
+    """
 
     def __init__(self, name: str) -> None:
         self.name = name  # type: ignore[misc]  # stands in for the plugin of that name
@@ -100,7 +103,10 @@ class Filters(PluginRules):
         self.pod = pod
         self.profile = profile
         self.devices_prepared = DYNAMIC_RESOURCES in preparation.prepared
-        """Whether the PreFilter of DynamicResources has run, which its PostFilter needs."""
+        """Whether the PreFilter of DynamicResources has run.
+
+        That plugin's PostFilter depends on it.
+        """
         self.rejection = preparation.rejection
         self.narrowed_to = preparation.narrowed_to
         self.narrowed_by = preparation.narrowed_by
@@ -142,7 +148,10 @@ class Filters(PluginRules):
         return found
 
     def reuse_for(self, pod: PodView, cluster: ClusterView) -> Filters:
-        """Copy the filters for an identical pod, in a cluster where only nominations changed."""
+        """Return a copy of the filters for another pod that is identical to this one.
+
+        `cluster` may differ from the original cluster only in its nominated pods.
+        """
         equal = copy.copy(self)
         equal.pod = pod
         equal.nominated = equal._nominated_pods(cluster)

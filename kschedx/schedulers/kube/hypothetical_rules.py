@@ -1,7 +1,7 @@
-"""The filters that would apply to a pod once its PreFilter rejections were fixed.
+"""The filters that would apply to a pod if no PreFilter plugin rejected it.
 
-Upstream: none. If a PreFilter rejects a pod, the scheduler checks no node. Which nodes would reject
-the pod becomes visible only once that is resolved.
+Upstream: none. If a PreFilter rejects a pod, the real scheduler checks no node. So it does not show
+which nodes would reject the pod until that rejection is fixed.
 """
 
 from __future__ import annotations
@@ -21,9 +21,10 @@ from kschedx.schedulers.kube.profile import Profile
 def assume_resolved(
     profile: Profile, pod: PodView, cluster: ClusterView, served: Collection[str]
 ) -> HypotheticalRules:
-    """Assume each PreFilter rejection fixed in turn, and return the filters that remain.
+    """Return the filters that would apply to the pod if all PreFilter rejections were fixed.
 
-    No node is evaluated.
+    The rejections are removed one at a time, by ignoring the claims or plugins that cause them. The
+    filters are not run on any node.
     """
     resolved: list[IgnoredRejection] = []
     while True:

@@ -2,8 +2,8 @@
 
 Upstream: plugins/*/ EventsToRegister and isSchedulableAfterNodeChange (v1.30.14 to v1.37.2),
 framework/events.go NodeSchedulingPropertiesChange, eventhandlers.go preCheckForNode.
-Differences: a new CSINode comes with its node; without hints, resources and ports are not checked
-beforehand.
+Differences: a new node and its CSINode arrive as one event. When queueing hints are disabled, a
+node's resources and ports are not checked before the pod is requeued.
 """
 
 from __future__ import annotations
@@ -28,16 +28,20 @@ _ONLY_NEW: Final = frozenset(
         "VolumeZone",
     }
 )
-"""Plugins that requeue pods only for a new node.
+"""Plugins that requeue a rejected pod when a node is added, but not when a node changes.
 
-They also react to other changes, but no simulation makes those.
+Upstream's plugins also react to some other changes, but no simulation makes those changes.
 """
 
 
 def wakes_after_node_change(
     rejected_by: Iterable[str], event: NodeEvent, waiting: PodView, release: Release
 ) -> str | None:
-    """Return the first rejecting plugin that requeues the pod after a node event, or None."""
+    """Return the name of a plugin that requeues the pod after a node event, or None.
+
+    Only the plugins in `rejected_by` are asked. If several would requeue the pod, the first by name
+    is returned.
+    """
     if not release.enabled("SchedulerQueueingHints"):
         # Every plugin has registered for nodes. The node itself is checked first.
         may_fit = event.new is None or (
@@ -94,9 +98,10 @@ def _has_grown(pod: PodView, old: Node, new: Node) -> bool:
 
 
 def _affects_spread(event: NodeEvent, waiting: PodView) -> bool:
-    """Return whether a node event affects the pod's topology spread constraints.
+    """Return whether a node event affects the pod's DoNotSchedule spread constraints.
 
-    It does if a node with all their topology keys appears, disappears or changes its taints.
+    Only nodes that have all topology keys of those constraints matter. The event must add or remove
+    such a node, or change its taints. Gaining or losing one of the keys counts as well.
     """
     keys = {
         constraint.topology_key

@@ -52,8 +52,9 @@ def _importance(pod: PodView) -> tuple[int, float]:
 def by_importance(pods: Iterable[PodView], release: Release) -> list[PodView]:
     """Sort pods by importance: higher priority first, then earlier start time.
 
-    Upstream: MoreImportantPod. From 1.38 on, ties are broken by UID. In earlier versions their
-    order depends on the scheduler's history, so they are sorted by name here.
+    From Kubernetes 1.38 on, ties are broken by UID. Before 1.38, the real order of tied pods
+    depends on the scheduler's history, so this function sorts them by name.
+    Upstream: MoreImportantPod.
     """
     by_uid = release.since(38)
     return sorted(
@@ -64,7 +65,10 @@ def by_importance(pods: Iterable[PodView], release: Release) -> list[PodView]:
 def _equally_important(
     victims: Iterable[PodView], spared: Iterable[PodView]
 ) -> tuple[PodView, ...]:
-    """Return the spared pods that have the same priority and start time as a victim."""
+    """Return the pods in `spared` that have the same priority and start time as a victim.
+
+    `spared` holds the lower-priority pods that preemption leaves on the node.
+    """
     evicted = set(map(_importance, victims))
     return tuple(pod for pod in spared if _importance(pod) in evicted)
 
@@ -74,14 +78,22 @@ class DryRunBudgets:
 
     def __init__(self, budgets: Iterable[PodDisruptionBudget], release: Release) -> None:
         self.first_violation_only = release.since(37)
-        """Whether an eviction stops counting at the first budget it violates (from 1.37 on)."""
+        """Whether an eviction is not counted against further budgets once it violates one.
+
+        This is true from Kubernetes 1.37 on.
+        """
         self.labels_needed = not release.since(38)
-        """Whether empty selectors and pods without labels match nothing (until 1.37)."""
+        """Whether a budget needs labels to cover a pod, as it does before Kubernetes 1.38.
+
+        If true, a budget with an empty selector covers no pod, and a pod without labels is covered
+        by no budget.
+        """
         self._by_namespace = by_namespace(budgets)
 
     def violations(self, pods: Sequence[PodView]) -> dict[str, tuple[str, ...]]:
-        """Return, by pod key, the budgets violated when the pods are evicted in this order.
+        """Return the budgets that each pod's eviction would violate, by pod key.
 
+        The pods are evicted in the given order, and each one uses up an allowed disruption.
         Upstream: filterPodsWithPDBViolation.
         """
         left: dict[str, int] = {}
@@ -137,10 +149,10 @@ def ineligible_reason(pod: PodView, cluster: ClusterView, nominated_outcome: Out
 def dry_run(
     filters: Filters, node: NodeView, budgets: DryRunBudgets
 ) -> Candidate | NodeTrace | None:
-    """Find the pods to evict from one node so that the pod fits there.
+    """Find the pods to evict from one node so that the pending pod fits there.
 
-    Returns a Candidate if eviction helps, the node's filter results if it does not, and None if the
-    node has no pods of lower priority.
+    Returns a Candidate if eviction helps, and the node's filter results if it does not. Returns
+    None if the node has no pods of lower priority.
     Upstream: SelectVictimsOnNode.
     """
     pod = filters.pod
@@ -184,7 +196,10 @@ DryRun = Callable[[Filters, NodeView, DryRunBudgets], Candidate | NodeTrace | No
 
 
 def _latest_start(candidate: Candidate) -> float:
-    """Return the earliest start time among the victims with the highest priority."""
+    """Return the earliest start time among a candidate's highest-priority victims.
+
+    Preemption prefers the node for which this time is latest.
+    """
     highest = max(victim.priority for victim in candidate.victims)
     return min(
         _seconds(v.pod.status.start_time) for v in candidate.victims if v.priority == highest
@@ -257,8 +272,9 @@ def preempt(
 
 
 def candidates_sought(profile: Profile, potential: int) -> int:
-    """Return the number of candidate nodes after which the real scheduler stops searching.
+    """Return how many candidate nodes for preemption the real scheduler looks for.
 
+    `potential` is the number of nodes on which eviction could help.
     Upstream: plugins/defaultpreemption/default_preemption.go (v1.35.4), calculateNumCandidates.
     """
     args = profile.preemption_args

@@ -72,9 +72,12 @@ _WITHOUT_VERDICT: Final = frozenset({"PrioritySort", "DefaultBinder", PREEMPTION
 _REJECTING: Final = ("preFilter", "filter")
 _SCORING: Final = ("preScore", "score")
 _REFUSING: Final = ("preEnqueue", *_REJECTING, "reserve", "permit", "preBind")
-"""Extension points at which a plugin can reject a pod that passes the modelled filters."""
+"""Extension points at which a plugin can reject a pod, such as "filter" or "permit"."""
 _EVICTING: Final = ("preEnqueue", *_REJECTING, "postFilter", "preempt")
-"""Extension points that affect the choice of victims. Only extenders have "preempt"."""
+"""Extension points that affect which pods preemption evicts.
+
+"preempt" is not a plugin extension point; it stands for an extender's preemption call.
+"""
 _ORDERING: Final = "queueSort"
 
 _WEIGHTS: Final[Mapping[str, int]] = {
@@ -118,7 +121,7 @@ class Profile(Record):
     score: tuple[tuple[ScorePlugin, int], ...]
     """The score plugins, each with its weight."""
     unknown: Mapping[str, frozenset[str]] = field(default_factory=dict)
-    """The extension points that each unmodelled plugin or extender affects, by its name."""
+    """A map from each unmodelled plugin or extender to the extension points it affects."""
     percentage_of_nodes_to_score: int | None = None
     """The percentageOfNodesToScore setting; None for the adaptive default."""
     preemption_args: DefaultPreemptionArgs = field(default_factory=DefaultPreemptionArgs)
@@ -128,7 +131,7 @@ class Profile(Record):
         return tuple(name for name, at in self.unknown.items() if not at.isdisjoint(points))
 
     def reads(self, pod: PodView) -> Reads:
-        """Return how much of the pod the profile's filters and scores depend on."""
+        """Return what the profile's plugins read: the whole pod, or only namespace and spec."""
         plugins = (*self.filter, *(plugin for plugin, _ in self.score))
         return max((plugin.reads(pod) for plugin in plugins), default=Reads.SPEC)
 
@@ -147,7 +150,10 @@ class Profile(Record):
 
     @property
     def unmodelled_filters(self) -> tuple[str, ...]:
-        """Unmodelled plugins and extenders that filter nodes, so no node is known to fit."""
+        """Unmodelled plugins and extenders that filter nodes.
+
+        If there are any, kschedx cannot be sure that a pod fits any node.
+        """
         return self.unmodelled_at(*_REJECTING)
 
     @property
@@ -191,8 +197,8 @@ def _merge(default: PluginSet, custom: PluginSet) -> PluginSet:
 def _expand(point: PluginSet, multi_point: PluginSet, serving: frozenset[str]) -> tuple[str, ...]:
     """Return the plugins of one extension point, including those enabled through MultiPoint.
 
-    Plugins that override a MultiPoint entry come first, then the other MultiPoint plugins, then the
-    additional ones. `serving` names the plugins that implement the extension point.
+    Plugins listed in both `point` and `multi_point` come first, then those only in `multi_point`,
+    then those only in `point`. `serving` names the plugins that implement the extension point.
     """
     enabled = [name for name, _ in point.enabled]
     if "*" in point.disabled:

@@ -33,7 +33,7 @@ class SchedulingQueue(PriorityQueue):
         self._pops_early = release.enabled("SchedulerPopFromBackoffQ")
         self._backoff = SortedPods()
         self._flushed_at: Seconds | None = None
-        """The time at which pods with an expired back-off were last made active."""
+        """The last time at which pods were moved from the back-off queue to the active queue."""
 
     def _sub_queues(self) -> tuple[dict[str, QueuedPod], ...]:
         return *super()._sub_queues(), self._backoff
@@ -90,10 +90,10 @@ class SchedulingQueue(PriorityQueue):
     def fail(
         self, entry: QueuedPod, pod: PodView, rejected_by: frozenset[str], now: Seconds
     ) -> None:
-        """Put a pod back in the queue after a failed attempt.
+        """Put a pod back in the queue after a failed scheduling attempt.
 
-        If no plugin rejected it, the attempt ended in an error and the pod goes straight to the
-        back-off queue.
+        `rejected_by` names the plugins that rejected the pod. If it is empty, the attempt ended in
+        an error, and the pod goes straight to the back-off queue.
         """
         super().fail(entry, pod, rejected_by, now)
         if not rejected_by:

@@ -2,8 +2,8 @@
 
 Upstream: plugins/*/ EventsToRegister and isSchedulableAfter* (v1.30.14 to v1.37.2),
 backend/queue/scheduling_queue.go isPodWorthRequeuing.
-Differences: only events on pods, which stand for those on their claims. node_hints.py has those on
-nodes; events on classes wake nobody.
+Differences: a pod event also stands for the events on the pod's claims. Events on classes, such as
+StorageClasses, requeue no pod. Node events are handled in node_hints.py.
 """
 
 from __future__ import annotations
@@ -41,7 +41,11 @@ ALWAYS_REQUEUE: Final = frozenset({"NodeResourcesFit"})
 def wakes(
     rejected_by: Iterable[str], event: PodEvent, waiting: PodView, release: Release
 ) -> str | None:
-    """Return the first rejecting plugin that requeues the pod after a pod event, or None."""
+    """Return the plugin that makes the scheduler retry the pod `waiting` after a pod event.
+
+    Only the plugins in `rejected_by` are asked, in alphabetical order. Returns None if none of them
+    wants a retry.
+    """
     registered = REGISTERED[event.change]
     for plugin in sorted(rejected_by):
         if plugin not in registered:

@@ -3,7 +3,8 @@
 Upstream: plugins/noderesources/resource_allocation.go, least_allocated.go, most_allocated.go,
 requested_to_capacity_ratio.go (v1.35.4; v1.37.2 alike);
 apis/config/validation/validation_pluginargs.go, validateFunctionShape (v1.35.4).
-Differences: devices behind a resource name do not count; pods that need them are not checked.
+Differences: DRA devices that provide an extended resource are not counted. Pods that need such
+devices are reported as not checked.
 """
 
 from __future__ import annotations
@@ -27,7 +28,10 @@ from kschedx.schedulers.shared.utilization import UtilizationShape
 
 MAX_WEIGHT: Final = 100
 MAX_SHAPE_SCORE: Final = 10
-"""The highest score allowed in a configured shape. It is scaled to a node score of 100."""
+"""The highest score allowed in the `shape` argument of RequestedToCapacityRatio.
+
+It corresponds to a node score of 100.
+"""
 
 
 class ScoredResource(Record):
@@ -101,9 +105,11 @@ def usages(
 def requests_with_stand_ins(
     pod: PodView, resources: Sequence[ScoredResource], release: Release
 ) -> tuple[int, ...]:
-    """Return the pod's request for each resource, using defaults for containers without one.
+    """Return the pod's request for each resource, as it is used for scoring.
 
-    1.33 to 1.37 ignore pod-level requests here. Upstream: calculatePodResourceRequest.
+    A container without a cpu or memory request counts with a default amount. Kubernetes 1.33
+    through 1.37 ignore pod-level requests here.
+    Upstream: calculatePodResourceRequest.
     """
     whole_pod = release.minor <= 32 or release.since(38)
     thousandths = pod_requests(
@@ -172,7 +178,10 @@ class RequestedToCapacityRatio(Strategy):
     shape: UtilizationShape = _FLAT
 
     def score(self, usages: Sequence[ResourceUsage]) -> int:
-        """Return the weighted mean of the resource scores that are above 0, rounded half up."""
+        """Return the weighted mean of the resources' scores, rounded half up.
+
+        Resources with a score of 0 are left out.
+        """
         scored = [(self.resource_score(usage), usage.weight) for usage in usages]
         weights = sum(weight for score, weight in scored if score > 0)
         if not weights:

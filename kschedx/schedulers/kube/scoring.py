@@ -25,7 +25,8 @@ _MAX_CACHED_LOADS: Final = 10_000
 def nodes_sought(nodes: int, percentage: int | None) -> int:
     """Return how many feasible nodes the real scheduler looks for before it stops.
 
-    `percentage` is percentageOfNodesToScore; None or 0: upstream derives it from the cluster's size.
+    `percentage` is the percentageOfNodesToScore setting. If it is None or 0, it is derived from
+    `nodes`, the size of the cluster.
     """
     if not percentage:
         percentage = max(50 - nodes // 125, _MIN_PERCENTAGE_OF_NODES)
@@ -118,9 +119,10 @@ def _scores(plugin: ScorePlugin, state: Any, nodes: Sequence[NodeView]) -> dict[
 
 @lru_cache(maxsize=32)
 def _score_cache(plugin: str, state: Hashable) -> dict[str, int]:
-    """Return the cache of a plugin's scores, keyed by node load.
+    """Return the cache of node scores for one plugin and its prepared state.
 
-    Successive pods are often identical, and few nodes change between them.
+    Nodes with equal allocatable and requested resources share an entry. The cache helps because
+    successive pods are often identical, and few nodes change between them.
     """
     return {}
 

@@ -7,7 +7,7 @@ from kschedx.cluster.views import PodView
 
 
 def namespaces_of(term: AffinityTerm, owner_namespace: str) -> frozenset[str]:
-    """Return the term's namespaces, or the namespace of its own pod if it lists none."""
+    """Return the namespaces that an affinity term lists, or `owner_namespace` if it has none."""
     return term.namespaces or frozenset((owner_namespace,))
 
 

@@ -18,7 +18,10 @@ from kschedx.snapshot.snapshot import Snapshot
 def claims_of(
     pod: PodView, snapshot: Snapshot
 ) -> Iterator[tuple[str, PersistentVolumeClaim | None]]:
-    """Yield each claim of the pod once, as its "namespace/name" and the object or None."""
+    """Yield ("namespace/name", claim) for each distinct claim that the pod uses.
+
+    The claim is None if it is not in the snapshot.
+    """
     names = (v.persistent_volume_claim for v in pod.pod.spec.volumes)
     for key in dict.fromkeys(f"{pod.namespace}/{own.claim_name}" for own in names if own):
         yield key, snapshot.get(PersistentVolumeClaim, key)

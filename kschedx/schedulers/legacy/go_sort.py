@@ -1,7 +1,8 @@
 """The unstable sort of Go 1.10, which decides how kube-scheduler 1.11 orders equal elements.
 
 Upstream: Go 1.10, src/sort/sort.go, Sort.
-Differences: no switch to heapsort, which needs an order made to defeat the choice of the pivot.
+Differences: Go's fallback to heapsort is left out. Only input that is crafted to cause bad pivots
+would trigger it.
 """
 
 from __future__ import annotations
@@ -19,7 +20,10 @@ _LONG: Final = 40
 """The range length above which the pivot is the median of nine elements."""
 
 _FEW: Final = 5
-"""The number of elements above the pivot below which many duplicates are assumed."""
+"""The threshold at which quicksort assumes that a range has many duplicates.
+
+It assumes so if fewer than this many elements are greater than the pivot.
+"""
 
 
 def go_sorted(items: Iterable[T], rank: Callable[[T], int]) -> list[T]:
@@ -119,7 +123,10 @@ class _Sorting(Generic[T]):
             low, high = low + 1, high - 1
 
     def gather_equals(self, low: int, high: int, pivot: int) -> int:
-        """Move elements equal to the pivot behind the smaller ones, and return where they begin."""
+        """Reorder a range so that elements equal to the pivot come after the smaller ones.
+
+        Returns the index of the first equal element.
+        """
         while True:
             while low < high and not self.less(high - 1, pivot):
                 high -= 1

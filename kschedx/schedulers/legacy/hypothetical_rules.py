@@ -17,9 +17,10 @@ from kschedx.schedulers.legacy.rules import PredicateRules
 def assume_resolved(
     policy: ResolvedPolicy, pod: PodView, cluster: ClusterView, served: Collection[str]
 ) -> HypotheticalRules:
-    """Assume each claim error fixed in turn, and return the predicates that remain.
+    """Return the predicates that would apply to the pod if its claim errors were fixed.
 
-    No node is evaluated.
+    Errors such as a missing PersistentVolumeClaim are set aside one at a time, and are listed in
+    the result. No node is evaluated.
     """
     resolved: list[IgnoredRejection] = []
     while True:

@@ -35,9 +35,9 @@ CRITERIA: Final[tuple[Criterion, ...]] = (
     *COMMON_CRITERIA,
 )
 _UNRESOLVABLE_CONDITIONS: Final = ("Ready", "NetworkUnavailable")
-"""Node conditions for which preemption skips the node.
+"""Node conditions that eviction cannot fix, so preemption skips a node rejected for them.
 
-Preemption is still tried for the conditions that report a shortage.
+Preemption is still tried for conditions that report a shortage, such as OutOfDisk.
 """
 
 
@@ -54,9 +54,10 @@ def might_help(cause: Cause) -> bool:
 
 
 class ExhaustedBudgets:
-    """The PodDisruptionBudgets that allow no disruption now.
+    """The PodDisruptionBudgets that currently allow no disruption.
 
-    In 1.11 a dry run does not count evictions against the other budgets.
+    Preemption in 1.11 considers only these. A budget that allows one disruption is not violated,
+    however many of its pods are evicted.
     """
 
     def __init__(self, budgets: Iterable[PodDisruptionBudget]) -> None:
@@ -132,10 +133,10 @@ def _awaits_victims(pod: PodView, cluster: ClusterView) -> bool:
 def dry_run(
     predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudgets
 ) -> Candidate | NodeTrace | None:
-    """Find the pods to evict from one node so that the pod fits there.
+    """Find the pods to evict from one node so that the pending pod fits there.
 
-    Returns a Candidate if eviction helps, the node's predicate results if it does not, and None if
-    the node has no pods of lower priority.
+    Returns a Candidate if eviction helps, and the node's predicate results if it does not. Returns
+    None if the node has no pods of lower priority.
     """
     priority = predicates.pod.priority
     lower = [other for other in node.pods if other.priority < priority]

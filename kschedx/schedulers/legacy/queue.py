@@ -37,10 +37,11 @@ class LegacyQueue(PriorityQueue):
     def _requeued_by(
         self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
     ) -> Iterable[QueuedPod]:
-        """Return the unschedulable pods that the event requeues.
+        """Return the unschedulable pods that are retried because of the event.
 
-        A node event or a pod deletion requeues all of them. A new pod requeues those whose required
-        affinity selects it. Upstream: MoveAllToActiveQueue, AssignedPodAdded.
+        After a node event or a pod deletion, all are retried. After a pod is bound, only the pods
+        with a required affinity for that pod are retried.
+        Upstream: MoveAllToActiveQueue, AssignedPodAdded.
         """
         if isinstance(event, NodeEvent) or event.change is Change.DELETED:
             return entries

@@ -84,9 +84,10 @@ class PredicateRules(PluginRules):
         return self.rejection
 
     def reported_verdicts(self, trace: NodeTrace) -> Iterable[Verdict]:
-        """Return the rejections of a node that the real scheduler would report.
+        """Return the verdicts against a node that the real scheduler would report.
 
-        That is only the first, unless the policy sets alwaysCheckAllPredicates.
+        It reports only the first predicate that fails, unless the policy sets
+        alwaysCheckAllPredicates.
         """
         if self.policy.always_check_all_predicates:
             return [v for v in trace.verdicts if v.outcome > Outcome.NOT_CHECKED]

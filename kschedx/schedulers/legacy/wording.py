@@ -126,5 +126,8 @@ def join_errors(errors: Iterable[str]) -> str:
 
 
 def aggregate_error(error: str, node_count: int) -> str:
-    """Build the message of a priority that fails on several nodes; it lists the error for each."""
+    """Build the message for a priority function that fails on several nodes.
+
+    The error is repeated once per node, as in "[error, error]".
+    """
     return f"[{', '.join([error] * node_count)}]"

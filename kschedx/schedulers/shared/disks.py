@@ -20,7 +20,7 @@ def exclusive_disks(pod: PodView) -> tuple[Volume, ...]:
 
 
 def disks_in_use(disks: Sequence[Volume], node: NodeView) -> Iterator[DiskInUse]:
-    """Yield a cause for each of `disks` and each pod on the node that already uses that disk."""
+    """Yield a cause for each conflict between one of `disks` and a pod on the node."""
     for mine in disks:
         for other in node.pods:
             for disk in dict.fromkeys(_conflicting_disk(mine, v) for v in other.pod.spec.volumes):
@@ -46,7 +46,10 @@ def _same_image(mine: RBDVolume, other: RBDVolume) -> bool:
 
 
 def _conflicting_disk(mine: Volume, other: Volume) -> str:
-    """Return the kind and name of the disk on which two volumes conflict, or "" if they don't."""
+    """Return the disk that two volumes cannot share, or "" if they do not conflict.
+
+    The disk is given by kind and name, such as "gcePersistentDisk data".
+    """
     gce, other_gce = mine.gce_persistent_disk, other.gce_persistent_disk
     if (
         gce is not None

@@ -21,6 +21,6 @@ class Extender(Record):
 
     @property
     def points(self) -> frozenset[str]:
-        """The extension points that the extender affects. Only extenders have "preempt"."""
+        """The scheduling steps that the extender takes part in: "filter", "score" or "preempt"."""
         affected = {"filter": self.filters, "score": self.scores, "preempt": self.preempts}
         return frozenset(point for point, is_affected in affected.items() if is_affected)

@@ -9,7 +9,10 @@ from kschedx.engine.causes.room import HostPortTaken
 
 
 def ports_in_use(ports: Sequence[HostPort], node: NodeView) -> Iterator[HostPortTaken]:
-    """Yield a cause for each of `ports` that is in use on the node, naming its first user."""
+    """Yield a cause for each of `ports` that is already in use on the node.
+
+    The cause names the first pod that uses the port.
+    """
     if not ports or not node.host_ports:
         return
     in_use = HostPorts(("", port) for port in node.host_ports)

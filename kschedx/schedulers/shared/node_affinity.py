@@ -28,7 +28,10 @@ def _unmet_requirements(term: NodeTerm, node: NodeView) -> tuple[FailedRequireme
 
 
 def nearest_failure(terms: Sequence[NodeTerm], node: NodeView) -> tuple[FailedRequirement, ...]:
-    """Return the unmet requirements of the valid term that has the fewest of them."""
+    """Return the unmet requirements of the term that comes closest to matching the node.
+
+    That is the term with the fewest unmet requirements. Invalid terms are skipped.
+    """
     return min(
         (_unmet_requirements(term, node) for term in terms if term.valid), key=len, default=()
     )

@@ -29,11 +29,11 @@ class PairCounts(Record, Generic[K]):
 
     base: Mapping[tuple[K, K], Sequence[Match[K]]]
     keys: tuple[K, ...]
-    """The topology keys of all pairs, sorted."""
+    """The topology keys that occur in the counted domains, sorted."""
     changes: Mapping[tuple[K, K], int] = field(default_factory=dict)
-    """Differences to add to the number of matches in `base`, per topology domain."""
+    """The change in the number of matches per topology domain, relative to `base`."""
     removed_pods: frozenset[str] = frozenset()
-    """Keys of the pods in `base` that have since been removed."""
+    """Keys of the pods that are listed in `base` but have been removed in this copy."""
     added: tuple[Match[K], ...] = ()
 
     @classmethod
@@ -89,7 +89,11 @@ def conflicts(
     keys: Iterable[str],
     labels: Mapping[str, str],
 ) -> Iterator[Cause]:
-    """Yield a cause for each topology key under which the node's domain has matching pods."""
+    """Yield a cause for each of the node's topology domains that has a conflicting pod.
+
+    `labels` are the node's labels, and `keys` are the topology keys to check. `counts` holds the
+    pods that conflict through anti-affinity.
+    """
     for key in keys:
         pair = (key, labels.get(key, ""))
         count = counts.count(pair) if key in labels else 0

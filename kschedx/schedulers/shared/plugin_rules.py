@@ -17,7 +17,7 @@ from kschedx.engine.rules import Rules
 from kschedx.engine.verdict import NodeTrace, Verdict
 
 States = tuple[Any, ...]
-"""One state per plugin, aligned with PluginRules.plugins."""
+"""The prepared state of each plugin, in the order of `PluginRules.plugins`."""
 
 
 class PluginRules(Rules):

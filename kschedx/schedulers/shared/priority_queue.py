@@ -35,11 +35,11 @@ SortKey = tuple[Seconds, ...]
 
 
 class SortedPods(dict[str, QueuedPod]):
-    """Queued pods by key, which are also kept in the order in which they are tried."""
+    """A dict of queued pods by pod key that also tracks the order in which they are tried."""
 
     def __init__(self) -> None:
         self._places: deque[tuple[SortKey, QueuedPod]] = deque()
-        """Entries in sort order, including stale ones that the dict no longer holds."""
+        """The queue entries in sort order. Entries removed from the dict may still be listed."""
 
     def add(self, entry: QueuedPod, place: SortKey) -> None:
         self[entry.pod.key] = entry
@@ -59,7 +59,11 @@ class SortedPods(dict[str, QueuedPod]):
         return None
 
     def take_while(self, rejected_by: Rejects) -> list[tuple[QueuedPod, frozenset[str]]]:
-        """Remove and return the rejected pods at the front of the queue, except the last one."""
+        """Remove and return the run of pods at the front of the queue that would be rejected.
+
+        `rejected_by` returns the plugins that reject a pod. The last pod of the run stays in the
+        queue and is not returned.
+        """
         taken = []
         for _, entry in self._places:
             if self.get(entry.pod.key) is entry:
@@ -102,7 +106,11 @@ class PriorityQueue(SimulatedQueue):
         return self._sequence
 
     def _sort_key(self, entry: QueuedPod) -> SortKey:
-        """Return the sort key of an entry: the policy's rank, then priority, then time."""
+        """Return the key by which an entry is sorted in the queue.
+
+        Entries are ordered by the queue's `rank` function, then by descending priority, then by
+        timestamp.
+        """
         return self._rank(entry.pod), -entry.pod.priority, entry.timestamp, entry.sequence
 
     def _activate(self, entry: QueuedPod) -> None:

@@ -22,7 +22,11 @@ class UtilizationShape(Record):
     """Pairs of (utilization in percent, score), in order of rising utilization."""
 
     def valid(self, max_score: int) -> bool:
-        """Return whether utilizations rise within 0 to 100 and scores lie within 0 to `max_score`."""
+        """Return whether the points form a valid shape.
+
+        There must be at least one point. Utilizations must increase and lie between 0 and 100.
+        Scores must lie between 0 and `max_score`.
+        """
         utilizations = [utilization for utilization, _ in self.points]
         return (
             bool(self.points)

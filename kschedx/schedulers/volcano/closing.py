@@ -31,7 +31,7 @@ _REPORTED: Final = (TaskStatus.ALLOCATED, TaskStatus.PENDING, TaskStatus.PIPELIN
 
 
 class UnschedulableCondition(Record):
-    """The pod's condition PodScheduled=False as the session writes it."""
+    """The PodScheduled=False condition that a Volcano session writes to a pod."""
 
     reason: str
     message: str
@@ -103,9 +103,9 @@ def fit_error(session: Session, job: JobInfo) -> str:
 
 
 def _reason(session: Session, task: Task) -> UnschedulableCondition:
-    """Return the reason and message for one task.
+    """Return the reason and message for the PodScheduled condition of a task's pod.
 
-    The message is empty if only the job's message applies.
+    The message is empty if the task has none of its own. The job's message then applies.
     """
     now = task.last or TransactionContext(task.status, task.node, task.evicted)
     if now.status is TaskStatus.ALLOCATED:

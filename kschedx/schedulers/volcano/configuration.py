@@ -1,8 +1,8 @@
 """Parsing of Volcano's configuration: actions, plugin tiers, switches and arguments.
 
 Upstream: pkg/scheduler/util.go, conf/scheduler_conf.go, framework/arguments.go (v1.15).
-Differences: a value of the wrong type is an error for switches, and for arguments as upstream has it:
-the default applies.
+Differences: a switch with a value of the wrong type is an error. An argument with a value of the
+wrong type gets its default, as it does upstream.
 """
 
 from __future__ import annotations
@@ -53,7 +53,10 @@ class Switch(enum.Enum):
 
 
 GANG: Final = "gang"
-"""The prefix of the actions gangpreempt and gangreclaim, which evict for whole gangs."""
+"""The name prefix of the actions gangpreempt and gangreclaim.
+
+These actions evict pods to make room for a whole PodGroup.
+"""
 _OFF: Final = frozenset((Switch.CLUSTER_ORDER, Switch.HIERARCHY))
 """Switches that are off unless the configuration turns them on."""
 
@@ -160,7 +163,10 @@ class VolcanoConfiguration(Record):
 
     @property
     def texts(self) -> frozenset[str]:
-        """All strings in the plugin and action arguments, which can include resource names."""
+        """All strings in the arguments of plugins and actions, split at commas.
+
+        Some of them may be resource names, such as "nvidia.com/gpu".
+        """
         plugins = (plugin.arguments for tier in self.tiers for plugin in tier)
         texts = [t for a in (*plugins, *self.arguments.values()) for i in a.items() for t in i]
         parts = (
@@ -170,7 +176,7 @@ class VolcanoConfiguration(Record):
 
     @property
     def may_refuse(self) -> tuple[str, ...]:
-        """Unmodelled actions and plugins that may keep a pod pending that the model places."""
+        """Unmodelled actions and plugins that may keep a pod pending even if kschedx places it."""
         return tuple(name for name in self.not_modelled if name not in _HARMLESS)
 
     @property

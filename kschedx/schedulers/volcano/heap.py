@@ -1,7 +1,8 @@
-"""A priority queue like Go's, whose items may change their order while they are in it.
+"""A priority queue that behaves like Go's, even if the sort keys of queued items change.
 
 Upstream: pkg/scheduler/util/priority_queue.go on Go's container/heap.
-Differences: none. Python's heapq compares in another order, which shows once keys have changed.
+Differences: none. Python's heapq is not used because it compares items in a different order, which
+gives different results once sort keys have changed.
 """
 
 from __future__ import annotations

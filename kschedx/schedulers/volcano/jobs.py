@@ -52,7 +52,10 @@ EVICTABLE: Final = frozenset((TaskStatus.BOUND, TaskStatus.RUNNING))
 
 
 class TransactionContext(Record):
-    """A task's placement in a statement that was later undone. Upstream: TransactionContext."""
+    """The status and node that a task had before its tentative placement was undone.
+
+    Upstream: TransactionContext.
+    """
 
     status: TaskStatus
     node: str
@@ -243,7 +246,11 @@ class JobInfo:
         return self.allocated.exceeding(self.min_resources or Resources())
 
     def without_gated(self, wanted: Resources) -> Resources:
-        """Return `wanted` minus the requests of gated pods. Upstream: DeductSchGatedResources."""
+        """Return `wanted` minus the requests of the job's pods that have scheduling gates.
+
+        A pod is not subtracted if Volcano's own queue gate is its only gate.
+        Upstream: DeductSchGatedResources.
+        """
         rest = wanted.copy()
         for task in self.tasks.values():
             if task.gated and not task.only_queue_gate:
@@ -257,9 +264,11 @@ class JobInfo:
     def lacking_role(
         self, statuses: Iterable[TaskStatus], *, best_effort_too: bool = False
     ) -> str | None:
-        """Return a role that has fewer tasks in these statuses than its minimum, or None.
+        """Return a role, such as "worker", that has fewer tasks than its minimum, or None.
 
-        Roles are not checked if the group's minMember is below the sum of the roles' minimums.
+        Only tasks in these statuses count, plus pending tasks without requests if `best_effort_too`
+        is set. Roles are not checked if the PodGroup's minMember is below the sum of their
+        minimums.
         """
         if not self.role_min or self.min_available < self.role_total:
             return None

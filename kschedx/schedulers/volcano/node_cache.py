@@ -18,17 +18,20 @@ class SessionCache:
         self._changes: list[NodeInfo] = []
         """A log of the nodes whose pods have changed, in order."""
         self._known: dict[Hashable, tuple[int, dict[str, Any]]] = {}
-        """For each cache key, the length of `_changes` at its last update and the results."""
+        """The cached results by cache key, as (position in `_changes`, results by node name).
+
+        Nodes that were logged after that position must be evaluated again.
+        """
 
     def invalidate(self, node: NodeInfo) -> None:
         """Invalidate the cached results for a node whose pods have changed."""
         self._changes.append(node)
 
     def of_each_node(self, question: Hashable, ask: Callable[[NodeInfo], T]) -> Mapping[str, T]:
-        """Return `ask(node)` by node name, computing it again only for nodes that changed.
+        """Return the result of `ask(node)` for every node, by node name.
 
-        `question` is the cache key. Calls with equal keys must give the same result for a node with
-        the same pods.
+        Results are cached under the key `question`, and recomputed only for nodes whose pods have
+        changed. Calls with the same key must therefore pass equivalent functions.
         """
         now = len(self._changes)
         then, answers = self._known.get(question, (now, None))

@@ -64,13 +64,19 @@ class NodeInfo:
 
     @property
     def future_idle(self) -> Resources:
-        """The resources that are free once releasing tasks are gone and pipelined ones run."""
+        """The resources that will be free once terminating pods are gone.
+
+        Resources that are reserved for waiting (pipelined) tasks do not count as free.
+        """
         free = self.idle.plus(self.releasing)
         free.sub(self.pipelined)
         return free
 
     def lacks(self, request: Resources) -> list[str]:
-        """Return the resources of which the request needs more than `future_idle` has."""
+        """Return the names of the resources that the node lacks for this request.
+
+        The request is compared with `future_idle`, so resources of terminating pods count as free.
+        """
         idle, leaving, coming = self.idle, self.releasing, self.pipelined
         found = []
         if request.cpu >= idle.cpu + leaving.cpu - coming.cpu + TOLERANCE:

@@ -201,7 +201,11 @@ def _causes(task: Task, status: TaskStatus, job: JobInfo, session: Session) -> I
 
 
 def _blame_full_cluster(cause: Cause, session: Session) -> Cause:
-    """Replace a BeyondDeserved cause with ClusterFull if the queue deserves the whole cluster."""
+    """Return ClusterFull instead of a BeyondDeserved cause if the cluster is the real limit.
+
+    That is the case if the queue's deserved share of each lacking resource is the whole cluster.
+    Other causes are returned unchanged.
+    """
     if isinstance(cause, BeyondDeserved) and all(
         each.limit >= unit_amount(each.resource, session.total.get(each.resource))
         for each in cause.shortages

@@ -18,13 +18,13 @@ from kschedx.schedulers.volcano.resources import unit_amount
 from kschedx.schedulers.volcano.session import Session
 
 Test = Callable[[Session, Task, NodeInfo], tuple[Verdict, ...]]
-"""A function that returns the verdicts which reject a task on a node; empty if it fits."""
+"""A function that checks a task against a node and returns the rejections, if any."""
 
 
 class NodeSearch:
-    """A search for the nodes that tasks fit.
+    """A search for the nodes that each task fits.
 
-    A node that rejects one task counts as rejected for all tasks of the job with the same role.
+    If a node rejects a task, it is assumed to reject all tasks with the same job and role.
     """
 
     def __init__(self, session: Session, test: Test) -> None:
@@ -125,7 +125,7 @@ def best_node(session: Session, task: Task, nodes: Sequence[NodeInfo]) -> NodeIn
 def by_score(
     session: Session, task: Task, nodes: Sequence[NodeInfo], wanted: Callable[[NodeInfo], bool]
 ) -> list[NodeInfo]:
-    """Return the nodes that pass `wanted`, sorted by descending score."""
+    """Return the nodes for which `wanted` is true, the highest score for the task first."""
     try:
         scores = session.scores(task, nodes)
     except CycleError:

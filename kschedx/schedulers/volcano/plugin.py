@@ -58,7 +58,10 @@ class VolcanoPlugin:
         raise NotImplementedError
 
     def job_pipelined(self, job: JobInfo) -> bool | None:
-        """Return whether enough tasks have a node or are pipelined to one, or None to abstain."""
+        """Return whether the job has enough tasks that are placed or have a node reserved.
+
+        Returns None if the plugin has no opinion.
+        """
         raise NotImplementedError
 
     def job_starving(self, job: JobInfo) -> bool:
@@ -76,7 +79,7 @@ class VolcanoPlugin:
         raise NotImplementedError
 
     def preemptive(self, queue: Queue, task: Task) -> Cause | None:
-        """Return why the queue may not reclaim from other queues for the task, or None."""
+        """Return why the queue may not evict pods of other queues for the task; None if it may."""
         raise NotImplementedError
 
     # Victims: those of the candidates that may be evicted; None abstains.
@@ -107,13 +110,17 @@ class VolcanoPlugin:
     def shape(self, task: Task) -> Hashable | None:
         """Return a key for caching the results of `predicate` and `node_order` for a task.
 
-        Tasks with equal keys and requests get the same results on a node with the same pods. None
-        means that the results depend on more than the node.
+        Two tasks with the same key and the same requests get the same results on a node, as long as
+        its pods do not change. Returns None if the results depend on more than the node and its
+        pods.
         """
         return None
 
     def batch_node_order(self, task: Task, nodes: Sequence[NodeInfo]) -> Mapping[str, float]:
-        """Return scores that compare the nodes with each other. Raises CycleError on failure."""
+        """Return a score for each node, computed for all nodes together.
+
+        Unlike in `node_order`, a score may depend on the other nodes. Raises CycleError on failure.
+        """
         raise NotImplementedError
 
     # Events

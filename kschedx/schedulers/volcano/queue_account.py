@@ -21,7 +21,10 @@ class QueueAccount:
     """The allocated, requested and deserved resources and the limits of one queue."""
 
     def __init__(self, queue: Queue, jobs: Sequence[JobInfo], others_left: Resources) -> None:
-        """Sum up the queue's jobs. `others_left` is the cluster's total minus all guarantees."""
+        """Add up the resources of the queue's jobs, and compute the queue's limit.
+
+        `others_left` is the cluster's total resources minus the guarantees of all queues.
+        """
         self.queue = queue
         self.has_jobs = bool(jobs)
         self.guarantee = Resources.of(queue.spec.guarantee.resource)
@@ -79,7 +82,11 @@ def accounts(world: SessionState) -> dict[str, QueueAccount]:
 def shortages(
     names: Iterable[str], asked: Resources, taken: Resources, limit: Resources
 ) -> tuple[Shortage, ...]:
-    """Return the requested, used and maximum amount for each insufficient resource in `names`."""
+    """Return a Shortage for each resource in `names`.
+
+    It holds the requested amount from `asked`, the used amount from `taken` and the maximum from
+    `limit`.
+    """
     return tuple(
         Shortage(name, *(unit_amount(name, own.get(name)) for own in (asked, taken, limit)))
         for name in names

@@ -140,8 +140,9 @@ class Resources:
         return [name for name, value in self.items() if not value < other.get(name) + TOLERANCE]
 
     def lacking(self, limit: Resources, request: Resources) -> list[str]:
-        """Return the resources in `request` whose amount here exceeds `limit`, except pods.
+        """Return the names of the resources in which this object exceeds `limit`.
 
+        Only resources that `request` asks for are compared, and the pod count is ignored.
         Upstream: LessEqualWithDimensionAndResourcesName.
         """
         found = []
@@ -153,7 +154,11 @@ class Resources:
         return found
 
     def cap_at(self, limit: Resources, *, missing_is_zero: bool) -> None:
-        """Lower each amount to at most that in `limit`, in place."""
+        """Lower each amount so that it does not exceed the amount in `limit`, in place.
+
+        A resource that `limit` does not list becomes 0 if `missing_is_zero` is set, and otherwise
+        stays unchanged.
+        """
         self.cpu = min(self.cpu, limit.cpu)
         self.memory = min(self.memory, limit.memory)
         for name, value in self.scalars.items():
@@ -211,13 +216,16 @@ def unit_amount(name: str, value: float) -> int:
 
 
 def share(part: float, whole_amount: float) -> float:
-    """Return `part / whole_amount`. If the whole is 0, return 1, or 0 if the part is 0 too."""
+    """Return `part / whole_amount`, where 0 / 0 is 0 and any other division by 0 is 1."""
     if whole_amount == 0:
         return 0.0 if part == 0 else 1.0
     return part / whole_amount
 
 
 def largest_share(taken: Resources, of: Resources, names: Iterable[str] | None = None) -> float:
-    """Return the dominant share, which is the largest ratio of `taken` to `of` in any resource."""
+    """Return the dominant share, which is the largest ratio `taken / of` of any resource.
+
+    If `names` is given, only these resources are compared.
+    """
     shares = [share(taken.get(name), of.get(name)) for name in (names or of.names)]
     return max(shares, default=0.0)

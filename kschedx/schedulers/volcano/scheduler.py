@@ -87,7 +87,10 @@ class VolcanoScheduler(Scheduler):
         every_rule: bool = True,
         dry_runs: bool = True,
     ) -> Mapping[str, Attempt]:
-        """Run one session on the cluster with these pods added, and return their attempts."""
+        """Add the pods to the cluster and run one scheduling session.
+
+        Returns the scheduling result of each of these pods, by pod key.
+        """
         for pod in pods:
             known = cluster.waiting.get(pod.key)
             if known is None or known.pod is not pod.pod:

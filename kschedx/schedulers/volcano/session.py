@@ -72,9 +72,12 @@ class Session(SessionState):
         self.overused_queues: set[str] = set()
         """Names of the queues that the allocate action skipped because they were overused."""
         self.ties: dict[str, tuple[str, ...]] = {}
-        """The equally good nodes among which the real scheduler picks at random, by task UID."""
+        """The nodes that tie for the best score, by task UID.
+
+        The real scheduler picks one of them at random.
+        """
         self.found_victims = False
-        """Whether victims were found for any task. Their choice is partly random in Volcano."""
+        """Whether any task has found pods to evict. Volcano chooses these partly at random."""
         self.binds: dict[str, str] = {}
         self.evictions: list[tuple[Task, str, Task | None]] = []
         """The committed evictions, as (victim, reason, task that it was evicted for)."""
@@ -151,7 +154,7 @@ class Session(SessionState):
         return next((c for ask in self._all["job_valid"] if (c := ask(job)) is not None), None)
 
     def skips(self, job: JobInfo) -> bool:
-        """Return whether actions after enqueue skip the job, as not enqueued or not valid."""
+        """Return whether actions skip the job because it is invalid or has not been enqueued."""
         return job.not_enqueued or self.job_valid(job) is not None
 
     def job_enqueueable(self, job: JobInfo) -> Cause | None:
@@ -257,10 +260,10 @@ class Session(SessionState):
         return scores
 
     def shape(self, callback: str, task: Task) -> Hashable | None:
-        """Return a cache key that is equal for tasks which get the same results on a node.
+        """Return a key for caching a task's results on each node.
 
-        `callback` is "predicate" or "node_order". None means that the results depend on more than
-        the node and its pods.
+        `callback` is "predicate" or "node_order". Tasks with equal keys get the same results from
+        it. Returns None if the results depend on more than the node and its pods.
         """
         shapes = [ask.__self__.shape(task) for ask in self._all[callback]]
         return None if None in shapes else (task.request.key, *shapes)

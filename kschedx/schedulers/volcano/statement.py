@@ -20,7 +20,10 @@ class _Step(enum.Enum):
 
 
 def set_status(session: Session, task: Task, status: TaskStatus, node: str | None = None) -> None:
-    """Set a task's status and, if `node` is given, its node. Pass "" to unassign the task."""
+    """Set a task's status and, if `node` is given, its node.
+
+    If `node` is "", the task is removed from its current node.
+    """
     old = session.nodes.get(task.node)
     if old is not None:
         old.remove(task)
@@ -57,9 +60,10 @@ class Statement:
         self._steps.append((_Step.EVICT, task, reason, for_task))
 
     def pipeline(self, task: Task, node: NodeInfo, *, evicted: bool) -> bool:
-        """Reserve resources that are being released for the task.
+        """Reserve resources on the node for the task, to be used once terminating pods are gone.
 
-        Returns False if a plugin fails.
+        `evicted` tells whether those pods were evicted for this task. Returns False if a plugin
+        fails.
         """
         return self._place(task, node, TaskStatus.PIPELINED, _Step.PIPELINE, evicted=evicted)
 

@@ -35,9 +35,15 @@ class Controller(ABC, Generic[W]):
     """
 
     awaited_state: ClassVar[str] = "available"
-    """The word in reports for the state that a new pod must reach before the rollout goes on."""
+    """The state that a new pod must reach before the rollout goes on, as reports name it.
+
+    It is "available" or "Ready".
+    """
     assumption: ClassVar[str] = ""
-    """A sentence for reports, if the simulation assumes something that Kubernetes leaves open."""
+    """A sentence for reports that states what the simulation assumes about this controller.
+
+    Empty unless the simulation assumes behaviour that Kubernetes does not guarantee.
+    """
 
     def __init__(self, world: World, owner: Owner) -> None:
         self.world = world
@@ -75,19 +81,21 @@ class Controller(ABC, Generic[W]):
         return True
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
-        """Name the setting that keeps these old pods on purpose; empty if there is none.
+        """Describe the setting that keeps these old pods from being replaced; empty if none does.
 
-        `healthy` tells whether all desired pods exist and are available.
+        An example is "the Deployment is paused". `healthy` tells whether all desired pods exist and
+        are available.
         """
         return ""
 
     def missed_deadline(self, *, complete: bool, changes: int) -> MissedDeadline | None:
-        """Return when the workload reports that its rollout makes no progress, if it does.
+        """Return the progress deadline that the rollout misses, or None if it misses none.
 
-        The workload was written `changes` times. `complete` tells whether the rollout has ended.
+        `changes` is the number of times that the workload's spec was updated. `complete` tells
+        whether the rollout has finished.
         """
         return None
 
     def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:
-        """Return the pods that go first if the workload is scaled down; empty if that is unknown."""
+        """Return the `count` pods that a scale-down would delete first; empty if unknown."""
         return ()

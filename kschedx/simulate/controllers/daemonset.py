@@ -32,7 +32,8 @@ from kschedx.simulate.world import World
 def _initial_revisions(world: World, item: DaemonSet) -> Revisions:
     """Return the DaemonSet's revisions as the snapshot shows them.
 
-    The update revision is the newest ControllerRevision, or else the revision of most pods.
+    New pods get the revision of the newest ControllerRevision. If there is no ControllerRevision,
+    they get the revision that most existing pods have.
     """
     owner = Owner.of(item)
     history = [
@@ -107,9 +108,10 @@ class _State(enum.Enum):
 
 
 class _IncrementalSync:
-    """Syncs one DaemonSet for as long as the set, its revisions and the nodes stay the same.
+    """Syncs one DaemonSet, examining only the nodes whose pods have changed.
 
-    A rollout syncs several times for each node, so a sync looks only at nodes whose pods changed.
+    This saves time, because a rollout needs several syncs per node. An instance is valid until the
+    DaemonSet, its revisions or the nodes change.
     """
 
     def __init__(self, world: World, item: DaemonSet, revisions: Revisions) -> None:
@@ -214,10 +216,10 @@ class _IncrementalSync:
         return bool(nodes_needing_pod or to_delete)
 
     def _surplus_with_surge(self, running: list[LivePod]) -> dict[str, str]:
-        """Return the surplus pods of one node under maxSurge, each with the reason to delete it.
+        """Return the pods to delete from one node when maxSurge is set, each with the reason.
 
-        An old pod stays beside a new one only while it is Ready and the new one is not yet
-        available.
+        A node keeps at most one old and one new pod. If it has both, the old pod is deleted once it
+        is not Ready or the new pod is available.
         """
         new = [live for live in running if not self.outdated(live)]
         old = [live for live in running if self.outdated(live)]
@@ -276,7 +278,11 @@ class _IncrementalSync:
         return [self._by_revision(name)[1][0] for name in sorted(self.nodes_in[state])[:limit]]
 
     def _choose_pods_to_replace(self, allowed: int, *, beside: bool) -> list[LivePod]:
-        """Choose the old pods to replace now. Upstream takes candidates in random map order."""
+        """Choose the old pods to replace now. The real controller picks them in random order.
+
+        `allowed` is the maxUnavailable or maxSurge limit. `beside` means that each replacement is
+        created before its old pod is deleted.
+        """
         chosen = self._old_pods_in(_State.URGENT)
         count = allowed - len(self.nodes_in[_State.IN_PROGRESS])
         if count <= 0:

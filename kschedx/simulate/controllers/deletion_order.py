@@ -1,11 +1,10 @@
-"""The choice of which of several equal pods a controller deletes first.
+"""The choice of which pod a controller deletes first when several rank equally.
 
-Controllers leave this order open: a ReplicaSet sorts equal pods unstably or by uid, and a DaemonSet
-iterates over a Go map. The order matters only if the deletions make different pending pods fit.
-
-Upstream: none; an order of events that every controller allows.
-Differences: only requests and required node affinity are evaluated, and only for the first of the
-equal pods.
+Controllers leave this order open: a ReplicaSet sorts such pods unstably or by uid, and a DaemonSet
+iterates over a Go map. The order matters only if it changes which pending pods fit.
+Upstream: none; every order chosen here is one that the real controllers allow.
+Differences: only requests and required node affinity are evaluated, and at most MAX_EQUAL_PODS pods
+are compared.
 """
 
 from __future__ import annotations
@@ -25,11 +24,18 @@ MAX_EQUAL_PODS: Final = 32
 MAX_WAITING_PODS: Final = 256
 """Maximum number of pending pods that are considered when choosing a pod to delete."""
 MAX_POD_SHAPES: Final = 16
-"""Maximum number of distinct kinds of pending pods, by requests and affinity, to evaluate."""
+"""Maximum number of distinct pending pods that are checked against a node.
+
+Pods with the same requests and node affinity count as one.
+"""
 
 
 _FitsAfterDeletion = tuple[tuple[bool, ...], bool]
-"""Whether each other pending pod, and the replacement pod, fits after a pod is deleted."""
+"""The effect of deleting a pod: which pods would then fit its node.
+
+The first item has one flag for each pending pod of other workloads. The second tells whether the
+deleted pod's replacement fits.
+"""
 
 
 class DeletionOrder:
@@ -39,9 +45,10 @@ class DeletionOrder:
     """
 
     def __init__(self, world: World, replacement: PodView | None, *, beside: bool = False) -> None:
-        """Prepare the choice for a workload that creates the given replacement pod, if any.
+        """Prepare to choose which of a workload's pods is deleted first.
 
-        `beside` means that the replacement is created before the old pod is deleted.
+        `replacement` is the pod that the workload creates in its place, if any. `beside` means that
+        the replacement is created before the old pod is deleted.
         """
         self._world = world
         self._replacement = _Shape.of(replacement) if replacement is not None else None
@@ -50,7 +57,10 @@ class DeletionOrder:
         self._cache: dict[str, _FitsAfterDeletion] = {}
 
     def choose_next(self, equals: Sequence[LivePod]) -> LivePod:
-        """Return the pod to delete next, which is the first one if the choice has no effect."""
+        """Return the pod to delete next from `equals`, which the controller ranks equally.
+
+        If the choice does not affect which pending pods fit, the first pod is returned.
+        """
         cluster = self._world.cluster
         if len(equals) < 2 or not (self._replacement or cluster.waiting):
             return equals[0]

@@ -56,11 +56,10 @@ class _ReplicaSets:
         return sorted(replica_sets, key=lambda r: (r.metadata.creation_timestamp or "", r.name))
 
     def new(self) -> ReplicaSet | None:
-        """Return the oldest ReplicaSet that has the Deployment's template.
+        """Return the ReplicaSet that has the Deployment's current pod template, or None.
 
-        Templates that differ only in fields that were not read look equal, so a ReplicaSet with the
-        Deployment's revision annotation is preferred.
-
+        Several may seem to have it, because kschedx does not read every template field. The one
+        with the same revision annotation as the Deployment is then preferred, or else the oldest.
         Upstream: FindNewReplicaSet.
         """
         wanted = without_hash(self.item.spec.template)
@@ -168,10 +167,10 @@ class DeploymentController(Controller[Deployment]):
         return "the Deployment is paused" if self.item.paused else ""
 
     def missed_deadline(self, *, complete: bool, changes: int) -> MissedDeadline | None:
-        """Return when the Deployment reports ProgressDeadlineExceeded, if it does.
+        """Return when the Deployment reports ProgressDeadlineExceeded; None if it never does.
 
         Upstream: deployment_util.go DeploymentProgressing, DeploymentTimedOut, HasProgressDeadline.
-        Differences: a status follows its pods at once.
+        Differences: the Deployment's status reflects changes to its pods without delay.
         """
         deadline, newest = self.item.spec.progress_deadline_seconds, self._new_replica_set()
         if self.item.paused or newest is None or deadline is None or deadline >= _NO_DEADLINE:
@@ -300,7 +299,10 @@ def _is_saturated(sets: _ReplicaSets, new: ReplicaSet) -> bool:
 
 
 def _proportional_sizes(sets: _ReplicaSets, active: list[ReplicaSet]) -> Mapping[str, int]:
-    """Return the new size of each ReplicaSet by name. The largest gets the rounding remainder."""
+    """Return the size of each ReplicaSet after proportional scaling, by name.
+
+    Replicas that are left over from rounding go to the largest ReplicaSet.
+    """
     change = sets.max_pods - _total(active)
     # The largest first. Of equal ones the newest grows first, and the oldest shrinks first.
     by_age = active[::-1] if change > 0 else active
@@ -317,8 +319,10 @@ def _proportional_sizes(sets: _ReplicaSets, active: list[ReplicaSet]) -> Mapping
 
 
 def _proportion_of(sets: _ReplicaSets, replica_set: ReplicaSet, left: int) -> int:
-    """Return a ReplicaSet's share of a change in replicas, of which `left` is undistributed.
+    """Return how many replicas a ReplicaSet gains or loses when its Deployment is scaled.
 
+    `left` is the part of the total change that is not yet assigned to a ReplicaSet, and limits the
+    result.
     Upstream: GetReplicaSetProportion.
     """
     size = replica_set.replicas

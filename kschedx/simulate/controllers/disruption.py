@@ -2,9 +2,9 @@
 
 Upstream: pkg/controller/disruption/disruption.go trySync, getExpectedScale, countHealthyPods
 (v1.35.4).
-Differences: a budget keeps the status in the snapshot until one of its pods changes, and always if
-the size of one of its pods' controllers is not in the snapshot; entries of disruptedPods do not
-expire.
+Differences: a budget keeps its status from the snapshot until one of its pods changes. It keeps
+that status throughout if the snapshot lacks the replica count of a workload that it covers. Entries
+in `disruptedPods` do not expire.
 """
 
 from __future__ import annotations
@@ -23,7 +23,10 @@ from kschedx.simulate.world import World
 from kschedx.snapshot.kinds import WORKLOADS
 
 _WITHOUT_SCALE: Final = frozenset(k.__name__ for k in WORKLOADS if not issubclass(k, Scalable))
-"""The kinds that have no number of replicas from which a budget could compute its minimum."""
+"""The workload kinds without a `replicas` field, such as DaemonSet.
+
+A disruption budget cannot derive its expected number of pods from them.
+"""
 
 
 class DisruptionController:
@@ -34,7 +37,10 @@ class DisruptionController:
         self._pods: dict[str, set[str]] = {}
         """The keys of the pods that each budget currently covers."""
         self._initial: dict[str, tuple[PodDisruptionBudget, Health | None]] = {}
-        """The initial object and initial health of each budget that has been recounted."""
+        """The object and health of each budget at the start, by budget key.
+
+        A budget is added when its status is first recomputed.
+        """
 
     def sync(self) -> None:
         """Update the budgets of all pods that have changed."""

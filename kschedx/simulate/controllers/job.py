@@ -1,7 +1,7 @@
-"""The Job controller, as far as it creates pods and replaces lost ones.
+"""The part of the Job controller that creates pods and replaces lost ones.
 
 Upstream: pkg/controller/job/job_controller.go manageJob (v1.35.4).
-Differences: a Job keeps as many pods as it had, and never completes.
+Differences: a running Job keeps the number of pods that it had at the start, and never completes.
 """
 
 from __future__ import annotations

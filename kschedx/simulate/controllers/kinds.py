@@ -39,7 +39,10 @@ def why_not_simulated(item: Workload) -> str:
 
 
 class _MissingController(Controller[Workload]):
-    """Marks the simulation as not checked when a kind without a controller would have to act."""
+    """A placeholder for the controller of a workload kind that kschedx cannot simulate.
+
+    If it is asked to sync, it marks the workload as not checked.
+    """
 
     def sync(self) -> None:
         self.world.not_checked[str(self.owner)] = why_not_simulated(self.item)

@@ -3,8 +3,8 @@
 Upstream: pkg/controller/volume/persistentvolume/pv_controller.go syncUnboundClaim,
 pkg/controller/volume/ephemeral/controller.go; plugins/volumebinding/binder.go BindPodVolumes
 (v1.35.4).
-Differences: provisioning always succeeds. A provisioned volume can be used in the zone of the pod's
-node, or everywhere if its class does not wait for a pod.
+Differences: provisioning always succeeds. With WaitForFirstConsumer binding, a new volume is usable
+in the zone of the pod's node. With Immediate binding, it is usable on every node.
 """
 
 from __future__ import annotations
@@ -43,7 +43,10 @@ from kschedx.snapshot.snapshot import Snapshot
 def bind_immediate_claims(
     claims: Iterable[PersistentVolumeClaim], snapshot: Snapshot, release: Release
 ) -> list[Object]:
-    """Bind new claims whose class binds immediately, and return all claims and bound volumes."""
+    """Bind the new claims whose StorageClass has the binding mode Immediate.
+
+    Returns all the claims, bound or not, and the volumes that they were bound to.
+    """
     changed: list[Object] = []
     taken: set[str] = set()
     for claim in claims:
@@ -94,7 +97,10 @@ def _existing_volume(
     taken: set[str],
     labels: Mapping[str, str] | None = None,
 ) -> PersistentVolume | None:
-    """Return an existing volume that matches the claim and, if given, a node's `labels`."""
+    """Return an existing volume that matches the claim and is not in `taken`, or None.
+
+    If `labels` is given, the volume must be accessible from a node with these labels.
+    """
     volumes = snapshot.all(PersistentVolume)
     try:
         matches = MatchFinder(volumes.values(), release.minor).matches(claim)
@@ -163,7 +169,10 @@ def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
 
 
 def delete_claims(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:
-    """Delete a removed pod's ephemeral claims, and terminating claims that only it still used."""
+    """Return the snapshot without the claims that disappear when this pod is removed.
+
+    These are the pod's ephemeral claims, and its terminating claims that no other pod uses.
+    """
     for volume in pod.spec.volumes:
         key = f"{pod.namespace}/{claim_name(pod, volume)}"
         claim = snapshot.get(PersistentVolumeClaim, key)

@@ -58,7 +58,10 @@ class ReplicaSetController(ReplicaController[ReplicaSet]):
 def _choose_pods_to_delete(
     world: World, item: Object, active: Sequence[LivePod], count: int
 ) -> list[LivePod]:
-    """Choose this many active pods, in the order of deletion. Upstream: ActivePodsWithRanks.Less."""
+    """Choose `count` of the active pods to delete, in the order of deletion.
+
+    Upstream: ActivePodsWithRanks.Less.
+    """
     this_set, parent = Owner.of(item), owner_of(item.metadata)
     related = (this_set,) if parent is None else world.store.replica_sets_of(parent) or (this_set,)
     ranks: dict[str, int] = {}
@@ -97,10 +100,11 @@ def _choose_pods_to_delete(
 def _choose_among_equals(
     world: World, item: Object, equals: list[LivePod], many: int
 ) -> list[LivePod]:
-    """Choose `many` pods to delete from pods that rank equally, the lower uid first.
+    """Choose `many` pods to delete from `equals`, which the controller ranks equally.
 
-    Pods of exactly the same age may go in any order. So may pods that the simulation has created,
-    because their uids are invented.
+    The pod with the lower uid is normally deleted first. Any order is possible for pods of exactly
+    the same age. The same holds for pods that the simulation has created, because their uids are
+    invented.
     """
     chosen: list[LivePod] = []
     with_real_uid = [live for live in equals if live.created <= 0 and live.pod.metadata.uid]
@@ -121,7 +125,10 @@ def _ages(live: LivePod) -> tuple[Seconds | None, Seconds]:
 
 
 def _replacement_pod(world: World, item: Object) -> PodView | None:
-    """Return the Deployment's replacement for a pod of this ReplicaSet; None for a scale-down."""
+    """Return the new pod that a Deployment creates in place of a pod of this ReplicaSet.
+
+    Returns None if the ReplicaSet is only being scaled down and not replaced.
+    """
     owner = owner_of(item.metadata)
     parent = world.store.workloads.get(owner) if owner is not None else None
     if not isinstance(parent, Deployment) or not isinstance(item, ReplicaSet):
@@ -137,9 +144,9 @@ def _deletion_cost(live: LivePod) -> int:
 
 
 def _age_bucket(world: World, since: Seconds | None) -> int:
-    """Return the logarithm of an age, as upstream compares ages by powers of two.
+    """Return the base-2 logarithm of the time that has passed since `since`.
 
-    Younger pods are deleted first.
+    The ReplicaSet controller compares pod ages on this scale, and deletes younger pods first.
     """
     if since is None:
         return 0

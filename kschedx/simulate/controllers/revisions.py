@@ -30,9 +30,9 @@ class Revisions(Record):
     templates: dict[str, PodTemplate] = field(default_factory=dict)
 
     def with_template(self, name: str, template: PodTemplate) -> Revisions:
-        """Return the revisions with this template as the update revision.
+        """Return a copy in which this template is the update revision, used for new pods.
 
-        A template that is already known keeps its name.
+        A new template gets the revision name `name`. A known template keeps its existing name.
         """
         same = [revision for revision, other in self.templates.items() if other == template]
         if same:
@@ -55,10 +55,13 @@ class RevisionController(Controller[R]):
 
     @abstractmethod
     def initial_revisions(self, item: R) -> Revisions:
-        """Return the revisions that the snapshot shows for the unchanged workload."""
+        """Return the workload's revisions in the snapshot, before any simulated change."""
 
     def record_revision(self, name: str) -> Revisions:
-        """Make the current template the update revision, under this name if it is new."""
+        """Make the workload's current template the revision that new pods get.
+
+        If no revision has this template yet, one is created under `name`.
+        """
         item = self.item
         before = self.revisions or self.initial_revisions(
             self.world.snapshot.get(type(item), key_of(item)) or item

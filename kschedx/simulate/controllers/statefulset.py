@@ -1,8 +1,8 @@
 """The StatefulSet controller, which creates, updates and deletes pods by ordinal.
 
-Upstream: pkg/controller/statefulset/stateful_set_control.go, stateful_set_utils.go
-(v1.30.14 to v1.37.2).
-Differences: one sync sees its own writes.
+Upstream: pkg/controller/statefulset/stateful_set_control.go, stateful_set_utils.go (v1.30.14 to
+v1.37.2).
+Differences: a sync immediately sees the pods that it has created or deleted.
 """
 
 from __future__ import annotations
@@ -42,11 +42,14 @@ class SetSpec(Record):
     ordered: bool
     strategy: str
     partition: int
-    """The index of the first pod that a rolling update replaces, counted from `start`."""
+    """The lowest pod index that a rolling update replaces. Index 0 is the ordinal `start`."""
     rolling_update: RollingUpdateStatefulSet | None
     min_ready_seconds: int
     max_unavailable: int | None
-    """The maxUnavailable limit; None if its feature gate is off and pods are updated singly."""
+    """The rolling update's maxUnavailable limit.
+
+    None if the MaxUnavailableStatefulSet feature gate is off. Pods are then updated one at a time.
+    """
 
 
 def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
@@ -132,7 +135,7 @@ class _Sync:
     def unavailable(self, live: LivePod | None) -> bool:
         """Whether a rolling update has to wait for this pod.
 
-        Upstream: isUnavailable; isHealthy until 1.33.
+        Upstream: isUnavailable; isHealthy up to and including 1.33.
         """
         if live is None or live.terminating:
             return True
@@ -168,10 +171,10 @@ class _Sync:
         self.world.resync_when_available(self.owner, pods, self.spec.min_ready_seconds)
 
     def _process_replicas(self) -> bool:
-        """Create or check the pod of each ordinal in order, and return whether the sync goes on.
+        """Create or check the pod of each ordinal, and return whether the sync may continue.
 
-        A Parallel set takes 1, 2, 4, ... ordinals at a time, until a quota rejects one of its pods.
-
+        With podManagementPolicy Parallel, ordinals are processed in batches of 1, 2, 4 and so on,
+        until a quota rejects a pod.
         Upstream: processReplica, runForAll.
         """
         done, batch = 0, 1
@@ -311,9 +314,11 @@ class _Sync:
                 budget -= 1
 
     def _update_unavailable_first(self, targets: Sequence[int], limit: int) -> None:
-        """Delete unavailable old pods regardless of the limit, then others within the limit.
+        """Delete outdated pods for a rolling update, beginning with the unavailable ones.
 
-        A Parallel StatefulSet does this from 1.37 on.
+        Unavailable pods are deleted regardless of `limit` (maxUnavailable), and the others only
+        within it. From Kubernetes 1.37 on, a StatefulSet with podManagementPolicy Parallel does
+        this.
         """
         broken = [
             live

@@ -1,14 +1,14 @@
 """The PersistentVolumeClaims of a StatefulSet, one for each claim template and ordinal.
 
-A claim is kept for the next pod of its ordinal. If whenScaled is Delete, a pod that is scaled down
-becomes the owner of its claims, and the garbage collector deletes them once the pod is gone.
-
+A claim is normally kept for the next pod with the same ordinal. If `whenScaled` is Delete, a pod
+that is scaled down becomes the owner of its claims. The garbage collector then deletes them once
+the pod is gone.
 Upstream: pkg/controller/statefulset/stateful_set_utils.go getPersistentVolumeClaims,
 isClaimOwnerUpToDate, updateClaimOwnerRefForSetAndPod; stateful_pod_control.go (v1.30.14 to
 v1.37.2).
-Differences: the garbage collector takes no time, so no claim is ever found stale; owners are
-looked after only while whenScaled is Delete; the volume of a claim that is gone stays as it is,
-bound to it and of use to nobody.
+Differences: the garbage collector takes no time, so a new pod never finds a claim that awaits
+collection. Owner references are updated only while `whenScaled` is Delete. The volume of a deleted
+claim stays bound to it, so no other claim can use the volume.
 """
 
 from __future__ import annotations
@@ -50,8 +50,8 @@ def claims_of(item: StatefulSet, pod_name: str) -> dict[str, str]:
 def ensure_claims(world: World, item: StatefulSet, pod_name: str) -> None:
     """Create the claims that a StatefulSet pod lacks, and reuse the existing ones.
 
-    If the StatefulSet is in the snapshot but claims were not read, none is created, because they
-    may exist.
+    If the snapshot contains the StatefulSet but was taken without claims, no claim is created. The
+    claims may already exist in the real cluster.
     """
     before = world.initial.snapshot
     existed = before.get(StatefulSet, f"{item.namespace}/{item.name}") is not None
@@ -104,9 +104,10 @@ def _owned_by(claim: PersistentVolumeClaim, live: LivePod) -> bool:
 def _set_owner_references(
     world: World, item: StatefulSet, live: LivePod, references: tuple[OwnerReference, ...]
 ) -> None:
-    """Replace the owner references from the pod's claims to the StatefulSet or the pod.
+    """Set the owner references of the pod's claims to `references`.
 
-    Claims that another controller owns are left unchanged.
+    Only references to the StatefulSet or the pod are replaced; the others are kept. Claims that
+    another controller owns are left unchanged.
     """
     ours = {(_SET, item.name): item.metadata.uid, (_POD, live.pod.name): live.pod.metadata.uid}
     changed = []
@@ -127,7 +128,10 @@ def _set_owner_references(
 
 
 def collect_claims(world: World, item: StatefulSet) -> None:
-    """Delete the claims whose owners are all pods that are gone, as the garbage collector does."""
+    """Delete the claims that have lost their owners, as the garbage collector does.
+
+    This applies to claims that are owned only by pods, once all of these pods are gone.
+    """
     snapshot = world.snapshot
     for key, claim in snapshot.all(PersistentVolumeClaim).items():
         owners = claim.metadata.owner_references

@@ -49,8 +49,8 @@ class _TooLongError(Exception):
 class _LimitedPolicy(SchedulingPolicy):
     """A policy that aborts the simulation after a maximum number of node evaluations.
 
-    It does not abort once a pod was preempted or another workload's pod was bound, because then the
-    final state matters.
+    The limit no longer applies once a pod is preempted or a pod of another workload is bound. The
+    simulation must then finish to show the effect on those pods.
     """
 
     max_evaluations: int
@@ -73,10 +73,10 @@ class _LimitedPolicy(SchedulingPolicy):
 def rolls_out(
     edits: Edits, pod: Pod, workload: Rollable, cluster: ClusterView, control_plane: ControlPlane
 ) -> bool | None:
-    """Whether rolling out these edits replaces the pod without leaving more pods pending.
+    """Return whether a rollout with these edits replaces the pod and leaves no more pods pending.
 
-    The edits change the template, so all pods of the workload are replaced. That is simulated as in
-    `simulate-upgrade`. Return None if the rollout is too long or cannot be simulated.
+    The edits change the pod template, so all pods of the workload are replaced. That is simulated
+    as in `simulate-upgrade`. Return None if the rollout is too long or cannot be simulated.
     """
     if workload.paused:
         return False
@@ -159,9 +159,10 @@ def recreation_fix(outdated_pod: Outdated, pod: Pod, cluster: ClusterView) -> Fi
 def strategy_fix(
     deadlock: Deadlock, pod: Pod, cluster: ClusterView, control_plane: ControlPlane
 ) -> Fix | None:
-    """Return a fix with the update strategy that gets the pod a node and the rollout furthest.
+    """Return a fix that changes a stuck Deployment's update strategy so that the pod gets a node.
 
-    Return None if the rollout is not stuck, or if no strategy gets this pod a node.
+    If several strategies do that, choose the one that updates the most pods. Return None if none
+    does, or if the rollout is not stuck.
     """
     item = cluster.snapshot.get(
         Deployment, f"{deadlock.workload.namespace}/{deadlock.workload.name}"

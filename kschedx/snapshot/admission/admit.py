@@ -1,12 +1,11 @@
-"""The changes that admission plugins and the pod strategy make to a new object.
+"""The changes that an API server's admission plugins and pod strategy make to a new object.
 
 Upstream: plugin/pkg/admission/{limitranger,priority,defaulttolerationseconds,runtimeclass},
 plugin/pkg/admission/storage/storageclass/setdefault, pkg/registry/core/pod/strategy.go,
 pkg/util/tolerations/tolerations.go, pkg/controller/nodelifecycle (v1.35.4).
-Differences: nothing is rejected. If a server would reject an object, there is a note about it and
-the object stays. A pod keeps the status, node and priority that it states.
-
-An object with a metadata.uid comes from an API server and is not changed.
+Differences: nothing is rejected. If a server would reject an object, the object is kept and a note
+is added. A pod keeps the status, node and priority in its manifest. An object with a `metadata.uid`
+comes from an API server and is not changed.
 """
 
 from __future__ import annotations
@@ -104,7 +103,7 @@ class Admission(Record, dict=True):
 
     @cached_property
     def _default_class(self) -> str | None:
-        """Name of the newest default StorageClass. Ties go to the first name."""
+        """Name of the newest default StorageClass. Ties are broken alphabetically."""
         defaults = [item for item in self.snapshot.all(StorageClass).values() if item.is_default]
         defaults.sort(key=lambda item: item.name)
         defaults.sort(key=lambda item: item.metadata.creation_timestamp or "", reverse=True)
@@ -271,9 +270,10 @@ def _covers(wide: Toleration, narrow: Toleration) -> bool:
 
 
 def with_label_keys(pod: Pod, server: Release) -> Pod:
-    """Merge matchLabelKeys and mismatchLabelKeys into the pod's selectors, with its label values.
+    """Add `matchLabelKeys` and `mismatchLabelKeys` to the label selectors in the pod's spec.
 
-    Upstream: mutatePodAffinity, mutateTopologySpreadConstraints.
+    Each key becomes a requirement on the value that the pod itself has for that label. Upstream:
+    mutatePodAffinity, mutateTopologySpreadConstraints.
     """
 
     def term(term: PodAffinityTerm) -> PodAffinityTerm:
@@ -318,7 +318,11 @@ def _extend_selector(
     match: Sequence[str],
     mismatch: Sequence[str] = (),
 ) -> LabelSelector | None:
-    """Add an In or NotIn requirement for each key that is in `labels`. None stays None."""
+    """Add an In requirement for each key in `match`, and a NotIn for each key in `mismatch`.
+
+    The values come from `labels`, and keys that it lacks are skipped. A selector of None stays
+    None.
+    """
     added = tuple(
         LabelSelectorRequirement(key, operator, (labels[key],))
         for operator, keys in ((IN, match), (NOT_IN, mismatch))

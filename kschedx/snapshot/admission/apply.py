@@ -36,16 +36,21 @@ from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 CHANGED_FIELDS: Final = "kschedx.io/changed-fields"
-"""Annotation that marks a pod template as changed if only non-scheduling fields differ."""
+"""Annotation that lists the changed fields of a pod template.
+
+It makes the template differ from the old one even if only fields that scheduling ignores have
+changed.
+"""
 
 _SERVER_DEFAULTS: Final = {
     "strategy": {"rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}},
     "updateStrategy": {"rollingUpdate": {"partition": 0, "maxUnavailable": 1, "maxSurge": 0}},
     "completions": 1,
 }
-"""Server defaults whose ownership affects the result of an apply.
+"""Default values that an apply treats differently if a manifest once set them.
 
-Such a value stays if no manifest ever set it, and is not restored if a manifest did.
+Suppose that the new manifest omits such a field. If no earlier manifest set it, the stored value
+stays. If one did, the value is removed.
 """
 _JOB_LABELS: Final = ("controller-uid", "job-name")
 _NOT_FROM_MANIFESTS: Final = {
@@ -140,9 +145,12 @@ class Applier(Record):
         return spec
 
     def _applied_last(self, live: Value, owners: FieldOwners, last: Value | None) -> Fields:
-        """Return the previously applied fields, which are removed if the manifest omits them.
+        """Return the fields that earlier applies set.
 
-        The snapshot may be older than the base manifests, so the fields of both count.
+        A new manifest removes those that it omits.
+
+        This includes the fields recorded in the snapshot (`owners`) and those of the previous
+        manifest (`last`), because the snapshot may be older than that manifest.
         """
         own, with_defaults = owners.own, owners.with_defaults
         if own and with_defaults:

@@ -142,9 +142,10 @@ def _has_defaults(spec: PodSpec) -> bool:
 
 
 def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
-    """Default the pod-level requests from the pod's containers and its pod-level limits.
+    """Fill in missing pod-level requests from the containers' requests or the pod-level limits.
 
-    With `without_limits`, this also happens if the pod has no pod-level limits, as in 1.37.
+    Normally this happens only if the pod has pod-level limits. With `without_limits`, pod-level
+    requests alone are enough, as in Kubernetes 1.37.
     """
     stated = pod.spec.resources
     if stated is None or not (stated.limits or stated.requests):
@@ -167,9 +168,9 @@ def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
 
 
 def _aggregate(pod: Pod, field: str) -> dict[str, Quantity]:
-    """Return the peak total of the containers' requests or limits.
+    """Return the highest total of the pod's containers that run at the same time, by resource.
 
-    Upstream: AggregateContainerRequests, ...Limits.
+    `field` is "requests" or "limits". Upstream: AggregateContainerRequests, ...Limits.
     """
     running, sidecars = Counter[str](), Counter[str]()
     moments = [running]
@@ -198,7 +199,10 @@ def _as_quantity(amount: int) -> str:
 
 
 def _template(template: PodTemplate) -> PodTemplate:
-    """Apply a pod template's defaults. Requests and host ports are defaulted only in pods."""
+    """Apply the API server's defaults to a pod template.
+
+    Unlike a pod, a template gets no default requests or host ports.
+    """
     return _set(template, spec=_pod_spec(template.spec, host_network=False, in_pod=False))
 
 

@@ -67,9 +67,10 @@ def within(fields: Fields, value: Any) -> Fields:
 
 
 def without_values(fields: Fields, value: Any, values: Mapping[str, Any]) -> Fields:
-    """Remove from `fields` each path at which `value` equals `values`.
+    """Return the field paths in `fields`, except those where `value` matches `values`.
 
-    An ellipsis (...) in `values` matches any value.
+    For example, `values={"replicas": 1}` drops the path "replicas" if `value` has 1 replica. An
+    ellipsis (...) in `values` matches anything.
     """
     kept = dict(fields)
     for name, unwanted in values.items():
@@ -86,9 +87,10 @@ def without_values(fields: Fields, value: Any, values: Mapping[str, Any]) -> Fie
 
 
 def _parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, Any, Any]]:
-    """Yield (managedFields key, child, twin's child) for each field or item of `value`.
+    """Yield a triple for each field or list item of `value`.
 
-    The twin's child is the corresponding field or item of `twin`, or None.
+    The triple has its managedFields key, its value, and the corresponding value in `twin`. The last
+    is None if `twin` has no such field or item.
     """
     if isinstance(value, dict):
         twins = twin if isinstance(twin, dict) else {}
@@ -103,7 +105,11 @@ def _parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, 
 
 
 def remove_dropped_fields(live: Any, own: Fields, others: Fields, new: Any) -> Any:
-    """Return `live` without the fields that only `own` manages and that `new` no longer sets."""
+    """Return the stored value `live` without the fields that the manifest `new` has dropped.
+
+    A field is dropped if the last apply set it (`own`) and `new` omits it. It stays if another
+    manager also owns it (`others`).
+    """
     kept = []
     for key, part, stated in _parts(own, live, new):
         also = others.get(key)

@@ -1,4 +1,6 @@
-"""Merging of a manifest into a stored object. field_sets.py removes the fields that it omits.
+"""Merging of a manifest into a stored object.
+
+Fields that the manifest omits are not removed here, but in field_sets.py.
 
 Upstream: apimachinery pkg/util/strategicpatch/patch.go, CreateThreeWayMergePatch (v0.35.4); the
 merge keys are those of api/core/v1/types.go.
@@ -41,8 +43,8 @@ ATOMIC_MAPS: Final = frozenset({"nodeSelector", "selector"})
 def merge_manifest(new: Any, live: Any, field: str = "", *, client_side: bool) -> Any:
     """Merge the manifest's value `new` into the stored value `live`.
 
-    A null removes a field. In a server-side apply, a null has no effect on a field whose parts have
-    owners of their own.
+    A null removes a field. The exception is a server-side apply, which ignores a null for a map or
+    list that it merges item by item.
     """
     if new is None and not client_side and has_parts(live, field):
         return live

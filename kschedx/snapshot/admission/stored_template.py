@@ -1,8 +1,8 @@
 """Comparison of pod templates as an API server stores them, with defaults and canonical units.
 
 Upstream: pkg/apis/core/v1/defaults.go and api/core/v1/types.go (v1.35.4).
-Differences: unlike `defaults`, this knows the fields that scheduling does not read, but only to
-compare templates.
+Differences: unlike defaults.py, this module also covers fields that scheduling does not read. It
+uses their defaults only to compare templates.
 """
 
 from __future__ import annotations
@@ -161,7 +161,11 @@ def _unset(name: str, value: Any) -> bool:
 
 
 def _pull_policy(image: Any) -> str:
-    """Return the default imagePullPolicy, which is Always for :latest or no tag and digest."""
+    """Return the default imagePullPolicy for an image.
+
+    It is Always if the tag is "latest", or if the image has neither a tag nor a digest. Otherwise
+    it is IfNotPresent.
+    """
     name, digest, _ = str(image).rpartition("/")[2].partition("@")
     tag = name.partition(":")[2]
     return "Always" if tag == "latest" or not (tag or digest) else "IfNotPresent"

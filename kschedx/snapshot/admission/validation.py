@@ -41,9 +41,10 @@ def immutable_in_workload(before: Object, update: Update) -> Iterator[InvalidFie
 
 
 def immutable_in_pod(last: Pod, manifest: Pod) -> Iterator[InvalidField]:
-    """Yield an error if a pod's manifest changes immutable fields.
+    """Yield an error if a pod's new manifest changes immutable fields.
 
-    It is compared with the previous manifest, because admission changes the stored pod.
+    `manifest` is compared with the previous manifest, `last`. The stored pod cannot be used for
+    this, because admission has changed it.
     """
     fields = [
         f

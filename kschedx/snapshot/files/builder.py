@@ -37,7 +37,10 @@ DEFAULT_NAMESPACE: Final = "default"
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
 """Kinds that are skipped without a note, because every cluster dump contains them."""
 _OWN: Final = re.compile(r"kschedx\.io/")
-"""Pattern for the annotations that mark a List as saved by kschedx, with trimmed objects."""
+"""Pattern for kschedx's own annotations on a List.
+
+They show that kschedx saved the List, so its objects do not have all their fields.
+"""
 _VERSION: Final = re.compile(r"v?(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?")
 
 
@@ -65,7 +68,10 @@ class SnapshotBuilder:
         self._originals: dict[tuple[type[Object], str], Original] = {}
         self._trimmed = False
         self.reads_dumps = False
-        """Whether the input is a cluster dump, whose string fields keep YAML scalars verbatim."""
+        """Whether the input is a cluster dump rather than manifests.
+
+        In a dump, an unquoted YAML value such as 1.10 keeps its spelling if the field is a string.
+        """
         self.table_limit: Limit | None = None
         """Size limit for the objects in pod and node tables. If None, tables are skipped."""
 

@@ -181,10 +181,10 @@ class Tree:
         return None if self._layout is None else self._layout(self._parts[path])
 
     def content(self, path: str, text: bytes) -> bytes:
-        """Return the text to parse for a file, which is usually `text` itself.
+        """Return the text to parse for a file of the bundle, which is usually `text` itself.
 
-        A bundle's version file becomes an empty List with a version annotation. A file without any
-        of the wanted ConfigMaps becomes empty.
+        The file with the cluster's version becomes an empty List with a version annotation. A file
+        of ConfigMaps becomes empty if kschedx needs none of them.
         """
         place = self.place(path)
         only = place.kind.only if place is not None else ()

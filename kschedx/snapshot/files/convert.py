@@ -87,7 +87,10 @@ def field_types(cls: Any) -> Mapping[str, types.Type]:
 
 
 def _fit(value: Any, wanted: types.Type, path: str) -> Any:
-    """Check a value against its type, resolving nulls and turning yes and no into booleans."""
+    """Check a value against the type `wanted`, and return it in a form that fits that type.
+
+    A null becomes the type's zero value. In a boolean field, "yes" and "no" become booleans.
+    """
     if isinstance(wanted, types.UnionType):
         return _fit_union(value, wanted, path)
     if isinstance(wanted, types.AnyType):

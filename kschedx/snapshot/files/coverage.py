@@ -51,9 +51,10 @@ def missing_node_pools(snapshot: Snapshot) -> str:
 
 
 def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
-    """Mark the DRA kinds as unread if pods use ResourceClaims but the snapshot has none.
+    """Mark the device (DRA) kinds as unread if pods use ResourceClaims but the snapshot has none.
 
-    A file that is declared complete may still lack kinds that its author did not think of.
+    This applies even to a file that is declared complete, because its author may have forgotten
+    these kinds.
     """
     if snapshot.all(ResourceClaim) or not any(
         pod.spec.resource_claims and (pod.spec.node_name or pod.status.resource_claim_statuses)

@@ -48,7 +48,10 @@ _LONG_LIST_BYTES: Final = PART_BYTES
 """Size above which a List is read in parts, without recording the lines of its objects."""
 _OTHER_LIST: Final = re.compile(rb'"kind"\s*:\s*"(?!List")')
 _POD_TABLE: Final = b'"PodTable"'
-"""Marker of a large snapshot, whose first item is a pod table too long to read in parts."""
+"""Text that shows that a file contains a PodTable, the compact format for large snapshots.
+
+The table is one very long List item, so the file cannot be read in parts.
+"""
 _BETWEEN_ITEMS: Final = re.compile(rb"[\s,]*")
 _LOGS: Final = re.compile(r"(?:\s+|==== START logs for .*?\n==== END logs for [^\n]*)*", re.DOTALL)
 _ERROR_PLACE: Final = re.compile(r"(.*?)(?: - at `.*`)?(?: \(byte (\d+)\))?", re.DOTALL)
@@ -257,10 +260,12 @@ def _read_in_parts(
     builder: SnapshotBuilder,
     max_bytes: int = DEFAULT_MAX_BYTES,
 ) -> bool:
-    """Add the objects of a large List part by part. Return False if it must be read whole.
+    """Add the objects of a large List part by part.
 
-    After False, nothing has been added, unless the text is not UTF-8. Reading it whole then fails
-    too.
+    Return False if it must be read in one piece.
+
+    If the result is False, no object has been added. The exception is text that is not UTF-8, which
+    cannot be read in one piece either.
     """
     first = next(blocks, b"")
     if len(first) < _LONG_LIST_BYTES or _POD_TABLE in first:
@@ -390,7 +395,10 @@ def _json_list(content: bytes) -> _JsonList | None:
 
 
 def _sources(document: Document, items: Sequence[msgspec.Raw]) -> Iterator[Source]:
-    """Yield the position of each item of a JSON list. For speed, large files give no lines."""
+    """Yield the position of each item of a JSON list.
+
+    For speed, positions in large files have no line number.
+    """
     content = document.content
     if len(content) > _LONG_LIST_BYTES:
         yield from repeat(Source(document.name))

@@ -48,9 +48,10 @@ EVENT: Final = Kind(Event, ("",), "events", ("ev",))
 
 
 def with_messages(pods: Mapping[str, Pod], events: Iterable[Event]) -> dict[str, Pod]:
-    """Give pending pods that lack a PodScheduled condition one from their latest event.
+    """Copy the message of each pending pod's latest FailedScheduling event into its status.
 
-    Only the changed pods are returned.
+    The message is added as a PodScheduled condition. Pods that already have this condition are
+    skipped. Only the changed pods are returned.
     """
     found: dict[str, Pod] = {}
     failed = [event for event in events if event.reason == _FAILED]

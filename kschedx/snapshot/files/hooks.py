@@ -2,7 +2,8 @@
 
 Upstream: Helm pkg/action/hooks.go (v4.2.0); Argo CD's gitops-engine pkg/sync/hook, which prefers
 its own annotation to Helm's for each object.
-Differences: a hook that is a workload which stays, such as a Deployment, is applied with the others.
+Differences: a hook that keeps running, such as a Deployment, is applied together with the other
+manifests.
 """
 
 from __future__ import annotations
@@ -57,7 +58,10 @@ class HookRules(Record):
 
     deploy_tool: DeployTool = UNKNOWN
     upgrades: bool = False
-    """Whether the release is already installed. If not, install and upgrade hooks both count."""
+    """Whether the release is known to be installed already.
+
+    If False, both its install hooks and its upgrade hooks are assumed to run.
+    """
 
     def events(self, item: Object) -> tuple[str, ...]:
         """Return the events that trigger the hook; empty if the object is not a hook."""
@@ -67,15 +71,16 @@ class HookRules(Record):
         return next((key for key in self.deploy_tool.hooks if key in item.metadata.annotations), "")
 
     def _due(self, item: Object) -> list[str]:
-        """Return the hook's events that this change triggers.
+        """Return the hook's events, such as "pre-upgrade", that occur in this deployment.
 
-        Install events are dropped for an upgrade, except in Argo CD, which treats both alike.
+        Install events do not occur in an upgrade. The exception is Argo CD, which treats installs
+        and upgrades alike.
         """
         past = _INSTALL if self.upgrades and self.deploy_tool is not ARGO_CD else frozenset()
         return [event for event in self.events(item) if event not in past]
 
     def hooks(self, items: Iterable[Object]) -> list[Hook]:
-        """Return the hooks among `items` that this change runs, in the order in which they run."""
+        """Return the hooks among `items` that this deployment runs, in the order of execution."""
         hooks = []
         for item in items:
             for before, moment in ((True, _BEFORE), (False, _AFTER)):
@@ -98,11 +103,11 @@ class HookRules(Record):
         return bool(self._due(item)) and (not policies or not _DELETED_FIRST.isdisjoint(policies))
 
     def runs(self, item: Object) -> bool:
-        """Return whether this change creates the object, as a hook or as an ordinary manifest."""
+        """Return whether deploying the manifests creates the object, as a hook or otherwise."""
         return self.stays(item) or not (_BEFORE | _AFTER).isdisjoint(self._due(item))
 
     def stays(self, item: Object) -> bool:
-        """Return whether the object is applied with the other manifests."""
+        """Return whether the object is applied together with the manifests that are not hooks."""
         due = self._due(item)
         if not self.events(item) or not _BESIDE.isdisjoint(due):
             return True

@@ -12,15 +12,19 @@ from kschedx.api.quantity import show_bytes
 DEFAULT_MAX_BYTES: Final = 1 << 30
 """Default input size limit. It allows about 250,000 pods and fits in a CI runner's memory."""
 SKIPPED_FACTOR: Final = 32
-"""Multiple of the size limit that an archive may reach with its skipped files, such as logs."""
+"""Maximum total size of an archive's files, as a multiple of the input size limit.
+
+This total includes the files that are skipped, such as logs.
+"""
 MAX_FILES: Final = 1_000_000
 """Maximum number of files in one archive."""
 
 _READ_BYTES: Final = 1 << 20
 BYTES_PER_VALUE: Final = 16
-"""Bytes of the size limit that each JSON value uses up at least.
+"""Number of bytes of the input size limit that allow for one JSON value.
 
-Real objects have more text per value. Input like "{},{},{}" takes 20 times its size in memory.
+This limits the number of values, because input like "{},{},{}" takes 20 times its size in memory.
+Real objects have more text than this per value.
 """
 
 

@@ -27,7 +27,10 @@ from kschedx.snapshot.files.sources import OnRead, documents
 from kschedx.snapshot.snapshot import Snapshot
 
 ServerFor = Callable[[str | None], Release]
-"""A function that picks the server release from the version in the files, which may be None."""
+"""A function that chooses the API server's release.
+
+It gets the Kubernetes version stated in the input files, or None if they state none.
+"""
 ObjectName = tuple[type[Object], str]
 """An object's type and its key in a Snapshot."""
 

@@ -112,7 +112,8 @@ class Manifests(Record, dict=True):
     def with_stdin_as(self, file: str) -> Manifests:
         """Return a copy in which objects from standard input have `file` as their source.
 
-        They point to its first line, because the lines of the file differ from those of the input.
+        All of these sources point to line 1 of `file`, because its line numbers differ from those
+        of the input.
         """
 
         def move_source(source: Source) -> Source:

@@ -15,14 +15,18 @@ import msgspec
 
 PART_BYTES: Final = 4 << 20
 _MAX_ITEM_BYTES: Final = 4 * PART_BYTES
-"""Maximum size of one item when streaming. Searching repeatedly for its end would be slow."""
+"""Maximum size of one List item when a List is streamed.
+
+With larger items, the repeated search for the item's end would be slow.
+"""
 _MAX_SPLIT_ATTEMPTS: Final = 3
 _HEAD: Final = re.compile(rb'\s*\{[^\\\[]*?"items"\s*:\s*(?=\[)')
 _FIRST_ITEM: Final = re.compile(rb'\[\s*(\{\s*"[^"\\]+")')
 _SECOND_KEY: Final = re.compile(rb'\s*:\s*"[^"\\]*"\s*,\s*("[^"\\]+")')
-"""Pattern for the second key of an item whose first value is a string.
+"""Pattern for the second key of a JSON object whose first value is a string.
 
-It tells List items from managedFields entries, which also have an apiVersion, but no kind.
+This key distinguishes a List item from a managedFields entry. Both start with `apiVersion`, but
+only the List item has `kind`.
 """
 _SPACE_BETWEEN: Final = 64
 

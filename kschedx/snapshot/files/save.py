@@ -41,7 +41,10 @@ def trim_snapshot(snapshot: Snapshot) -> Snapshot:
 
 
 def _matching(pattern: re.Pattern[str], text: str | None) -> str | None:
-    """Return the start of `text` that matches the pattern, or None. The rest is not trusted."""
+    """Return the prefix of `text` that matches the pattern, or None if there is no match.
+
+    The remaining text is dropped, because it could contain anything.
+    """
     match = pattern.match(text or "")
     return match and match.group()
 
@@ -84,9 +87,10 @@ def _items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
 
 
 def with_short_digests(snapshot: Snapshot) -> Snapshot:
-    """Shorten the digests of unused images on nodes, unless two would become equal.
+    """Shorten the image digests in the status of nodes, to make the saved file smaller.
 
-    Digests do not compress, so they would otherwise make up most of a compressed file.
+    An image keeps its full digest if a pod or workload uses it, or if two shortened names would be
+    equal. Digests do not compress, so they would otherwise make up most of a compressed file.
     """
     used: set[str] = set()
 

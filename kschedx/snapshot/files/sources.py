@@ -24,7 +24,10 @@ STDIN_NAME: Final = "standard input"
 EXAMPLE: Final = "example:"
 
 KUSTOMIZATION: Final = "Kustomization"
-"""Name of the only YAML file that is read from a folder although it has no suffix."""
+"""The name of a kustomization file without a suffix.
+
+All other files in a folder are read only if they have a JSON or YAML suffix.
+"""
 _EXAMPLES: Final = Path(__file__).parents[2] / "examples"
 _SUFFIXES: Final = (".json", ".yaml", ".yml")
 _FIRST_BYTES: Final = frozenset(

@@ -118,7 +118,8 @@ def decode_table(
 class _Reader:
     """Decodes the columns of a table within a size limit.
 
-    Each use of a value counts, because a small table can expand to huge objects.
+    A value counts towards the limit each time it is used, because a small table can expand to huge
+    objects.
     """
 
     def __init__(self, limit: Limit, file: str, max_rows: int) -> None:

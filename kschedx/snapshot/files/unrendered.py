@@ -94,7 +94,10 @@ def _value(document: Document) -> dict[str, Any]:
 
 
 def _texts(value: Any) -> Iterator[str]:
-    """Yield all strings in a kustomization, because dozens of its fields can name files."""
+    """Yield all strings in a kustomization as possible file names.
+
+    Dozens of its fields can name files, so no field is left out.
+    """
     if isinstance(value, str):
         yield value.rpartition("=")[2]  # a generator names files as "key=path"
     elif isinstance(value, dict | list):

@@ -38,7 +38,10 @@ def as_kubectl_reads(value: Any) -> Any:
 
 
 def with_texts(value: Any, cls: type) -> Any:
-    """Resolve YAML scalars for `cls`, keeping their original spelling in its string fields."""
+    """Resolve the YAML scalars in `value` according to the field types of `cls`.
+
+    In a string field, an unquoted scalar such as 1.10 keeps its original spelling.
+    """
     return _resolve(value, type_info(cls))
 
 

@@ -57,7 +57,10 @@ class Access:
         return Cluster(self.target, self._login, self._options.request_seconds)
 
     def _follow_kubeconfig(self) -> None:
-        """Reload the context's credentials from the kubeconfig, unless its server has changed."""
+        """Reload the context's credentials from the kubeconfig.
+
+        Keep the old credentials if the context now points to a different server.
+        """
         with suppress(KschedxError):
             now = _target(replace(self._options, context=self.target.context or None))
             if now != self.target and now.server.server == self.target.server.server:

@@ -154,7 +154,11 @@ class Cluster:
         raise KschedxError("api-failed", f"{self._server} redirects without end")
 
     def _is_same_server(self, url: str) -> bool:
-        """Return whether the URL has the server's host, and its port unless TLS is verified."""
+        """Return whether the URL points to the same API server.
+
+        The scheme and host must match. The port must match too, unless the server's TLS certificate
+        is verified.
+        """
         own, other = self._address, _address(url, (self._address.scheme,))
         if other is None or other.hostname != own.hostname:
             return False

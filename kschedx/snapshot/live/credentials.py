@@ -87,7 +87,7 @@ class Login:
             _refuse(self._shown, "the client certificate or its key cannot be read")
 
     def headers(self) -> list[tuple[str, str]]:
-        """Return the authorization and impersonation headers. A name can appear more than once."""
+        """Return the authorization and impersonation headers. A header name may be repeated."""
         user = self._impersonation
         headers = [
             ("Authorization", self.credentials().authorization),
@@ -104,7 +104,10 @@ class Login:
 
 
 def _source(user: User, server: Server, shown: str) -> Callable[[], Credentials]:
-    """Return a function that gets the user's credentials, by a plugin only as a last resort."""
+    """Return a function that gets the user's credentials.
+
+    A credentials plugin is used only if the user has no token, password or client certificate.
+    """
     if user.token_file:
         return _TokenFile(user.token_file, user.token, shown).read
     if user.token:

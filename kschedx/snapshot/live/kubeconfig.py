@@ -166,7 +166,11 @@ class Overrides(Record):
     user: User = User()
 
     def apply_to(self, target: ResolvedContext) -> ResolvedContext:
-        """Return the target with these overrides set, and conflicting fields cleared."""
+        """Return the context `target` with these overrides applied.
+
+        Fields that conflict with an override are cleared. For example, `--token` clears the token
+        file.
+        """
         server, user = _set_fields(self.server), _set_fields(self.user)
         for fields in (server, user):
             for name in fields.keys() & _REPLACES:

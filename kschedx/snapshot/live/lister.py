@@ -220,9 +220,10 @@ class Lister:
         return ListResult(kind, None, reason)
 
     def _without_list(self, kind: Kind, reason: str) -> ListResult:
-        """Return the result for a custom kind whose list failed: empty if it is not installed.
+        """Return the result for a custom kind that could not be listed.
 
-        API discovery decides this, because a server also answers "forbidden" for unknown kinds.
+        The result is an empty list if the kind is not installed. This is checked through API
+        discovery, because a server may answer "forbidden" even for a kind that does not exist.
         """
         try:
             group = self._get(

@@ -1,8 +1,8 @@
 """Runs a credentials plugin: the `exec` field of a user in a kubeconfig.
 
 Upstream: client-go plugin/pkg/client/auth/exec/exec.go (v0.35.4).
-Differences: a plugin has a time limit. It writes its errors itself only to a terminal; elsewhere
-they are shown if it fails, and only their plain words.
+Differences: a plugin has a time limit. Its error output is passed through only to a terminal.
+Without a terminal, that output is shown only if the plugin fails, and possible secrets are hidden.
 """
 
 from __future__ import annotations
@@ -37,7 +37,10 @@ _EXTENSION: Final = "client.authentication.k8s.io/exec"
 
 
 class PluginError(Exception):
-    """Error for a failed credentials plugin. The message is a phrase that follows its name."""
+    """Error for a failed credentials plugin.
+
+    The message is worded to follow the plugin's name in a sentence.
+    """
 
     def __init__(self, problem: str, hint: str = "") -> None:
         super().__init__(problem)
@@ -104,7 +107,7 @@ def _request(plugin: ExecConfig, server: Server) -> str:
 def _interactive(plugin: ExecConfig) -> bool:
     """Return whether the plugin may read standard input.
 
-    Never for a pipe, which may carry manifests.
+    This requires a terminal, because piped input may contain manifests for kschedx.
     """
     return plugin.interactive_mode != "Never" and os.isatty(0)
 

@@ -73,7 +73,10 @@ def _config_maps(listed: _ByType) -> Iterator[str]:
 
 
 def _read_in(namespaces: Sequence[str], lister: Lister, whole: _ByType) -> Iterator[ListResult]:
-    """List the forbidden kinds in each of these namespaces whose pods can be read."""
+    """For the kinds that may not be listed cluster-wide, yield their lists in these namespaces.
+
+    `whole` holds the cluster-wide results. A namespace is skipped if its pods cannot be read.
+    """
     forbidden = [one.kind for one in whole.values() if one.reason == FORBIDDEN]
     for namespace in namespaces:
         found = _read_all(lister, (kind for kind in forbidden if kind.namespaced), namespace)
@@ -118,7 +121,11 @@ def _add_lists(snapshot: Snapshot, listed: Sequence[ListResult]) -> Snapshot:
 
 
 def _mark_partial(snapshot: Snapshot, partly: Sequence[ListResult]) -> Snapshot:
-    """Mark the snapshot as partial, for a user who may read some kinds in some namespaces only."""
+    """Mark the snapshot as incomplete, because some kinds could be read only in some namespaces.
+
+    `partly` holds those lists. If pods are among them, the nodes are dropped, because they would
+    seem emptier than they are.
+    """
     known = snapshot.read_in or {}
     asked = {one.namespace for one in partly}
     read_in = {

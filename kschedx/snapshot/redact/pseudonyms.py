@@ -16,7 +16,7 @@ from kschedx.api.numbers import parse_integer
 from kschedx.snapshot.redact import public_words
 
 VALUE: Final = "value"
-"""The role, and so the pseudonym prefix, of label values."""
+"""The prefix of the pseudonyms for label values, which also names their role."""
 
 _GCE_ZONE: Final = re.compile(r"([a-z]+-[a-z]+\d+)-([a-z])")
 """Pattern that splits a GCE zone name. The scheduler derives a volume's region from it."""
@@ -31,7 +31,10 @@ class Names(Protocol):
         """Return whether this string is never replaced, wherever it occurs."""
 
     def text(self, text: str, role: str) -> str:
-        """Return the replacement for a name or label value. `role` only makes it readable."""
+        """Return the replacement for a name or label value.
+
+        `role`, such as "node", only serves as a readable prefix of the replacement.
+        """
 
     def key(self, key: str) -> str:
         """Return the replacement for the key of a label or a taint."""
@@ -47,10 +50,10 @@ class Collector:
     """A visitor that collects all strings of an object and changes none of them."""
 
     def __init__(self, roles: Iterable[str], kept: Collection[str] = ()) -> None:
-        """Start with no strings.
+        """Start with no collected strings.
 
-        `roles` are ordered from most to least specific. `kept` are strings to keep in addition to
-        the public words.
+        `roles` lists what a string can stand for, from the most specific (such as "node") to the
+        least. `kept` holds further strings to leave unredacted, besides those in public_words.py.
         """
         self.kept = public_words.TEXTS | frozenset(kept)
         self._ranks = {role: rank for rank, role in enumerate(roles)}
@@ -100,8 +103,8 @@ class Pseudonyms:
     def __init__(self, collected: Collector, composed: Mapping[str, tuple[str, ...]]) -> None:
         """Assign a pseudonym to every collected string.
 
-        `composed` has the parts of names that are joined by dashes, such as db-0. Each part is
-        replaced separately, and ordinals are kept.
+        `composed` maps names that are built from other names, such as "db-0", to their parts. Each
+        part is replaced separately, and ordinals are kept.
         """
         self._collected = collected
         taken = {*collected.texts, *collected.keys, *collected.words, *collected.images}
@@ -211,7 +214,10 @@ def _numbers(texts: Iterable[str]) -> dict[str, str]:
 
 
 def _as_invalid(value: str, pseudonym: str) -> str:
-    """Make the pseudonym invalid in the same way as the label value, if that is invalid."""
+    """Return the pseudonym, made invalid if the label value that it replaces is invalid.
+
+    For example, a value that is too long gets a pseudonym that is too long.
+    """
     complaint = label_value_error(value)
     if not complaint or parse_integer(value) is not None:
         return pseudonym

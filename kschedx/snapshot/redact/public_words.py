@@ -242,7 +242,10 @@ VOLUME_PATHS: Final = frozenset(
 """Fixed path segments of cloud volume IDs."""
 
 TEXTS: Final = NAMES | DRIVERS | KINDS | GROUPS | ADDRESSES | WORDS | VOLUME_PATHS
-"""Strings that redaction keeps in every field, so that equal strings stay equal."""
+"""Strings that redaction never replaces.
+
+They are kept in every field, so that two fields with the same value still match.
+"""
 
 TIME: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII)
 VERSION: Final = re.compile(r"v?\d{1,9}\.\d{1,9}(\.\d{1,9})?", re.ASCII)

@@ -46,7 +46,7 @@ _NATIVE: Final = "kubernetes.io/"
 _HUGEPAGES: Final = "hugepages-"
 _PREFIXES: Final = ("requests.", "limits.", "count/", _HUGEPAGES, "attachable-volumes-")
 _INVALID: Final = "!/"
-"""Marker that keeps the pseudonym of an invalid resource name invalid."""
+"""Marker added to the pseudonym of an invalid resource name, so that it is invalid too."""
 _KUBERNETES: Final = ".k8s.io"
 _OTHER_DOMAIN: Final = ".example"
 _JOINTS: Final = (_STORAGE_QUOTA, _DEVICE_CLASS, *_PREFIXES, _INVALID, "__", "/", ",")
@@ -55,7 +55,10 @@ _BETWEEN: Final = re.compile("|".join(map(re.escape, _JOINTS)) + "|-$")
 
 
 def _resource(names: Names, text: str) -> str:
-    """Redact a resource name, keeping its category, which decides if the scheduler counts it."""
+    """Redact a resource name, keeping well-known parts such as the prefix "hugepages-".
+
+    These parts determine whether the scheduler counts the resource.
+    """
     if text in public_words.RESOURCES or names.keeps(text):
         return text
     before, storage, after = text.partition(_STORAGE_QUOTA)
@@ -85,9 +88,10 @@ def _value(names: Names, text: str) -> str:
 
 
 def _group(names: Names, text: str) -> str:
-    """Redact an API group, with its version if it has one.
+    """Redact an API group, which may be followed by a version.
 
-    A group with a domain keeps one, because that tells its kinds from built-in kinds.
+    If the group is a domain name, so is its pseudonym. That distinguishes its kinds from the
+    built-in kinds.
     """
     group, slash, version = text.partition("/")
     if public_words.API_VERSION.fullmatch(group):
@@ -198,7 +202,10 @@ class Redaction:
     """A redacted snapshot and the pseudonyms in it."""
 
     def __init__(self, snapshot: Snapshot, kept: Collection[str] = ()) -> None:
-        """Redact the snapshot, except strings in `kept`, such as a scheduler config's labels."""
+        """Redact the snapshot.
+
+        The strings in `kept` are not replaced, such as labels that a scheduler configuration names.
+        """
         plain = selectors.precompute_selectors(_with_group_labels(trim_snapshot(snapshot)))
         roles = {kind.type: _role(kind) for kind in kinds.ALL}
         collected = Collector((*roles.values(), "container", "name", "region", VALUE), kept)

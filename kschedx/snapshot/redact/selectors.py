@@ -44,7 +44,10 @@ _CALL: Final = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
 def redact_expression(
     expression: str, name: Callable[[str], str], text: Callable[[str], str]
 ) -> str:
-    """Rewrite a CEL expression's identifiers with `name` and its string literals with `text`."""
+    """Redact a CEL expression.
+
+    The function `name` replaces each identifier, and the function `text` each string literal.
+    """
     if expression == INVALID:
         return expression
 
@@ -110,7 +113,10 @@ def _with_answers(item: ResourceSlice, asked: Mapping[str, CelSelector]) -> Reso
 def _answers(
     item: ResourceSlice, device: Device, asked: Mapping[str, CelSelector]
 ) -> Iterator[tuple[str, DeviceAttribute]]:
-    """Yield each selector's result for the device as an attribute, skipping those that fail."""
+    """Evaluate each selector in `asked` on the device, and yield the result as an attribute.
+
+    Selectors that raise an error are skipped.
+    """
     seen = to_selector_device(item.spec.driver, device)
     for attribute, selector in asked.items():
         with suppress(CelError):

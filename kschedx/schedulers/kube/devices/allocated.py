@@ -17,7 +17,10 @@ from kschedx.schedulers.kube.devices.published import DeviceId
 
 
 class Allocated(Record, eq=False):
-    """The devices allocated to all claims in the cluster, not counting admin access."""
+    """The devices that are allocated to claims in the cluster.
+
+    Allocations with admin access are left out.
+    """
 
     whole: Mapping[DeviceId, ResourceClaim]
     """The claim that holds each exclusively allocated device."""

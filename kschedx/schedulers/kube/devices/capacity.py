@@ -46,9 +46,10 @@ class Share(Record):
 def shares(
     requests: Mapping[str, Quantity], capacities: Mapping[str, DeviceCapacity], features: Features
 ) -> dict[str, Share] | None:
-    """Return how much of each capacity a request consumes, or None if the device lacks one.
+    """Return how much a request consumes of each capacity of a device, such as its memory.
 
-    Raises NotCountableError.
+    Returns None if the request asks for a capacity that the device does not have. Raises
+    NotCountableError if an amount cannot be computed.
     """
     if any(name not in capacities for name in requests):
         return None
@@ -85,9 +86,9 @@ def _amount_and_text(quantity: Quantity) -> tuple[int, str]:
 def _round_into_range(
     name: str, request: Quantity, valid: CapacityRequestPolicyRange, features: Features
 ) -> tuple[int, str]:
-    """Round a request up to the policy's minimum or next step.
+    """Round a requested amount up to the minimum of the range `valid`, or to its next step.
 
-    Returns the amount in units of 10^-9 and as text.
+    Returns the rounded amount twice: as an integer in units of 10^-9, and as text.
     """
     least = valid.min or 0
     if nano(request) < nano(least):
@@ -136,7 +137,10 @@ def _whole_text(value: int, *, binary: bool) -> str:
 
 
 def _in_thousandths(valid: CapacityRequestPolicyRange) -> bool:
-    """Return whether the range's min, max and step are whole thousandths that fit an int64."""
+    """Return whether the range's `min`, `max` and `step` can be counted in thousandths.
+
+    Each must be a whole number of thousandths, and that number must fit an int64.
+    """
     given = [nano(value) for value in (valid.min, valid.max, valid.step) if value is not None]
     return all(value % _MILLI == 0 and abs(value) // _MILLI <= _MAX_INT64 for value in given)
 

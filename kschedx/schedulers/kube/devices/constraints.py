@@ -95,8 +95,8 @@ class DistinctAttribute(Constraint):
     ) -> None:
         """Create the constraint.
 
-        With `remembers_values`, a new device is compared with all earlier ones, otherwise only with
-        the last one of each request.
+        If `remembers_values` is true, a new device is compared with all devices chosen so far.
+        Otherwise it is compared only with the last device chosen for each request.
         """
         self.attribute = attribute
         self._requests = requests

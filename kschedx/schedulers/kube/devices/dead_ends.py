@@ -1,6 +1,8 @@
-"""A cache of failed search states, so that the search skips them for equivalent devices.
+"""A cache of the states in which a device search has failed.
 
-Upstream: none. It tries every combination for as long as it has time.
+It keeps the search from repeating a failed attempt with interchangeable devices.
+
+Upstream: none. The real scheduler tries every combination until its timeout.
 """
 
 from __future__ import annotations
@@ -15,11 +17,17 @@ from kschedx.schedulers.kube.devices.requests import AbortedError, WantedClaim
 from kschedx.schedulers.kube.devices.taints import untolerated_taint
 
 _MIN_STEPS_TO_CACHE: Final = 100
-"""Minimum number of steps of a dead end worth caching. A lookup costs about ten steps."""
+"""Minimum number of steps that a failed branch of the search must take to be cached.
+
+A cache lookup costs about as much as ten steps.
+"""
 
 
 class DeadEnds:
-    """The states of one device search that lead to no solution, with the steps each one cost."""
+    """A cache of the states of one device search that lead to no solution.
+
+    It records how many steps the search spent on each state.
+    """
 
     def __init__(
         self,
@@ -42,10 +50,10 @@ class DeadEnds:
             self._comparable = False  # the order in which devices were chosen matters, too
 
     def steps(self, where: tuple[int, ...], start: int) -> int:
-        """Return how many steps the search wasted in this state, or 0 if the state is not cached.
+        """Return how many steps the search took to fail from this state, or 0 if it is not cached.
 
-        `where` identifies the next request. `start` is the index of the first candidate device that
-        the request may still get.
+        `where` identifies the next request to allocate. `start` is the index of the first device
+        that is still a candidate for that request.
         """
         return self._steps.get(self._state_key(where, start), 0) if self._steps else 0
 

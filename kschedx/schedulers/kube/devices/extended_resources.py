@@ -41,7 +41,7 @@ def earlier_claim(pod: Pod, claims: Mapping[str, ResourceClaim]) -> ResourceClai
 
 
 class ExtendedResources(Record, eq=False):
-    """The pod's extended resources, at least one of which devices may provide."""
+    """The extended resources that a pod requests, when DRA devices may provide some of them."""
 
     pod: Pod
     amounts: Mapping[str, int]
@@ -53,9 +53,10 @@ class ExtendedResources(Record, eq=False):
     _claims: dict[tuple[str, ...], WantedClaim] = field(default_factory=dict)
 
     def by_devices(self, node: NodeView) -> tuple[str, ...] | ResourceNotOffered:
-        """Return the sorted resources that devices must provide on this node.
+        """Return the sorted names of the resources that DRA devices must provide on this node.
 
-        If neither the node nor a DeviceClass offers a resource, return that cause instead.
+        Returns a ResourceNotOffered instead if neither the node nor a DeviceClass offers one of the
+        pod's resources.
         """
         found = []
         for name in sorted(self.amounts):
@@ -91,10 +92,11 @@ class ExtendedResources(Record, eq=False):
 
 
 def _requests(pod: Pod, resource: str, device_class: str) -> Iterator[DeviceRequest]:
-    """Yield one device request for each container that needs the extended resource.
+    """Yield the device requests that provide an extended resource to the pod's containers.
 
-    Init containers reuse the devices of later containers. Among the init containers that need more
-    than that, only the largest gets a request.
+    Each regular container and sidecar that needs the resource gets one request. Other init
+    containers reuse the devices of containers that start later. If some need more devices than
+    that, only the one that lacks the most gets a request.
     """
     spec = pod.spec
     steps = len(spec.init_containers)

@@ -2,8 +2,8 @@
 
 Upstream: dynamic-resource-allocation structured/internal/incubating (v0.34.4, v0.35.4, v0.35.12,
 v0.36.8, v0.37.3).
-Differences: 1.35 with DRAConsumableCapacity or DRADeviceBindingConditions takes another allocator,
-which is treated as this one.
+Differences: in 1.35, upstream switches to another allocator if DRAConsumableCapacity or
+DRADeviceBindingConditions is enabled. kschedx uses the same allocator in both cases.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from kschedx.api.release import Release
 
 
 class Features(Record):
-    """The DRA allocator's feature gates, followed by the behaviours that vary by release."""
+    """The DRA allocator's feature gates, and its behaviours that differ between releases."""
 
     admin_access: bool
     alternatives: bool
@@ -28,7 +28,7 @@ class Features(Record):
     Upstream: DRAConsumableCapacity.
     """
     optional_operations: bool
-    """Whether devices that skip node operations need a kubelet that declares support for that.
+    """Whether a device with `skipNodeOperations` needs a node that declares support for it.
 
     Upstream: DRAOptionalNodeOperations.
     """
@@ -37,36 +37,45 @@ class Features(Record):
     node_resources: bool
     """Whether devices can consume node resources. Upstream: DRANodeAllocatableResources."""
     returns_counters: bool
-    """Whether the counters reserved for a device are released if it proves unsuitable."""
+    """Whether the search releases the shared counters it reserved for a device that it rejects."""
     shares_keep_counters: bool
-    """Whether an allocated shared device holds its counters even if no capacity is consumed."""
+    """Whether a shared device counts against its pool's counters as soon as any claim holds it.
+
+    Otherwise it counts only once a claim consumes some of its capacity.
+    """
     counts_strictly: bool
     """Whether a capacity that is negative or overflows 64 bits aborts the attempt."""
     distinct: bool
     """Whether the distinctAttribute constraint is supported."""
     combinations: bool
-    """Whether the search tries each set of devices once, instead of in every order.
+    """Whether the search tries each set of devices only once, instead of in every order.
 
-    If so, each subrequest also has its own selector results.
+    Releases that do so also keep separate selector results for each subrequest.
     """
     only_complete: bool
     """Whether the allocator skips pools that are incomplete or invalid."""
     separate_counters: bool
     """Whether a ResourceSlice holds either devices or shared counters, but never both."""
     counters_apply_to_all_nodes: bool
-    """Whether slices with shared counters apply to every node, whatever nodes they select."""
+    """Whether a ResourceSlice with shared counters also applies to nodes it does not select."""
     ignores_groups: bool
-    """Whether slices that use compatibility groups are ignored, leaving their pools incomplete."""
+    """Whether the allocator ignores ResourceSlices that use compatibility groups.
+
+    The pool of an ignored slice then counts as incomplete.
+    """
     admin_access_not_exclusive: bool
     """Whether a device allocated with admin access stays free for the pod's other claims."""
     distinct_compares_all: bool
-    """Whether distinctAttribute compares with all devices of a request, not only the last."""
+    """Whether `distinctAttribute` compares a new device with all devices chosen for a request.
+
+    Otherwise it compares the new device only with the last one chosen.
+    """
     limit_by_request: bool
     """Whether the error about too many devices names the request."""
     whole_capacity: bool
-    """Whether a request for all devices includes those with too little capacity left.
+    """Whether `allocationMode: All` looks at a device's total capacity, not at what is left.
 
-    Such a request then fails.
+    If so, the request includes devices that have too little capacity left, and therefore fails.
     """
 
 

@@ -2,7 +2,7 @@
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.37.3), allocateDevice.
-Differences: selectors come first, so that only devices that match count as in use.
+Differences: selectors are checked first, so a device is reported as in use only if it matches them.
 """
 
 from __future__ import annotations
@@ -44,11 +44,14 @@ from kschedx.schedulers.kube.devices.taints import untolerated_taint
 C = TypeVar("C", bound=TooFewDevices)
 PARTITIONS: Final = "DRAPartitionableDevices"
 _MAX_SEARCH_STEPS: Final = 10_000
-"""Maximum steps of the search for the request at which the allocation gets stuck."""
+"""Maximum number of search steps spent on finding which request makes an allocation fail."""
 
 
 def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
-    """Add to the cause which devices each request can get on the node, and why not the others."""
+    """Return the cause of a failed device allocation, with details for each request added.
+
+    The details say which devices on the node the request can get, and why it cannot get the others.
+    """
     wanted = state.wanted
     if state.extended is not None and cause.resources:
         wanted = (*wanted, state.extended.claim(cause.resources))
@@ -73,7 +76,7 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
 
 
 class _Findings:
-    """A helper that finds why each device is unavailable at one point of a search."""
+    """A helper that finds why a request cannot get each device, at one point in a search."""
 
     def __init__(self, search: DeviceSearch) -> None:
         self.search = search
@@ -199,7 +202,10 @@ class _Findings:
 
 
 class _DeepestDeadEnd:
-    """A search for the request that failed when the most devices had been allocated to the pod."""
+    """A device search that finds the request at which the allocation gets stuck.
+
+    Of all failed attempts, it takes the one that had allocated the most devices.
+    """
 
     def __init__(self, state: PodDevices, node: NodeView, wanted: Sequence[WantedClaim]) -> None:
         self.found: RequestFindings | None = None

@@ -2,8 +2,8 @@
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.34.4, v0.35.4, v0.36.8, v0.37.3), allocateDevice.
-Differences: until 1.36.7, counters of pools with the same name but of other drivers are not mixed
-up.
+Differences: up to and including 1.36.7, upstream mixes up the counters of pools that have the same
+name but different drivers. kschedx keeps them apart.
 """
 
 from __future__ import annotations
@@ -67,7 +67,10 @@ class Holdings:
         self.constraints: list[list[Constraint]] = [[] for _ in range(claims)]
         self._pools = {pool.id: pool for pool in supply.pools}
         self._taken: dict[DeviceId, list[int]] = defaultdict(list)
-        """Indexes of the pod's claims that hold each device, except for shared devices."""
+        """For each device, the indexes of the pod's claims that hold it.
+
+        Shared devices are left out.
+        """
         self._taken_as_admin = (
             defaultdict(list) if features.admin_access_not_exclusive else self._taken
         )
@@ -76,7 +79,10 @@ class Holdings:
         self._counters: dict[PoolId, dict[Counter, int]] = {}
 
     def busy(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
-        """Return whether another claim or an earlier request already holds the device."""
+        """Return whether another claim or an earlier request already holds the device.
+
+        `place` is the index of the request's claim.
+        """
         taken = self._taken.get(device.id, ())
         if not request.admin_access and (taken or device.id in self.allocated.whole):
             return True
@@ -129,9 +135,11 @@ class Holdings:
         return not (device.shared and used)
 
     def take(self, place: int, request: WantedRequest, device: PublishedDevice) -> bool:
-        """Try to allocate a device that is not busy to the request, and return whether it worked.
+        """Try to allocate the device to the request, and return whether that worked.
 
-        Raises AbortedError if the request needs all devices and a constraint excludes this one.
+        The caller must have checked that the device is not `busy`. `place` is the index of the
+        request's claim. Raises AbortedError if the request has `allocationMode: All` and a
+        constraint excludes this device.
         """
         features = self.features
         if device.counters and not features.partitions:
@@ -207,9 +215,10 @@ class Holdings:
 def shares_of(
     request: WantedRequest, device: PublishedDevice, features: Features, name: str = ""
 ) -> Mapping[str, Share] | None:
-    """Return how much of each capacity the request consumes, or None if the device lacks one.
+    """Return how much the request consumes of each capacity of the device, such as its memory.
 
-    Raises AbortedError if an amount cannot be computed. `name` is the device's name in that error.
+    Returns None if the request asks for a capacity that the device does not have. Raises
+    AbortedError if an amount cannot be computed. `name` is the device's name in that error.
     """
     try:
         return request.shares(device, features)

@@ -1,7 +1,8 @@
 """DRA devices that represent or consume the CPU, memory or huge pages of their node.
 
 Upstream: plugins/dynamicresources/nodeallocatabledynamicresources.go (v1.37.3).
-Differences: what devices for extended resources take per container does not count.
+Differences: the per-container overhead of a device is not counted if the device was allocated for
+an extended resource.
 """
 
 from __future__ import annotations
@@ -79,7 +80,7 @@ class _DeviceUsage:
         self.by_container: dict[str, Amounts] = {}
         """The per-container overhead of the devices, by container name."""
         self.mapped: set[str] = set()
-        """Keys of the claims with a device that is mapped to node resources."""
+        """Keys of the claims that have a device which represents node resources, such as CPUs."""
         for claim in claims_once_bound(pod, devices, node):
             allocation = claim.status.allocation
             for result in allocation.devices.results if allocation is not None else ():
@@ -125,9 +126,9 @@ class _DeviceUsage:
 
     @property
     def containers(self) -> Pod:
-        """The pod with device overhead added to its containers.
+        """A copy of the pod with the overhead of devices added to the containers that use them.
 
-        Pod-level resources and pod overhead are removed.
+        The copy has no pod-level resources and no `spec.overhead`.
         """
         spec = self.pod.spec
         return self.pod.with_spec(
@@ -153,7 +154,10 @@ def _sum(own: ResourceList, more: Amounts) -> ResourceList:
 def _too_small(
     whole_pod: ResourceRequirements, requests: Amounts, limits: Amounts, taken: _DeviceUsage
 ) -> Iterator[PodLevelTooSmall]:
-    """Yield the pod-level requests and limits that do not cover the containers and devices."""
+    """Yield a cause for each pod-level request or limit that is too small.
+
+    It is too small if the pod's containers and devices together need more.
+    """
     for name, amount in thousandths(whole_pod.requests).items():
         if supported_at_pod_level(name) and requests[name] > amount:
             yield PodLevelTooSmall(name, "request")

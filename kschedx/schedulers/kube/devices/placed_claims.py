@@ -2,7 +2,8 @@
 
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.36.3, v1.37.2), Filter,
 isClaimReadyForBinding, isClaimTimeout.
-Differences: if it is not known when the snapshot was taken, devices that are not ready are late.
+Differences: if the time of the snapshot is unknown, devices that are not ready are assumed to have
+exceeded their binding timeout.
 """
 
 from __future__ import annotations
@@ -93,7 +94,10 @@ def _places(claim: ResourceClaim) -> tuple[str, ...]:
 
 
 def _place(term: NodeSelectorTerm) -> tuple[str, ...]:
-    """Return the node names in a term that selects only by name, otherwise the term as text."""
+    """Describe the nodes that a node selector term selects.
+
+    Returns their names if the term selects only by name. Otherwise returns the term as text.
+    """
     if len(term.match_fields) == 1 and not term.match_expressions:
         return term.match_fields[0].values
     return (show_node_term(term),)

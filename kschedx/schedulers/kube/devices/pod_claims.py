@@ -55,9 +55,10 @@ def claims_of(pod: Pod, snapshot: Snapshot) -> list[ResourceClaim]:
 
 
 def claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
-    """Return the name of an entry's ResourceClaim, or None if it needs none.
+    """Return the name of the ResourceClaim for an entry in the pod's `spec.resourceClaims`.
 
-    Raises UnusableError.
+    Returns None if the entry needs no claim. Raises UnusableError if the claim has not been created
+    yet, or if the entry names neither a claim nor a template.
     """
     if entry.resource_claim_name is not None:
         return entry.resource_claim_name

@@ -36,7 +36,10 @@ Allocation = tuple[tuple[ChosenDevice, ...], ...]
 Result = tuple[tuple[Cause, ...], Allocation]
 """The result for one node: the causes that reject it, or else the devices chosen on it."""
 EarlierResults = dict[str, tuple[Node, tuple[object, ...], Result]]
-"""Cached results by node name, each with the node and the device allocations it assumed."""
+"""Cached results of device searches, by node name.
+
+Each entry also holds the node and the device allocations for which the result is valid.
+"""
 
 
 class PodDevices(Record, eq=False, dict=True):
@@ -91,15 +94,19 @@ class PodDevices(Record, eq=False, dict=True):
         )
 
     def allocation(self, node: NodeView) -> Allocation:
-        """Return the devices chosen on an already filtered node, or () if it was rejected."""
+        """Return the devices chosen for the pod on this node, or () if the node rejected the pod.
+
+        The filter must already have run on the node.
+        """
         known = self.results.get(node.name)
         return known[1][1] if known is not None and known[0] is node.node else ()
 
     def claims_to_free(self, pod: PodView, traces: Iterable[NodeTrace]) -> tuple[str, ...]:
         """Return the sorted keys of the claims that the scheduler may free after a failed attempt.
 
-        It frees one of them. A claim qualifies if its devices are unavailable on some node and no
-        other pod uses it.
+        The scheduler frees one of them. A claim qualifies if no other pod uses it and its devices
+        are unavailable on some node. If none qualifies, the result is the claim that an earlier
+        attempt created for extended resources, if there is one.
         """
         unavailable = {
             cause.claim

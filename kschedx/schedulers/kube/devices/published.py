@@ -2,7 +2,8 @@
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/pools_incubating.go,
 resourceslice/tracker/tracker.go (v0.34.4, v0.35.4, v0.36.8, v0.37.3).
-Differences: 1.34 and 1.35 try pools and slices in any order; here they are in the order of 1.36.
+Differences: in 1.34 and 1.35, upstream tries pools and slices in an unspecified order. kschedx uses
+the order of 1.36 for those versions too.
 """
 
 from __future__ import annotations
@@ -55,7 +56,10 @@ class PublishedDevice:
         self.shared = shares and bool(spec.allow_multiple_allocations)
         """Whether several claims can each hold a share of the device."""
         self.taints = taints
-        """The device's taints, each with its DeviceTaintRule's name, or "" if set by the driver."""
+        """The device's taints, as (taint, name of the DeviceTaintRule that adds it).
+
+        The name is "" for a taint that the driver has set.
+        """
         self._answers: dict[CelSelector, bool | EvaluationError] = {}
 
     def __str__(self) -> str:
@@ -99,10 +103,11 @@ class PublishedDevice:
         )
 
     def attribute(self, name: str) -> bool | int | str | Version | None:
-        """Return an attribute's value by its full name. A name without domain has the driver's.
+        """Return the value of an attribute, given its full name such as "gpu.example.com/model".
 
-        Returns None for a value of a type that the scheduler does not know. Raises KeyError if the
-        device has no such attribute.
+        If the device lists an attribute without a domain, the driver's name is its domain. Returns
+        None if the scheduler does not know the value's type. Raises KeyError if the device has no
+        such attribute.
         """
         attributes = self.selectable.attributes
         if name in attributes:
@@ -113,7 +118,10 @@ class PublishedDevice:
         return attributes[own]
 
     def reaches(self, node: NodeView) -> bool:
-        """Return whether the device's own node selection, if it has one, allows this node."""
+        """Return whether the device's own node selection allows this node.
+
+        Always true if the device's ResourceSlice does not set `perDeviceNodeSelection`.
+        """
         if not self.slice.spec.per_device_node_selection:
             return True
         return _reaches(self.spec, node)
@@ -144,7 +152,10 @@ class Pool(Record, eq=False):
     devices: tuple[PublishedDevice, ...] = ()
     """The pool's devices for this node, in the order in which they are tried."""
     elsewhere: tuple[PublishedDevice, ...] = ()
-    """The pool's devices that only other nodes can access. They may consume the same counters."""
+    """The pool's devices that only other nodes can access.
+
+    They matter because they may consume the same shared counters as this node's devices.
+    """
     counters: Mapping[Counter, int] = field(default_factory=dict)
     """The total amount of each shared counter, in units of 10^-9."""
     slices: int = 0
@@ -243,7 +254,10 @@ class Inventory:
         return sorted(pools, key=lambda pool: pool.id)
 
     def _readable(self, known: _Slice) -> bool:
-        """Return whether the scheduler considers the slice, given the features that it uses."""
+        """Return whether the scheduler considers a ResourceSlice.
+
+        It ignores slices that need a disabled feature, such as partitionable devices.
+        """
         spec = known.item.spec
         if not self.features.partitions:
             skips_counters = known.has_counters and self.features.separate_counters

@@ -106,9 +106,10 @@ class WantedRequest(Record, eq=False, dict=True):
             yield "", index, selector
 
     def shares(self, device: PublishedDevice, features: Features) -> dict[str, Share] | None:
-        """Return how much of each capacity the request consumes, or None if the device lacks one.
+        """Return how much the request consumes of each capacity of the device, such as its memory.
 
-        Raises NotCountableError.
+        Returns None if the request asks for a capacity that the device does not have. Raises
+        NotCountableError if an amount cannot be computed.
         """
         if device not in self._shares:
             self._shares[device] = shares(self.capacity, device.spec.capacity, features)
@@ -167,7 +168,10 @@ class WantedClaim(Record, eq=False):
     key: str
     """The claim's key, "namespace/name"."""
     requests: tuple[tuple[WantedRequest, ...], ...]
-    """The alternatives of each request, most preferred first. A plain request has only one."""
+    """The claim's requests, each as a tuple of its alternatives, the most preferred first.
+
+    A request without `firstAvailable` has exactly one alternative.
+    """
     constraints: tuple[DeviceConstraint, ...] = ()
 
 

@@ -2,8 +2,9 @@
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
 (v0.34.4, v0.35.4, v0.36.8, v0.37.3), Allocate, validateDeviceRequest, allocateOne.
-Differences: upstream stops after a time, this after the number of steps that upstream takes in it.
-Steps that equal devices would repeat are counted, but not taken.
+Differences: upstream stops the search after a timeout. kschedx stops after the number of steps that
+upstream would take in that time. Steps that would only repeat an attempt with interchangeable
+devices count towards that number, but are skipped.
 """
 
 from __future__ import annotations
@@ -33,7 +34,10 @@ MAX_DEVICES_PER_CLAIM: Final = 32
 """Maximum number of devices in one claim. Upstream: AllocationResultsMaxSize."""
 
 MAX_SEARCH_WORK: Final = 1_000_000
-"""Maximum number of search steps really executed, which take about 5 seconds."""
+"""Maximum number of steps that a device search executes. That many take about 5 seconds.
+
+Steps that are skipped because their result is cached do not count.
+"""
 
 
 class TooLongError(Exception):
@@ -178,7 +182,10 @@ class DeviceSearch:
         return found
 
     def _counts(self, request: WantedRequest, device: PublishedDevice) -> bool:
-        """Return whether the device has enough capacity to count for a request for all devices."""
+        """Return whether the device has enough capacity for a request with `allocationMode: All`.
+
+        If not, the request leaves the device out.
+        """
         if not self.features.shares:
             return True
         if not self.features.whole_capacity:
@@ -227,7 +234,8 @@ class DeviceSearch:
     def _devices(self, place: int, index: int, choice: int, had: int, start: int) -> _Steps:
         """Search for the next device of a request that already has `had` devices.
 
-        Candidates before index `start` are skipped.
+        `place`, `index` and `choice` are the indexes of the claim, the request and its alternative.
+        Candidate devices before index `start` are skipped.
         """
         where, before = (place, index, choice, had), self.steps
         steps = self._dead_ends.steps(where, start)

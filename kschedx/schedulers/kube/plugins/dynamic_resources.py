@@ -301,7 +301,10 @@ def _by_devices(state: PodDevices, node: NodeView) -> tuple[str, ...] | Cause:
 
 
 def _unread(cluster: ClusterView) -> SnapshotLacks | None:
-    """Return a cause if the snapshot lacks a kind needed to know which devices are free."""
+    """Return a cause if the snapshot lacks the objects that show which devices are free.
+
+    Those are ResourceSlices, DeviceClasses and ResourceClaims.
+    """
     snapshot = cluster.snapshot
     for kind, what in ((ResourceSlice, "the devices of the nodes"), (DeviceClass, "")):
         if not snapshot.read(kind):

@@ -2,8 +2,9 @@
 
 Upstream: plugins/imagelocality/image_locality.go (v1.35.4, v1.36.3, v1.37.2), Score;
 backend/cache/cache.go addNodeImageStates.
-Differences: if nodes report different sizes for an image, the first node by name counts. That is so
-after a restart of the scheduler; later the first node that reported the image counts.
+Differences: if nodes report different sizes for an image, kschedx uses the size from the first node
+by name. The real scheduler does the same after a restart. Later, it uses the size from the node
+that reported the image first.
 """
 
 from __future__ import annotations
@@ -27,9 +28,9 @@ class Images(Record):
     """The pod's images and the nodes that have them."""
 
     images: tuple[tuple[int, frozenset[str]], ...]
-    """(Scaled size in bytes, nodes that have the image) for each use of an image by the pod.
+    """One entry for each use of an image by the pod, as (size, nodes that have the image).
 
-    The size is multiplied by the fraction of all nodes that have the image.
+    The size is in bytes, multiplied by the fraction of all nodes that have the image.
     """
     max_bytes: int
 

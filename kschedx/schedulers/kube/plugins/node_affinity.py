@@ -32,7 +32,10 @@ from kschedx.schedulers.shared.node_affinity import NODE_NAME, mismatch, nearest
 
 
 def _named_nodes(required: NodeAffinityRules) -> frozenset[str] | None:
-    """Return the nodes that the terms select by name, or None if some term has no node names."""
+    """Return the node names to which required node affinity restricts the pod.
+
+    Returns None unless every term lists node names in `matchFields`.
+    """
     terms = required.required.node_selector_terms if required.required is not None else ()
     union: frozenset[str] | None = None
     for term in terms:
@@ -80,7 +83,10 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
     has_prefilter: ClassVar[bool] = True
     has_prescore: ClassVar[bool] = True
     added_required: tuple[NodeTerm, ...] | None = None
-    """The required terms of the profile's addedAffinity. A node must match one, for any pod."""
+    """The required terms in the profile's `addedAffinity`, which apply to every pod.
+
+    A node must match at least one of them.
+    """
     added_preferred: tuple[WeightedTerm, ...] = ()
 
     @classmethod

@@ -2,7 +2,7 @@
 
 Upstream: plugins/nodedeclaredfeatures/nodedeclaredfeatures.go (v1.35.4, v1.37.2), PreFilter,
 Filter; component-helpers nodedeclaredfeatures/features (v0.35.4 to v0.38.0-beta.0).
-Differences: ephemeral containers, which a waiting pod does not have, are not read.
+Differences: ephemeral containers are ignored, because a pod that is not scheduled yet has none.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 Upstream: plugins/nodeports/node_ports.go (v1.35.4), PreFilter, Filter; kube-scheduler
 framework/types.go (v0.35.4), HostPortInfo.
-Differences: all ports in use are reported with a pod that uses them; upstream stops at the first.
+Differences: every conflicting port is reported, together with a pod that uses it. Upstream stops at
+the first conflict.
 """
 
 from __future__ import annotations

@@ -26,8 +26,8 @@ from kschedx.schedulers.kube.resource_scoring import (
 def _balance(fractions: Sequence[float]) -> int:
     """Return a balance score from 50 (one resource full, one empty) to 100 (all equally full).
 
-    The floating point operations are in upstream's order, which sum() would not keep, so that
-    truncation gives the same integer.
+    The floating point operations are done in the same order as upstream, so that truncation gives
+    the same integer. sum() would not keep that order.
     """
     deviation = 0.0
     if len(fractions) == 2:  # upstream's short cut for cpu and memory
@@ -68,9 +68,9 @@ class NodeResourcesBalancedAllocation(KubePlugin, ScorePlugin):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Sequence[int] | None:
-        """Return the pod's request for each resource, without defaults.
+        """Return the pod's request for each scored resource. A missing request counts as 0.
 
-        From 1.33 on, return None for a best-effort pod, which is not scored.
+        From 1.33 on, return None if all these requests are 0, because such a pod is not scored.
         """
         asked = tuple(pod.requests.get(resource.name, 0) for resource in self.resources)
         return asked if self.release.minor <= 32 or any(asked) else None

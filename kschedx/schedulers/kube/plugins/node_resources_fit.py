@@ -2,7 +2,7 @@
 
 Upstream: plugins/noderesources/fit.go (v1.35.4; v1.33.13, v1.36.3, v1.37.2 for what differs),
 PreFilter, Filter.
-Differences: the gated InPlacePodVerticalScalingSchedulerPreemption is not modelled.
+Differences: the feature gate InPlacePodVerticalScalingSchedulerPreemption is not modelled.
 """
 
 from __future__ import annotations

@@ -1,10 +1,11 @@
 """NodeVolumeLimits: a CSI driver can attach only a certain number of volumes to a node.
 
 Upstream: plugins/nodevolumelimits/csi.go, utils.go (v1.35.4), PreFilter, Filter.
-Differences: every driver over its limit is reported. If several drivers are not installed, the
-first by name is reported, upstream reports any. If the snapshot has no VolumeAttachments, volumes
-that no pod uses may be attached to any node; a limit that they could exceed is NOT_CHECKED. Before
-1.32, limits in a node's own status count only for short driver names.
+Differences: every driver over its limit is reported. If several drivers are not installed, kschedx
+reports the first by name, whereas upstream reports an arbitrary one. If the snapshot has no
+VolumeAttachments, volumes that no pod uses might be attached to any node. If they could exceed a
+limit, the result is NOT_CHECKED. Before 1.32, limits in a node's own status are applied only to
+drivers with short names.
 """
 
 from __future__ import annotations
@@ -53,16 +54,19 @@ Handle = tuple[str, str]
 
 
 class Attachable(Record):
-    """A volume that a CSI driver attaches. An in-tree volume counts only on migrated nodes."""
+    """A volume that a CSI driver attaches, and that counts towards the driver's limit.
+
+    An in-tree volume counts only on nodes where its plugin has migrated to CSI.
+    """
 
     handle: Handle
     plugin: InTreePlugin | None = None
 
 
 class FailingVolume(Record):
-    """A volume that makes upstream's filter fail.
+    """A volume for which upstream's filter returns an error.
 
-    An in-tree volume does so only on migrated nodes.
+    An in-tree volume causes the error only on nodes where its plugin has migrated to CSI.
     """
 
     error: str
@@ -76,7 +80,10 @@ class ClaimMissing(Record):
 
 
 PodVolume = Attachable | FailingVolume | ClaimMissing | SnapshotLacks
-"""The result of looking up a pod's volume; SnapshotLacks if the snapshot lacks its objects."""
+"""The result of looking up one volume of a pod.
+
+It is a SnapshotLacks if the lookup needs objects that are not in the snapshot.
+"""
 
 
 class AttachableVolumes:
@@ -122,7 +129,11 @@ class AttachableVolumes:
         return self._by_class(key, class_of(claim)) if existing is None else _persistent(existing)
 
     def _by_class(self, claim: str, class_name: str) -> PodVolume | None:
-        """Return the volume of an unprovisioned claim, counted for its StorageClass's driver."""
+        """Return a placeholder volume for a claim that has no volume yet.
+
+        It counts towards the limit of the CSI driver of the claim's StorageClass. Returns None if
+        there is no such driver.
+        """
         if not class_name:
             return None
         if not self._snapshot.read(StorageClass):
@@ -179,7 +190,10 @@ def _attachments(snapshot: Snapshot) -> Mapping[str, set[Handle]]:
 
 
 def _attachable_anywhere(cluster: ClusterView, volumes: AttachableVolumes) -> frozenset[Handle]:
-    """Return the unused and the shared volumes, which might be attached to any node."""
+    """Return the CSI volumes that might be attached to any node.
+
+    Those are the volumes that no pod uses, and the volumes that several nodes can share.
+    """
     in_use = {
         volume.handle
         for node in cluster.nodes.values()
@@ -198,7 +212,10 @@ def _attachable_anywhere(cluster: ClusterView, volumes: AttachableVolumes) -> fr
 
 
 class Limits(Record):
-    """The NodeVolumeLimits filter state: the pod's volumes and the data to count the others."""
+    """The NodeVolumeLimits filter state for one pod.
+
+    It holds the pod's volumes, and the data needed to count the volumes already on each node.
+    """
 
     wanted: tuple[PodVolume, ...]
     volumes: AttachableVolumes
@@ -214,7 +231,11 @@ class Limits(Record):
 
 @dataclass
 class Tally:
-    """The volumes counted on one node, split into identified and unknown ones."""
+    """The volumes counted on one node.
+
+    `known` has their IDs. `unknown` has an entry for each volume that the snapshot lacks the data
+    to identify.
+    """
 
     known: set[Handle] = field(default_factory=set)
     unknown: list[SnapshotLacks] = field(default_factory=list)
@@ -368,9 +389,10 @@ def _count(handles: Collection[Handle], driver: str) -> int:
 
 
 def _could_exceed(room: int, driver: str, state: Limits, used: Tally) -> list[SnapshotLacks]:
-    """Return causes for missing snapshot data if unknown volumes could exceed the limit.
+    """Check whether volumes that the snapshot does not show could exceed the driver's limit.
 
-    `room` is the number of free attachment slots.
+    If so, return causes that name the missing data. `room` is the number of further volumes that
+    the driver can attach to the node.
     """
     if len(used.unknown) > room:
         return used.unknown

@@ -1,8 +1,9 @@
 """VolumeRestrictions: some disks and ReadWriteOncePod claims can be used by only one pod.
 
-Upstream: plugins/volumerestrictions/volume_restrictions.go (v1.35.4), PreFilter, AddPod,
-RemovePod, Filter.
-Differences: none. As upstream, a dry run counts claims by name alone, whatever the namespace.
+Upstream: plugins/volumerestrictions/volume_restrictions.go (v1.35.4), PreFilter, AddPod, RemovePod,
+Filter.
+Differences: none. A preemption dry run compares claims by name and ignores their namespace, as
+upstream does.
 """
 
 from __future__ import annotations
@@ -30,7 +31,10 @@ class ExclusiveVolumes(Record):
     claims: frozenset[str]
     """Names of the pod's ReadWriteOncePod claims."""
     uses: int
-    """The number of uses of the ReadWriteOncePod claims by other pods, as upstream counts it."""
+    """How often other pods use this pod's ReadWriteOncePod claims.
+
+    As in upstream, each claim that is in use starts with a count of one, however many pods use it.
+    """
     users: Mapping[str, tuple[str, ...]]
     """The pods that use each ReadWriteOncePod claim, by the claim's "namespace/name"."""
     gone: frozenset[str] = frozenset()

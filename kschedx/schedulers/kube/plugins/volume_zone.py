@@ -60,8 +60,9 @@ class VolumePlaces(Record):
 
 
 def _places(claim: str, volume: PersistentVolume) -> Iterator[VolumePlace]:
-    """Yield the volume's zone and region labels, except those with an empty part in the value.
+    """Yield the volume's zone and region labels.
 
+    A value can list several zones, such as "a__b". A label is skipped if one of these is empty.
     Upstream: getPVTopologies.
     """
     for label in LABELS:
@@ -110,7 +111,10 @@ class VolumeZone(KubePlugin, ClaimFilter):
 
 
 def _bound_volume(key: str, cluster: ClusterView) -> PersistentVolume | Cause | None:
-    """Return a claim's volume or why it has none; None if it waits for its first consumer."""
+    """Return the volume that a claim is bound to, or the reason why it has none.
+
+    Returns None for a WaitForFirstConsumer claim that is not bound yet.
+    """
     snapshot = cluster.snapshot
     claim = snapshot.get(PersistentVolumeClaim, key)
     if claim is None:

@@ -25,7 +25,10 @@ _COMPLAINTS: Final = {
 
 
 class UnhealthyNode(Cause):
-    """A node condition, such as not being ready, rejects the pod. Since 1.12 a taint does this."""
+    """A node condition, such as not being ready, keeps the pod off the node.
+
+    From Kubernetes 1.12 on, a taint has this effect instead.
+    """
 
     code: ClassVar[str] = "unhealthy-node"
     condition: str
@@ -52,7 +55,10 @@ REQUIRED: Final = {"Ready": "True", "OutOfDisk": "False", "NetworkUnavailable": 
 
 
 class CheckNodeCondition(NodeFilter):
-    """The predicate that rejects nodes that are not ready, cordoned, or lack network or disk."""
+    """The predicate that rejects unhealthy and cordoned nodes.
+
+    A node is unhealthy if it is not Ready, is out of disk space or has no network.
+    """
 
     name: ClassVar[str] = "CheckNodeCondition"
 

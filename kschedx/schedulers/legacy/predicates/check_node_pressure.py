@@ -23,7 +23,7 @@ PID_PRESSURE: Final = "PIDPressure"
 
 
 def is_best_effort(pod: Pod) -> bool:
-    """Return whether no container has a cpu or memory request or limit.
+    """Return whether the pod is BestEffort, that is, has no cpu or memory requests or limits.
 
     Init containers are ignored.
     """

@@ -1,8 +1,8 @@
-"""CheckVolumeBinding: a node must be able to access bound volumes and bind the other claims.
+"""CheckVolumeBinding: each claim of a pod needs a volume that the node can access.
 
 Upstream: pkg/controller/volume/persistentvolume/scheduler_binder.go (v1.11.10), FindPodVolumes.
-Differences: all claims that fail are reported. Classes that bind late provision nothing: the gate
-DynamicProvisioningScheduling is off in 1.11, and not modelled.
+Differences: all claims that fail are reported. WaitForFirstConsumer classes never provision a
+volume, because the feature gate DynamicProvisioningScheduling is off in 1.11 and is not modelled.
 """
 
 from __future__ import annotations
@@ -100,7 +100,7 @@ class CheckVolumeBinding(ClaimFilter):
 
 
 def _unbound(key: str, claim: PersistentVolumeClaim, snapshot: Snapshot) -> Cause | None:
-    """Return the cause for an unbound claim, or None if it waits for its first consumer."""
+    """Return why an unbound claim blocks its pod, or None for a WaitForFirstConsumer claim."""
     name = class_of(claim)
     if not snapshot.read(StorageClass) and (name or claim.takes_default):
         return SnapshotLacks.named("StorageClass", name or "that is the default")

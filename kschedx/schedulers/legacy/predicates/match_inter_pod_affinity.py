@@ -2,9 +2,10 @@
 
 Upstream: pkg/scheduler/algorithm/predicates/{metadata,predicates}.go (v1.11.10),
 InterPodAffinityMatches, getMatchingAntiAffinityTerms, getPodsMatchingAffinity.
-Differences: none. These slips of 1.11 are replayed: a running pod's anti-affinity counts in the
-domains of its last term; the pod's own anti-affinity excludes only pods that match all its terms at
-once; and in a dry run, pods that were removed still count as pods to be near.
+Differences: none. Three bugs of 1.11 are reproduced. All anti-affinity terms of a running pod use
+the topology key of its last term. The new pod avoids only pods that match all of its anti-affinity
+terms at once. Pods removed in a preemption dry run still count when the scheduler checks whether
+any pod matches the new pod's affinity.
 """
 
 from __future__ import annotations
@@ -36,7 +37,10 @@ class MatchingPods(Record):
     pod: PodView
     terms: tuple[AffinityTerm, ...]
     counts: PairCounts[Keys]
-    """Counts of the matching pods, by the combined topology domain of all the terms."""
+    """The number of matching pods in each topology domain.
+
+    A domain here combines the topology keys of all terms, such as zone and hostname.
+    """
     any: bool
     """Whether a matching pod runs anywhere, or did before a dry run removed it."""
 
@@ -62,13 +66,21 @@ class MatchingPods(Record):
         return all(selects(term, self.pod.namespace, other) for term in self.terms)
 
     def matches_on(self, pods: Iterable[PodView], node: NodeView) -> list[Match[Keys]]:
-        """Return a match for each matching pod, or none if the node lacks a topology key."""
+        """Return a Match for each of the pods that matches all the terms.
+
+        The pods are taken to run on `node`. The list is empty if the node lacks a label for one of
+        the topology keys.
+        """
         pair = self.domain(node.labels)
         found = [pod for pod in pods if self.match(pod)] if self.terms and pair else []
         return [Match(pair, pod.key, self.terms[0]) for pod in found if pair]
 
     def domain(self, labels: Labels) -> tuple[Keys, Keys] | None:
-        """Return the terms' topology keys and a node's values for them, or None if it lacks one."""
+        """Return the topology domain of a node with these labels, as (keys, values).
+
+        The keys are the topology keys of the affinity terms. Returns None if the node lacks one of
+        them.
+        """
         keys = tuple(term.topology_key for term in self.terms)
         if not all(key in labels for key in keys):
             return None
@@ -90,7 +102,10 @@ class MatchingPods(Record):
         return replace(self, counts=counts, any=self.any or any(map(self.match, came)))
 
     def on(self, labels: Labels) -> Match[Keys] | None:
-        """Return one matching pod in the same domains as a node with these labels, or None."""
+        """Return a matching pod that runs in the same topology domain as a node, or None.
+
+        `labels` are the node's labels.
+        """
         pair = self.domain(labels)
         return self.counts.example(pair) if pair and self.counts.count(pair) > 0 else None
 
@@ -115,7 +130,11 @@ class MatchInterPodAffinity(FilterPlugin):
         return Reads.SPEC
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether the pod has affinity terms or others' anti-affinity may select it."""
+        """Return whether the result for a node can depend on the pods on other nodes.
+
+        It can if the pod has affinity terms, or if the required anti-affinity of another pod may
+        select it.
+        """
         return pod.has_affinity or any(
             (not term.namespaces or pod.namespace in term.namespaces)
             and term.selector.matches(pod.labels)
@@ -185,9 +204,10 @@ def _excluding(owner: PodView, pod: PodView) -> tuple[AffinityTerm, ...]:
 def _repelling(
     owner: PodView, terms: Sequence[AffinityTerm], node: NodeView
 ) -> Iterator[Match[str]]:
-    """Yield a match for each anti-affinity term of a running pod.
+    """Yield a Match for each of these anti-affinity terms of the running pod `owner`.
 
-    As in 1.11, all of them use the topology key of that pod's last term.
+    Every Match uses the topology key of the owner's last term, which reproduces a bug of
+    kube-scheduler 1.11.
     """
     if terms:
         key = owner.affinity.required_anti[-1].topology_key

@@ -26,7 +26,10 @@ class CountedVolume(NamedTuple):
     """The name of the disk, or the key of the claim if its volume is unknown."""
     by_claim: bool
     unread: str = ""
-    """The kind that the snapshot lacks to identify the claim's volume; otherwise empty."""
+    """The kind of object that is needed to identify the volume but is not in the snapshot.
+
+    It is "PersistentVolumeClaim" or "PersistentVolume", or empty if nothing is missing.
+    """
 
 
 class NewVolumes(Record):
@@ -77,7 +80,11 @@ class MaxVolumeCount(ClaimFilter):
                     yield from self._volume_of_claim(f"{pod.namespace}/{name}", snapshot)
 
     def _volume_of_claim(self, key: str, snapshot: Snapshot) -> Iterator[CountedVolume]:
-        """Yield the disk behind a claim. A claim with an unknown volume counts for every kind."""
+        """Yield the disk that a claim is bound to, if this predicate counts that kind of disk.
+
+        If the claim's volume is unknown, the claim itself is yielded. It then counts towards the
+        limit of every kind of disk.
+        """
         claim = snapshot.get(PersistentVolumeClaim, key)
         name = claim.spec.volume_name if claim is not None else ""
         volume = snapshot.get(PersistentVolume, name) if name else None

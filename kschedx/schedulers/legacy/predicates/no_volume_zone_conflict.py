@@ -1,8 +1,8 @@
-"""NoVolumeZoneConflict: a volume with a zone or region label is used only from nodes with that label.
+"""NoVolumeZoneConflict: a volume with a zone or region label needs a node with that label.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), VolumeZoneChecker.
-Differences: all labels that differ are reported, not only the first. What is wrong with a claim
-itself is told by CheckVolumeBinding.
+Differences: all labels that differ are reported, not only the first. Problems with a claim itself
+are reported by CheckVolumeBinding.
 """
 
 from __future__ import annotations

@@ -17,7 +17,10 @@ from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.engine.plugin import NodeFilter, Prepared
 
 ALWAYS: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
-"""Resources that are checked for any pod with requests, even if it requests only others."""
+"""Resources that are checked whenever a pod requests anything.
+
+For example, memory is checked even if the pod requests only cpu.
+"""
 
 
 class PodFitsResources(NodeFilter):

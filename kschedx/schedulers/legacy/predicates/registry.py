@@ -1,8 +1,9 @@
-"""All predicates, in the order in which a node is checked.
+"""All predicates, in the order in which they run on a node.
 
 Upstream: pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10), predicatesOrdering;
 algorithmprovider/defaults/defaults.go, defaultPredicates.
-Differences: the gate TaintNodesByCondition is not modelled, and with it CheckNodeUnschedulable.
+Differences: the feature gate TaintNodesByCondition and its predicate CheckNodeUnschedulable are not
+modelled.
 """
 
 from __future__ import annotations

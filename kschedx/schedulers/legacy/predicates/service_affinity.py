@@ -19,14 +19,20 @@ from kschedx.engine.plugin import FilterPlugin, Prepared
 
 
 class ServiceElsewhere(Cause):
-    """The scheduler's policy requires a node with the same labels as the Service's other nodes."""
+    """The node's labels differ from those of the nodes that run the Service's other pods.
+
+    The scheduler's policy names the labels that must be equal.
+    """
 
     code: ClassVar[str] = "service-elsewhere"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     labels: tuple[tuple[str, str], ...]
     """The labels that the node must have, as (key, value) pairs."""
     partner: str
-    """The pod whose node sets the required labels; empty if they all come from the nodeSelector."""
+    """The pod of the same Service whose node has the required labels.
+
+    Empty if all required labels come from the pending pod's nodeSelector.
+    """
 
     def sentence(self) -> str:
         wanted = ", ".join(f"{key}={value}" for key, value in self.labels)
@@ -41,9 +47,13 @@ class ServicePods(Record):
     """The inputs from which CheckServiceAffinity derives the labels that a node must have."""
 
     selected: Mapping[str, str]
-    """The policy's labels that the pod's nodeSelector sets, with their values."""
+    """The entries of the pod's nodeSelector whose keys the scheduler's policy lists."""
     partners: Sequence[tuple[PodView, NodeView]]
-    """Pods that have all labels of this pod, each with its node; empty if it has no Service."""
+    """The pods that carry all labels of the pending pod, each with its node.
+
+    Empty if no Service selects the pending pod, or if its nodeSelector already sets all required
+    node labels.
+    """
 
 
 class ServiceAffinity(Record, FilterPlugin):

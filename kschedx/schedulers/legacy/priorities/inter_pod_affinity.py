@@ -16,7 +16,7 @@ from kschedx.schedulers.legacy.affinity import namespaces_of
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 Domains = Mapping[str, Mapping[str, int]]
-"""The summed weights of the matching terms, by topology key and then by domain."""
+"""The summed weights of the matching affinity terms, by topology key and label value."""
 
 DEFAULT_HARD_WEIGHT: Final = 1
 
@@ -71,7 +71,8 @@ class InterPodAffinity(Record, PriorityFunction):
     def normalize(self, state: Domains, scores: Mapping[str, int]) -> Mapping[str, int]:
         """Scale the scores to the range 0 to 10 with upstream's floating point arithmetic.
 
-        The range of raw scores that is scaled always includes 0.
+        The lowest raw score becomes 0 and the highest becomes 10. A raw score of 0 is always
+        included when these two are determined.
         """
         lowest, highest = min(0, *scores.values()), max(0, *scores.values())
         if lowest == highest:

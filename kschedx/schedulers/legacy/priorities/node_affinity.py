@@ -1,8 +1,8 @@
 """NodeAffinityPriority: prefer nodes that match the pod's preferred node affinity.
 
 Upstream: pkg/scheduler/algorithm/priorities/node_affinity.go (v1.11.10).
-Differences: terms that the API server rejects have a general error message. As upstream, a term's
-matchFields count for nothing.
+Differences: a term that the API server would reject gets a generic error message. A term's
+`matchFields` are ignored, as they are upstream.
 """
 
 from __future__ import annotations

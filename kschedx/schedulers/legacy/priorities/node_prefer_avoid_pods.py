@@ -15,7 +15,10 @@ from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
 
 ANNOTATION: Final = "scheduler.alpha.kubernetes.io/preferAvoidPods"
 Signature = tuple[str, str] | tuple[()]
-"""The kind and UID of the pod's controller; empty if its kind is not in _KINDS."""
+"""The kind and UID of the pod's controller.
+
+Empty unless the controller is a ReplicaSet or ReplicationController.
+"""
 
 _KINDS: Final = ("ReplicationController", "ReplicaSet")
 

@@ -1,8 +1,8 @@
 """SelectorSpreadPriority: spread the pods of a Service or controller over nodes and zones.
 
 Upstream: pkg/scheduler/algorithm/priorities/selector_spreading.go, metadata.go (v1.11.10).
-Differences: a Service or controller with an invalid selector is left out; upstream leaves out all of
-its kind.
+Differences: a Service or controller with an invalid selector is ignored. Upstream then ignores all
+objects of that kind.
 """
 
 from __future__ import annotations
@@ -78,7 +78,10 @@ class SelectorSpread(PriorityFunction):
 
 
 def _selectors(pod: PodView, cluster: ClusterView) -> Iterator[Selector]:
-    """Yield the selectors of all Services and controllers that match the pod, owners or not."""
+    """Yield the selector of each Service and controller that selects the pod.
+
+    A controller counts even if it does not own the pod.
+    """
     for service in services_of(pod, cluster.snapshot):
         yield from_labels(service.spec.selector)
     for kind in _CONTROLLERS:
@@ -99,5 +102,8 @@ def _selector_of(controller: _Controller) -> Selector:
 
 
 def _rating(count: int, maximum: int) -> float:
-    """Return 10 for a count of 0, down to 0 for `maximum`, in upstream's floating point."""
+    """Convert a pod count to a score, from 10 for no pods down to 0 for `maximum` pods.
+
+    The floating point arithmetic is the same as upstream's.
+    """
     return MAX_PRIORITY * ((maximum - count) / maximum) if maximum else float(MAX_PRIORITY)

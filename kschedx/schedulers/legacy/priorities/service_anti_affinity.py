@@ -23,7 +23,10 @@ class Groups(Record):
     namespace: str
     selector: Selector
     groups: Mapping[str, str]
-    """The value of the policy's label on each node. Nodes without the label are left out."""
+    """Each node's value for the label that pods are spread by, such as its zone.
+
+    Nodes without the label are left out.
+    """
 
 
 class ServiceAntiAffinity(Record, PriorityFunction):
@@ -61,5 +64,8 @@ class ServiceAntiAffinity(Record, PriorityFunction):
 
 
 def _rating(count: int, total: int) -> int:
-    """Return 10 for a count of 0, down to 0 for `total`, in upstream's floating point."""
+    """Convert a pod count to a score, from 10 for no pods down to 0 for `total` pods.
+
+    The floating point arithmetic is the same as upstream's.
+    """
     return int(MAX_PRIORITY * ((total - count) / total)) if total else MAX_PRIORITY

@@ -1,7 +1,8 @@
-"""ServiceSpreadingPriority: the name that SelectorSpreadPriority had before 1.0.
+"""ServiceSpreadingPriority: the name of SelectorSpreadPriority before Kubernetes 1.0.
 
 Upstream: pkg/scheduler/algorithmprovider/defaults/defaults.go (v1.11.10).
-Differences: none. Upstream means to leave out the selectors of controllers here, but counts them.
+Differences: none. Upstream intends to use only the selectors of Services here, but in fact also
+uses those of controllers.
 """
 
 from __future__ import annotations

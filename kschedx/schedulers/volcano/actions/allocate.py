@@ -23,7 +23,10 @@ from kschedx.schedulers.volcano.wording import pre_predicate_message
 
 
 def allocate(session: Session) -> None:
-    """Run the allocate action, taking one job at a time from the queue that comes first."""
+    """Run the allocate action, which assigns pending tasks to nodes.
+
+    It repeatedly takes the queue that the plugins rank first, and tries that queue's next job.
+    """
     agenda = _agenda(session)
     while agenda.queues:
         queue = agenda.queues.pop()
@@ -60,9 +63,10 @@ def _agenda(session: Session) -> Agenda:
 
 
 def _allocate_tasks(session: Session, job: JobInfo, tasks: Heap[Task]) -> Statement | None:
-    """Place a job's tasks until it is ready, and return the uncommitted statement.
+    """Place a job's tasks on nodes until enough are placed for the job to start.
 
-    If the job cannot start, undo the placements and return None.
+    Returns the placements as an uncommitted Statement. If the job cannot start, undoes them and
+    returns None.
     """
     if not session.nodes:
         return None
@@ -120,10 +124,10 @@ def _find_nodes(
 
 
 def _place(session: Session, statement: Statement, task: Task, nodes: list[NodeInfo]) -> None:
-    """Place the task on the best of the nodes.
+    """Place the task on the node with the best score.
 
-    Nodes with idle resources are preferred. Otherwise the task is pipelined to a node whose pods
-    are terminating.
+    Nodes with enough idle resources are preferred. If there is none, the task is pipelined: it
+    reserves resources that terminating pods will free.
     """
     free = nodes_with_idle_resources(session, task, nodes)
     node = best_node(session, task, free or nodes)

@@ -116,10 +116,10 @@ def _preempt(
 
 
 def _candidate_node_test(session: Session, task: Task) -> Callable[[NodeInfo], bool]:
-    """Return a test for the nodes on which preemption could place the task.
+    """Return a function that tells whether preemption could place the task on a node.
 
-    A node passes if it has evictable pods of the task's queue, or if the task will fit there and
-    its queue can allocate it.
+    A node qualifies if it runs evictable pods from the task's queue. It also qualifies if the task
+    fits there once terminating pods are gone, provided that the queue has room for the task.
     """
     own = task.job.queue if task.job is not None else ""
     queues = session.cache.of_each_node(_queues_on, _queues_on)

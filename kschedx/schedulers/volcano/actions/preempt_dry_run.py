@@ -1,9 +1,9 @@
 """Preemption with enableTopologyAwarePreemption, which does dry runs like kube-scheduler.
 
 Upstream: pkg/scheduler/actions/preempt/preempt.go, topologyAwarePreempt (v1.15).
-Differences: the search begins with the first node, where upstream begins with any. A dry run checks
-all predicates, where upstream checks only pod affinity and devices. It fails if the queue still
-cannot allocate the task without all victims, where upstream evicts them.
+Differences: the search begins at the first node; upstream may begin at any node. A dry run checks
+all predicates; upstream checks only pod affinity and devices. If the queue has no room for the task
+even after all victims are evicted, the dry run fails; upstream evicts them anyway.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ def preempt_by_dry_run(
     candidates: Callable[[NodeInfo], list[Task]],
     reason: str,
 ) -> bool:
-    """Evict pods on the node where that is least disruptive, and pipeline the task there.
+    """Evict pods to make room for the task, and return whether that succeeded.
 
-    `candidates` returns the tasks that may be evicted from a node. Returns whether it succeeded.
+    The node with the least disruptive evictions is chosen, and the freed resources are reserved for
+    the task. `candidates` returns the tasks that may be evicted from a node.
     """
     session = statement.session
     wanted = _candidates_sought(len(nodes), session.configuration.arguments_of("preempt"))
@@ -61,9 +62,10 @@ def _candidates_sought(nodes: int, arguments: Arguments) -> int:
 def _victims_on(
     session: Session, task: Task, node: NodeInfo, victims: Sequence[Task], reason: str
 ) -> list[Task]:
-    """Return the victims that must be evicted, most important first.
+    """Return the victims that must be evicted for the task to fit the node.
 
-    The list is empty if the task fits without evictions, or if evicting all is not enough.
+    The most important victim comes first. The list is empty if the task fits without evictions, or
+    if it does not fit even after all victims are evicted.
     """
     heap = session.victims_in_order(task, victims)
     # Evictions change the order of jobs, which upstream's dry run does not.

@@ -22,7 +22,7 @@ from kschedx.schedulers.volcano.world import OPEN, SessionState
 
 
 class Capacity(VolcanoPlugin):
-    """The plugin that enforces each queue's stated deserved, guarantee and capability amounts."""
+    """The plugin that enforces the `deserved`, `guarantee` and `capability` fields of queues."""
 
     name: ClassVar[str] = "capacity"
 
@@ -68,7 +68,11 @@ class Capacity(VolcanoPlugin):
         return BeyondDeserved(queue.name, numbers)
 
     def reclaimable(self, reclaimer: Task, candidates: Sequence[Task]) -> list[Task]:
-        """Return the candidates that free a needed resource of a queue that exceeds its share."""
+        """Return the candidates that may be evicted to make room for `reclaimer`.
+
+        A victim must hold a resource that `reclaimer` needs. Its queue must have more than its
+        deserved share, and must not fall below its guarantee.
+        """
         left: dict[str, Resources] = {}
         wanted = {name for name in reclaimer.request.names if name != PODS}
         victims = []
@@ -108,10 +112,11 @@ class Capacity(VolcanoPlugin):
 
 
 def _may_take(have: Resources, deserved: Resources, request: Resources) -> bool:
-    """Return whether a victim with this request can be reclaimed from its queue.
+    """Return whether a pod with this request may be evicted for another queue.
 
-    It can if the queue deserves none of the victim's resources, or has more than it deserves of one
-    of them.
+    `have` and `deserved` are the allocated and the deserved resources of the pod's queue. The pod
+    may be evicted if the queue exceeds `deserved` in a resource that the pod requests. It may also
+    be evicted if `deserved` contains none of these resources.
     """
     if set(request.names).isdisjoint(deserved.names):
         return True

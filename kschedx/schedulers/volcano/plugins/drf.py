@@ -36,7 +36,11 @@ class Drf(VolcanoPlugin):
         return self._shares[left.key] - self._shares[right.key]
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task]:
-        """Return the candidates whose job would keep at least the share of the preemptor's job."""
+        """Return the candidates that may be evicted under dominant resource fairness.
+
+        After the eviction, the victim's job must still have at least as large a share of the
+        cluster as the preemptor's job.
+        """
         if preemptor.job is None:
             return []
         own = self._share(self._allocated[preemptor.job.key].plus(preemptor.request))

@@ -68,7 +68,7 @@ class NodeOrder(VolcanoPlugin):
         self._states: dict[str, tuple[Any, ...]] = {}
         """The prepared state of each per-node score plugin, by task UID."""
         self._images: dict[Hashable, Any] = {}
-        """Cached ImageLocality states by a pod's images, as they are slow to prepare."""
+        """A cache of ImageLocality states, which are slow to prepare, keyed by a pod's images."""
         self._of_all = 0.0
         """The taint score that every node gets if no node has a PreferNoSchedule taint."""
         if not any(

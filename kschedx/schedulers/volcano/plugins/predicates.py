@@ -34,7 +34,10 @@ _STABLE: Final[tuple[tuple[Any, str], ...]] = (
     (NodeAffinity, "predicate.NodeAffinityEnable"),
     (TaintToleration, "predicate.TaintTolerationEnable"),
 )
-"""Filters that depend only on the node and run first, each with its enabling argument."""
+"""Filters that run first and do not depend on the pods on a node.
+
+Each is paired with the plugin argument that enables it, or with "" if it always runs.
+"""
 _OTHERS: Final[tuple[tuple[Any, str], ...]] = (
     (NodePorts, "predicate.NodePortsEnable"),
     (InterPodAffinity, "predicate.PodAffinityEnable"),

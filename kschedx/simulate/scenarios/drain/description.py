@@ -50,7 +50,10 @@ _CODES: Final = {
     "refused": "rejected",
     "volume-in-use": "volume-in-use",
 }
-"""The timeline's name for each code of a pod event. Other events are left out."""
+"""A map from the code of a pod event to its name in the report's timeline.
+
+Events with other codes are not shown.
+"""
 
 
 def describe(simulated: SimulatedMaintenance) -> DrainRun:
@@ -124,7 +127,10 @@ class _Description:
         return DrainOutcome.BY_FORCE if forced else DrainOutcome.COMPLETES
 
     def _missing_kinds(self) -> tuple[str, ...]:
-        """Return a note if the snapshot lacks pods or budgets, so that success proves nothing."""
+        """Return a note if the snapshot was taken without pods or disruption budgets.
+
+        A drain that succeeds on such a snapshot may still fail in the real cluster.
+        """
         snapshot = self.world.snapshot
         if not snapshot.read(Pod):
             return ("the snapshot contains no Pod objects",)
@@ -137,7 +143,11 @@ class _Description:
         return ()
 
     def _unsimulated_waits(self) -> tuple[str, ...]:
-        """Return notes if the drain stops only because budgets wait for unsimulated pods."""
+        """Return notes if the drain may be stuck only because some pods are not simulated.
+
+        This happens when a disruption budget waits for replacement pods that the simulation cannot
+        create or check.
+        """
         missing: dict[str, str] = {}
         index = self.world.initial.budgets
         for event in self.world.events:
@@ -341,7 +351,11 @@ class _Description:
         yield from map(self._step, steps)
 
     def _merge_keys(self) -> Iterator[tuple[object, str, str] | None]:
-        """Yield each event's merge key; None for a deletion that a preemption has announced."""
+        """Yield for each event the key by which the timeline groups similar events.
+
+        The key is None for events that are not shown. One example is the deletion of a preemption
+        victim, which the preemption event already mentions.
+        """
         victims: set[tuple[Seconds, str]] = set()
         for event in self.world.events:
             if event.code == "preempts":

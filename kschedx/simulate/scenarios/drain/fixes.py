@@ -37,25 +37,34 @@ from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.simulate.scenarios.rollout.change import with_replicas, with_restart_annotation
 
 _MAX_DEPTH: Final = 5
-"""Maximum number of obstacles that one fix removes, one after the other."""
+"""Maximum number of remedies that one fix chains together to unblock a drain."""
 _MAX_TRIALS: Final = 30
 _MAX_NODE_EVALUATIONS: Final = 300_000
-"""Number of nodes that the scheduler may evaluate. Beyond it, no further replay begins."""
+"""The work limit of the search for drain fixes.
+
+No further drain is simulated once the scheduler has checked a pod against a node this many times.
+"""
 _MAX_FIXES: Final = 3
 
 
 class _DrainTrial(Trial, kw_only=True):
-    """Edits for a drain, with their steps and the maintenance that results from them."""
+    """A candidate fix for a blocked drain.
+
+    It holds the edits, the instructions for making them, and the drain plan with the edits applied.
+    """
 
     plan: Maintenance
     preferred: _Remedy
-    """The remedy that is tried first for each obstacle."""
+    """The remedy that is tried first whenever a pod blocks the drain, such as adding a node."""
     used_preferred: bool = False
-    """Whether one of the edits comes from the preferred remedy."""
+    """Whether the remedy in `preferred` has produced one of this trial's edits."""
     steps: tuple[Step, ...] = ()
 
     def with_edit(self, edit: Edit, plan: Maintenance, step: Step) -> _DrainTrial:
-        """Return the trial with one more edit. The kubectl drain command stays the last step."""
+        """Return a copy of the trial with one more edit and the step that describes it.
+
+        If the trial ends with a kubectl drain command, that command stays last.
+        """
         drains = bool(self.edits) and isinstance(self.edits[-1], AddDrainOptions)
         end = len(self.edits) - drains
         return replace(
@@ -66,7 +75,10 @@ class _DrainTrial(Trial, kw_only=True):
         )
 
     def without_edits(self, kind: type[Edit]) -> _DrainTrial:
-        """Return the trial without the edits of one type and their steps. The plan is unchanged."""
+        """Return a copy of the trial without the edits of type `kind` and their instructions.
+
+        The trial's `plan` still includes the effect of these edits.
+        """
         return replace(
             self,
             edits=tuple(edit for edit in self.edits if edit.code != kind.code),
@@ -80,9 +92,9 @@ _Remedy = Callable[[_DrainTrial, SimulatedMaintenance, UnevictedPod], Iterator[_
 def drain_fixes(
     simulated: SimulatedMaintenance, flags: Callable[[DrainOptions], Sequence[str]]
 ) -> tuple[tuple[Fix, ...], tuple[Fix, ...]]:
-    """Return the harmless and the harmful fixes that let a drain or node upgrade finish.
+    """Return the fixes that let a drain or node upgrade finish, as (recommended, harmful).
 
-    `flags` formats options as kubectl's command-line flags.
+    `flags` formats drain options as kubectl's command-line flags.
     """
     first = _first_blocked(simulated)
     if first is None:
@@ -95,7 +107,10 @@ def drain_fixes(
 
 
 def _first_blocked(simulated: SimulatedMaintenance) -> UnevictedPod | None:
-    """Return the first pod that stops the drain; None if none does, or the run did not settle."""
+    """Return the first pod that blocks the drain.
+
+    Returns None if no pod does, or if the simulation was cut off because its events repeat forever.
+    """
     if not simulated.stopped_at or not simulated.settled:
         return None
     blocked = (each for node in simulated.drained for each in node.blocked)
@@ -103,10 +118,11 @@ def _first_blocked(simulated: SimulatedMaintenance) -> UnevictedPod | None:
 
 
 class _DrainProblem(FixProblem[_DrainTrial]):
-    """A drain or node upgrade that stops. The unit of work is one node evaluation.
+    """A blocked drain or node upgrade, as a problem for the fix search.
 
-    There is one chain of trials for each remedy, which that chain prefers. If the preferred remedy
-    does not apply to an obstacle, the chain uses the first other remedy that does.
+    The search builds one sequence of edits for each remedy, such as adding a node. Whenever a pod
+    blocks the drain, a sequence tries its own remedy first, and otherwise the first other remedy
+    that applies. Work is measured by how often the scheduler checks a pod against a node.
     """
 
     def __init__(
@@ -133,7 +149,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         )
         blocked = (each for node in stuck.drained for each in node.blocked)
         self.protected = {str(stuck.world.store.workload_of(b.pod)) for b in blocked if b.budgets}
-        """Workloads with a blocked pod that a budget covers."""
+        """The workloads that have a pod which blocks the drain and has a disruption budget."""
 
     def trials(self) -> Iterator[_DrainTrial]:
         for remedy in self.remedies:
@@ -158,7 +174,10 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     def _extend(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> _DrainTrial | None:
-        """Return the trial with an edit for the first blocked pod; None if no remedy applies."""
+        """Return the trial with one more edit, which unblocks the pod `first`.
+
+        Returns None if no remedy applies to that pod.
+        """
         others = (other for other in self.remedies if other != self._reorder_nodes)
         for remedy in dict.fromkeys((self._add_needed_options, trial.preferred, *others)):
             if extended := next(remedy(trial, simulated, first), None):
@@ -167,7 +186,10 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         return None
 
     def _fix(self, trial: _DrainTrial, run: DrainRun) -> Fix | None:
-        """Return the fix for a trial that nothing blocks; None if the run does not complete."""
+        """Build the Fix for a trial in which no pod blocks the drain any more.
+
+        Returns None if the simulated drain `run` still does not complete.
+        """
         if run.outcome is not DrainOutcome.COMPLETES:
             return None
         plan = self.stuck.maintenance
@@ -283,7 +305,11 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     def _scale_up(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
-        """Add one replica, if the budget then allows an eviction that it never allows now."""
+        """Add one replica to the blocked pod's workload, so that its budget allows an eviction.
+
+        This applies only if the budget can never allow an eviction at the current size, such as
+        minAvailable 1 with one replica.
+        """
         item = self._workload(trial, first)
         if first.why is not BlockReason.BUDGET or item is None:
             return

@@ -114,7 +114,10 @@ def _daemon_set_of(live: LivePod) -> Owner | None:
 
 
 def _has_daemon_set(world: World, live: LivePod) -> bool:
-    """Whether the pod's DaemonSet exists. With --force, an orphan is evicted like any pod."""
+    """Whether the pod is unfinished and belongs to a DaemonSet that still exists.
+
+    If the DaemonSet is gone, kubectl drain --force evicts the pod like any other.
+    """
     owner = _daemon_set_of(live)
     exists = owner in world.store.workloads or not world.snapshot.complete
     return owner is not None and not live.terminal and exists
@@ -174,7 +177,7 @@ class _NodeDrain:
             world.event_queue.add(self._deadline, CLIENT, lambda: None)
 
     def _evict(self, leaving: _PodEviction) -> None:
-        """Request the pod's eviction, and plan a retry if it is refused for now."""
+        """Request the pod's eviction, and plan a retry if the refusal is temporary."""
         world, now = self._world, self._world.now
         if leaving.failed is not None:
             return
@@ -214,7 +217,10 @@ class _NodeDrain:
                 )
 
     def _poll(self, leaving: _PodEviction) -> None:
-        """Check whether an evicted pod is gone, which kubectl notices at its next poll."""
+        """Check whether an evicted pod is gone.
+
+        It counts as gone only from the time of kubectl's next poll.
+        """
         world = self._world
         if leaving.evicted_at is None or leaving.gone_at is not None or leaving.failed is not None:
             return

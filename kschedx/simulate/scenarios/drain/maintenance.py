@@ -1,4 +1,4 @@
-"""Maintenance: the simulation of draining nodes and, in an upgrade, of replacing them."""
+"""Maintenance: the simulation of a drain, or of an upgrade that also replaces the nodes."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ class Replacement(Record):
     by_force: bool = False
     """Whether a node is replaced even if its drain does not finish in time."""
     allocatable: tuple[tuple[str, int], ...] = ()
-    """The change in an upgraded node's allocatable amount, by resource."""
+    """The amount by which an upgrade changes each allocatable resource of a node."""
     by_zone: bool = False
     """Whether every zone gets one new node before any zone gets a second."""
 
@@ -79,15 +79,18 @@ class Maintenance(Record):
     """The strategy for replacing the nodes; None for a single kubectl drain of all of them."""
     timing: Timing = field(default_factory=Timing)
     first: tuple[Workload, ...] = ()
-    """Workloads that are changed before the first drain.
+    """Workload changes that are applied before the first node is drained.
 
-    In a drain without an upgrade, the nodes are cordoned before this change.
+    In a drain without an upgrade, the nodes are cordoned before the changes are applied.
     """
 
     def simulate(
         self, choices: Choices | None = None, on_progress: OnProgress = lambda *_: None
     ) -> SimulatedMaintenance:
-        """Simulate one order of events, by default the least favourable one."""
+        """Simulate the drain or upgrade in the order of events that `choices` selects.
+
+        The default is the least favourable order.
+        """
         choices = choices or Choices()
         run = _Run(self, choices, on_progress)
         run.run()
@@ -124,7 +127,10 @@ class SimulatedMaintenance(Record):
     """The result of each node's drain, in the order in which the drains ended."""
     steps: tuple[NodeStep, ...]
     never_ready_revisions: frozenset[tuple[Owner, str]]
-    """The (controller, revision) pairs whose pods run but are not Ready, and never will be."""
+    """The (controller, revision) pairs whose pods are assumed never to become Ready.
+
+    These are the revisions that had running pods at the start, but no Ready pod.
+    """
     settled: bool
     """Whether the simulation came to an end; False if events would repeat forever."""
 
@@ -164,7 +170,7 @@ class _Run:
         self.never_ready_revisions = self._find_never_ready_revisions()
 
     def _find_never_ready_revisions(self) -> frozenset[tuple[Owner, str]]:
-        """Return the revisions with running pods of which none is Ready.
+        """Return the revisions that have running pods, but no Ready pod.
 
         Their replacement pods are assumed not to become Ready either.
         """
@@ -268,7 +274,10 @@ class _Run:
         return tuple(sorted(names, key=lambda name: name not in first))
 
     def _add_new_node(self) -> None:
-        """Add a new node modelled on the next old one, unless each old node already has one."""
+        """Add a new node that is a copy of the next old node.
+
+        Do nothing if there are already as many new nodes as old ones.
+        """
         if self._new_node_count < len(self._plan.nodes):
             like = self._template_nodes[self._new_node_count]
             self._new_node_count += 1
@@ -314,7 +323,11 @@ class _Run:
         self._advance_clock(1)
 
     def _advance_clock(self, seconds: int) -> None:
-        """Advance the clock, or run until idle if `Timing.still_seconds` is set (in recordings)."""
+        """Run the simulation for this many seconds.
+
+        If `Timing.still_seconds` is set, run until the cluster is idle instead. That setting is
+        used in recordings.
+        """
         if self._plan.timing.still_seconds is not None:
             self.simulation.run()
             self.simulation.wait()

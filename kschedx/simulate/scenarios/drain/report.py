@@ -36,10 +36,11 @@ class BlockedPod(Record):
     """The pod, as "namespace/name"."""
     node: str
     why: str
-    """A code for the reason why the pod stays.
+    """A code for the reason why the pod stays on its node.
 
-    kubectl refuses for no-controller, local-data and daemonset. The API server refuses for budget,
-    not-counted and several-budgets. terminating means that the pod is deleted, but not gone.
+    `no-controller`, `local-data` and `daemonset` mean that kubectl refuses to evict the pod.
+    `budget`, `not-counted` (the budget's status is not up to date) and `several-budgets` mean that
+    the API server refuses. `terminating` means that the pod is deleted, but not gone.
     """
     budgets: tuple[str, ...]
     """The PodDisruptionBudgets that cover the pod, as "namespace/name"."""
@@ -54,7 +55,10 @@ class DrainedNodeRun(Record):
     drained: bool
     began_seconds: Seconds
     seconds: Seconds
-    """Duration of the drain. If it did not finish, the time until nothing changed any more."""
+    """Duration of the drain, in seconds.
+
+    For a drain that did not finish, this is the time until the cluster stopped changing.
+    """
     left: int
     """Number of pods that left the node."""
 
@@ -88,9 +92,10 @@ class DrainEvent(Record):
     event: str
     """A code for the kind of event.
 
-    For nodes, it is added, cordoned, uncordoned, removed, drained, refused (kubectl does not
-    begin), waits (kubectl waits forever) or not-drained (kubectl times out). For pods, it is
-    evicted, refused, preempts, pending, ready, not-ready, rejected or volume-in-use.
+    For nodes, it is `added`, `cordoned`, `uncordoned`, `removed`, `drained`, `refused` (kubectl
+    does not start the drain), `waits` (kubectl waits forever) or `not-drained` (kubectl times out).
+    For pods, it is `evicted`, `refused`, `preempts`, `pending`, `ready`, `not-ready`, `rejected` or
+    `volume-in-use`.
     """
     pods: tuple[str, ...]
     nodes: tuple[str, ...]
@@ -109,7 +114,7 @@ class DrainRun(Record):
     seconds: Seconds
     """Time until the last node was drained or, in an upgrade, replaced.
 
-    If the run did not finish, the time until nothing changed any more.
+    For a run that did not finish, this is the time until the cluster stopped changing.
     """
     stopped_at: str
     """The first node that could not be drained; empty if the run completes."""
@@ -118,7 +123,7 @@ class DrainRun(Record):
     held_by: tuple[str, ...] = ()
     """The reasons why budgets allow no eviction of the blocked pods, one sentence each."""
     workloads: tuple[WorkloadReadiness, ...] = ()
-    """Workloads with pods that left a node, were preempted elsewhere, or could not leave."""
+    """Workloads with pods that left a drained node, could not leave it, or were preempted."""
     budgets: tuple[BudgetUse, ...] = ()
     came_back: tuple[str, ...] = ()
     """New pods that were scheduled onto the drained nodes because they tolerate the cordon."""

@@ -1,16 +1,19 @@
 """A proof, without a simulation, that every step of a rollout has enough capacity.
 
-Take a pod of the workload and its node. The replacement pod must fit there once the pod is gone. No
-pending pod and no new pod (new_pods.py) may fit there, even once all pods of the workload are gone,
-because earlier replacements may have gone elsewhere. Then no other pod can take the freed capacity,
-the replacement always has at least this node, and every step completes. A workload that surges also
-needs free capacity for its surge pods now, on nodes where no pending pod fits.
+Two conditions must hold on each node that runs a pod of the workload. First, the pod's replacement
+fits the node once the pod is gone. Second, no pending pod and no hypothetical new pod (new_pods.py)
+fits the node. The second is tested with all of the workload's pods removed, because earlier
+replacements may have gone to other nodes.
 
-If a pending pod has rules that depend on other nodes, only its rules about the node itself count. A
-pending pod that gets another node must not block the replacement either, whether by its anti-
-affinity or by preempting a pod that then takes the freed capacity.
+Then no other pod can take the freed capacity. Each replacement has at least one node, and every
+step completes. A workload with surge pods also needs free capacity for them now, on nodes where no
+pending pod fits.
 
-If any of this is uncertain the rollout is simulated, which takes hundreds of times as long.
+Some rules of a pending pod may depend on other nodes. In that case, only its rules about the node
+itself count. A pending pod must not block the replacement from another node either. It could do so
+through its anti-affinity, or by preempting a pod that then takes the freed capacity.
+
+If any of this is uncertain, the rollout is simulated, which takes hundreds of times as long.
 """
 
 from __future__ import annotations
@@ -91,7 +94,10 @@ class CapacityProof:
             self._competitors.append(_CompetingPod(workload, rules, looks_elsewhere))
 
     def proves(self, item: Rollable) -> bool:
-        """Whether the rollout certainly completes, given that the pods' requirements stay equal."""
+        """Return whether the workload's rollout certainly completes.
+
+        This assumes that the new pods have the same scheduling requirements as the old ones.
+        """
         pods = self._pods_of(item)
         if not self._certain or not pods or not item.has_simple_rollout or why_not_simulated(item):
             return False
@@ -119,9 +125,10 @@ class CapacityProof:
     def _keeps_capacity(
         self, name: str, pods: Sequence[PodView], rivals: Sequence[_CompetingPod]
     ) -> bool:
-        """Whether each pod's replacement fits the node and no competing pod does.
+        """Return whether the capacity that `pods` free on a node can go only to their replacements.
 
-        Competing pods must not fit even after all of these pods have left.
+        Each replacement must fit the node `name`. No pod in `rivals` may preempt there, or fit
+        there even after all of `pods` have left.
         """
         node = self._cluster.nodes[name]
         lowest = min(other.priority for other in node.pods)
@@ -147,7 +154,10 @@ class CapacityProof:
         return None if rules is None or rules.not_checked else rules
 
     def _may_block(self, rival: _CompetingPod, pod: PodView) -> bool:
-        """Whether a competing pod on another node might keep this pod off its own node."""
+        """Return whether `rival` might keep the replacement of `pod` off its node.
+
+        `rival` could do so from another node, through anti-affinity or preemption.
+        """
         other = rival.rules.pod
         evicts = other.priority > self._lowest_priority
         if pod.pod.spec.preemption_policy == PREEMPT_NEVER and evicts:

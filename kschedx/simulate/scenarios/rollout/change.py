@@ -16,7 +16,7 @@ from kschedx.snapshot.kinds import ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot
 
 RESTART_ANNOTATION: Final = "kschedx.io/touched"
-"""The annotation that stands for a change of the template without an effect on scheduling."""
+"""Annotation that changes a pod template, and so starts a rollout, without affecting scheduling."""
 ROLLABLE_KINDS: Final = join_names([kind.__name__ for kind in ROLLED_OUT], "or")
 """The names of the kinds that have rollouts, as a phrase for messages."""
 
@@ -37,7 +37,10 @@ def with_restart_annotation(item: Rollable) -> Rollable:
 
 
 def _with_container(item: Rollable, name: str, **changes: Any) -> Rollable:
-    """Return the workload with one container changed. An empty name selects the only container."""
+    """Return the workload with `changes` applied to the container `name`.
+
+    `name` may be empty if the pod template has only one container.
+    """
     spec = item.template.spec
     container_names = [c.name for c in (*spec.containers, *spec.init_containers)]
     if not name and len(spec.containers) == 1:
@@ -91,7 +94,10 @@ def with_replicas(item: Rollable, replicas: int) -> Rollable:
 
 
 def differences(old: Rollable, new: Rollable) -> tuple[str, ...]:
-    """Describe each change of a workload in a phrase; empty if no pod is scheduled anew."""
+    """Return one phrase for each difference between two versions of a workload.
+
+    The result is empty if the change causes no pod to be scheduled.
+    """
     phrases = tuple(_differences(old, new))
     return phrases or (("template changed",) if old.template != new.template else ())
 

@@ -45,7 +45,7 @@ _IN_TIMELINE: Final = {
     "backoff",
 }
 _REPORTED_FOR_ALL_PODS: Final = {"arrived", "bound", "node-added", "preempts", "refused", "quota"}
-"""Events that are reported for all pods, not only for those of the workload."""
+"""Kinds of events that a rollout's timeline also shows for pods of other workloads."""
 
 
 def describe(rollout: SimulatedRollout) -> RolloutRun:
@@ -135,7 +135,7 @@ class _Description:
     # Other pods
 
     def _thieves(self) -> Iterator[Thief]:
-        """Yield other workloads' pods that were bound to a node which the rollout had freed."""
+        """Yield the pods of other workloads that took capacity freed by the rollout."""
         freed = set()
         for event in self.events:
             if event.code == "stopped" and self._is_own(event):
@@ -157,7 +157,10 @@ class _Description:
         return max(bound.at - bound.pod.created, 0)
 
     def _holders(self, live: LivePod) -> tuple[str, ...]:
-        """Return the competing pods that still hold freed capacity which this pod could use."""
+        """Return the pods of other workloads that hold capacity which this pod could use.
+
+        Only capacity that the rollout freed counts.
+        """
         holders = {
             thief.pod: thief.node
             for thief in self.thieves

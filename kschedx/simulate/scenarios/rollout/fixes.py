@@ -49,19 +49,26 @@ from kschedx.simulate.world import World
 
 _MAX_UNAVAILABLE_TRIED: Final = 2
 _MAX_HOLD_REPLAYS: Final = 5
-"""Maximum number of replays that suspend pending pods. Each suspends more pods than the last."""
+"""Maximum number of simulations for the fix that suspends competing pending pods.
+
+Each simulation suspends more pods than the one before.
+"""
 _MAX_PODS_SCALED_DOWN: Final = 3
 """Maximum number of pods that one fix removes by scaling down."""
 _MAX_SCALE_DOWN_REPLAYS: Final = 5
-"""Maximum number of ways to scale down that are replayed, fewer and smaller pods first."""
+"""Maximum number of scale-down fixes to simulate.
+
+Those that remove fewer and smaller pods are tried first.
+"""
 _MAX_NODE_SIZES: Final = 2
 """Maximum number of existing node sizes that are tried for a new node."""
 
 
 def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
-    """Compare today's scheduler with two hypothetical ones that favour upgraded pods.
+    """Return the rollout's outcome under the real scheduler and under two proposed changes.
 
-    `outcome` is the outcome of the rollout with today's scheduler.
+    The changes are the policies `Hold` and `Reserve`, which favour the pods of a StatefulSet
+    rollout. `outcome` is the outcome under the real scheduler.
     """
     compared = [PolicyOutcome("today", outcome, _reason(stuck.run))]
     for policy in (Hold(), Reserve()):
@@ -88,7 +95,7 @@ class RolloutFixes(Record):
     avoid: tuple[Fix, ...]
     """Fixes that would also let the rollout continue, but do harm."""
     failed: tuple[FailedEdits, ...]
-    """The last failure of each kind of edits that gave no fix."""
+    """For each kind of fix that never helped, the last attempt and the reason why it failed."""
 
 
 def rollout_fixes(stuck: StuckRollout) -> RolloutFixes:
@@ -105,14 +112,17 @@ def rollout_fixes(stuck: StuckRollout) -> RolloutFixes:
 
 
 class _RolloutProblem(FixProblem[Trial]):
-    """A rollout that stops. Later candidates depend on how earlier replays ended."""
+    """The search problem of finding fixes for a stuck rollout.
+
+    Which fixes are tried next depends on how the simulations of earlier ones ended.
+    """
 
     def __init__(self, stuck: StuckRollout) -> None:
         self.stuck = stuck
         self.runs: dict[Edits, RolloutRun] = {}
         """The simulated rollout for each set of edits that works and does no harm."""
         self.failed: dict[tuple[str, ...], FailedEdits] = {}
-        """The latest failure of each kind of edits, by their codes."""
+        """The latest failed attempt at each kind of fix, keyed by the codes of its edits."""
 
     def trials(self) -> Iterator[Trial]:
         return map(Trial, self._candidates())
@@ -180,7 +190,7 @@ class _RolloutProblem(FixProblem[Trial]):
             yield (EndDeletion(ending[0].spec.node_name, keys, finalizers),)
 
     def _same_node_edits(self) -> Iterator[Edits]:
-        """Yield edits that keep pods on one node, if they wait for a volume in use elsewhere."""
+        """Yield edits that keep pods on one node, if they wait for a volume attached to another."""
         worst, item = self.stuck.worst, self.stuck.item
         selector = item.selector
         if selector is None or not any(map(worst.blocking_volumes, worst.not_ready)):
@@ -191,7 +201,10 @@ class _RolloutProblem(FixProblem[Trial]):
             yield from ((edit, together) for edit in strategies_without_surge(item))
 
     def _quota_edits(self) -> Iterator[Edits]:
-        """Yield edits that raise quotas enough for the objects that the rollout adds first."""
+        """Yield edits that raise a quota which blocks the rollout.
+
+        The quota is raised enough for the new ReplicaSet, or for the surge pods (at least one pod).
+        """
         surge = self.stuck.item.surge_pods
         for refusal in self.stuck.worst.refusals:
             if refusal.need:
@@ -199,7 +212,11 @@ class _RolloutProblem(FixProblem[Trial]):
                 yield (RaiseQuota(refusal.quota, refusal.resource, refusal.hard_for(more)),)
 
     def _placement_edits(self) -> Iterator[Edits]:
-        """Yield edits that make placement rules ignore the old revision or tainted nodes."""
+        """Yield edits that relax the workload's topology spread and anti-affinity rules.
+
+        One set of edits makes them count only pods of the same revision. Another makes topology
+        spread ignore nodes with taints that the pod does not tolerate.
+        """
         spec = self.stuck.item.template.spec
         label = self.stuck.item.revision_label
         hard = [rule for rule in spec.topology_spread_constraints if is_hard(rule)]
@@ -239,12 +256,16 @@ class _RolloutProblem(FixProblem[Trial]):
         yield ((AllowPreemption if never else RaisePriority)(value, ""),)
 
     def _hold_edits(self) -> Iterator[Edits]:
-        """Yield the edit that suspends the other pending pods that take the freed capacity."""
+        """Yield an edit that suspends pending pods which would take capacity from the rollout."""
         if thieves := self._pending_thieves(self.stuck.run):
             yield (HoldPods(thieves, gates=self._supports_gates()),)
 
     def _hold_more_pods(self, trial: Trial, run: RolloutRun) -> Trial | None:
-        """Extend a failed trial that suspends pods with the pods that now take the capacity."""
+        """Return a new trial that suspends more pending pods than the failed `trial` did.
+
+        It adds the pods that took the rollout's freed capacity in `run`. Return None if no such
+        trial is left to try.
+        """
         hold = trial.edits[0]
         if not isinstance(hold, HoldPods) or run.outcome is not RolloutOutcome.DEADLOCK:
             return None
@@ -314,9 +335,9 @@ class _RolloutProblem(FixProblem[Trial]):
                 return
 
     def _possible_scale_downs(self) -> Iterator[ScaleDown]:
-        """Yield edits that scale each other workload down by one to a few pods.
+        """Yield possible scale-downs of other workloads, each by one pod or a few.
 
-        The workload's own controller chooses the pods.
+        The controller of the scaled workload decides which pods are removed.
         """
         world = World(self.stuck.worst.rollout.control_plane, self.stuck.cluster.snapshot, Timing())
         for owner, item in sorted(world.store.workloads.items()):
@@ -335,7 +356,11 @@ class _RolloutProblem(FixProblem[Trial]):
                 yield ScaleDown(*place, top.replicas - count, pods)
 
     def _new_node_edits(self) -> Iterator[Edits]:
-        """Yield edits that add a node, first like the one last freed, then of other sizes."""
+        """Yield edits that each add one node.
+
+        The first copies the node on which a pod of the rollout stopped last. The others use other
+        node sizes that exist in the cluster.
+        """
         nodes = self.stuck.cluster.nodes
         asked = self.stuck.cluster.view(self.stuck.pod).spec_requests
         freed = [event.node for event in self.stuck.worst.events if event.code == "stopped"]

@@ -34,15 +34,18 @@ MAX_SIMULATED_CASES: Final = 4
 ExtraPods = Mapping[Owner, PodView]
 """One hypothetical extra pod for each workload whose next pod would fit no node."""
 _SAMPLE_SIZE: Final = 32
-"""Approximate number of nodes that are tried first. In most clusters the pod fits one of them."""
+"""Approximate number of nodes on which a pod is tested before all nodes are evaluated.
+
+In most clusters, the pod fits a node of this sample.
+"""
 _extra_pods_cache: Final = WeakKeyDictionary[ClusterView, ExtraPods]()
-"""Cache of the extra pods by initial cluster, which all rollouts in that cluster share."""
+"""Cached results of `extra_pods`, keyed by the cluster's state before any rollout."""
 
 
 def extra_pods(control_plane: ControlPlane, snapshot: Snapshot) -> ExtraPods:
     """Return one extra pod for each workload whose next pod would fit no node.
 
-    The highest priority comes first, because preemption helps least against such a pod.
+    Pods are sorted by priority, highest first, because a rollout is least able to preempt those.
     """
     state = control_plane.initial_state(snapshot)
     if state.cluster not in _extra_pods_cache:
@@ -83,7 +86,10 @@ def _as_pending(pod: Pod) -> Pod:
 
 
 def _may_get_node(pod: PodView, control_plane: ControlPlane, cluster: ClusterView) -> bool:
-    """Whether the pod gets a node or might get one. Also True if the scheduler does not try it."""
+    """Return whether the pod might get a node, directly or by preemption.
+
+    The result is also True for a pod that the scheduler would not try to schedule.
+    """
     if control_plane.scheduler.hold_verdict(pod, cluster) is not None:
         return True
     rules = control_plane.scheduler.rules_if_tried(pod, cluster)
@@ -98,9 +104,10 @@ def _may_get_node(pod: PodView, control_plane: ControlPlane, cluster: ClusterVie
 def search_blocking_pod(
     simulated: SimulatedRollout, extra: ExtraPods
 ) -> tuple[ArrivalSearch, NewPod | None, SimulatedRollout]:
-    """Simulate the rollout with one new pod at a time, most harmful first, until it gets stuck.
+    """Search for one newly created pod that would make the rollout get stuck.
 
-    `simulated` is the rollout without new pods, and is returned if no new pod blocks it.
+    The rollout is simulated with one pod of `extra` at a time, the most harmful first. `simulated`
+    is the rollout without new pods. It is returned if no new pod blocks the rollout.
     """
     extra = {owner: pod for owner, pod in extra.items() if owner != simulated.owner}
     harmful, complete = _HarmfulPodSearch(simulated).search(extra) if extra else ([], True)
@@ -123,7 +130,10 @@ def search_blocking_pod(
 
 
 class _HarmfulPodSearch:
-    """Finds the new pods that fit on, or can preempt on, the nodes that replacement pods need."""
+    """Finds hypothetical new pods that could take the nodes which a rollout needs.
+
+    A pod can take a node if it fits there or can preempt there.
+    """
 
     def __init__(self, simulated: SimulatedRollout) -> None:
         self._world = world = simulated.world
@@ -138,10 +148,10 @@ class _HarmfulPodSearch:
         self._evaluations = 0
 
     def search(self, extra: ExtraPods) -> tuple[list[tuple[Owner, str]], bool]:
-        """Return the harmful cases, and whether the list is complete.
+        """Return the cases in which a new pod could harm the rollout, and whether all were found.
 
-        A case is the workload of the new pod and the key of the pod that stops at that moment.
-        Cases that leave no capacity for the stopped pod's replacement come first.
+        A case is a pair: the workload that gets a new pod, and the key of the old pod that stops at
+        that moment. Cases that leave no capacity for the old pod's replacement come first.
         """
         blocking: list[tuple[Owner, str]] = []
         others: list[tuple[Owner, str]] = []
@@ -157,9 +167,10 @@ class _HarmfulPodSearch:
         return [*blocking, *others], len(self._world.freed) < MAX_FREED_SLOTS
 
     def _blocks(self, pod: PodView, old: LivePod, cluster: ClusterView) -> bool | None:
-        """Whether the new pod crowds out the replacement of `old` on some node.
+        """Return whether the new `pod` could take the capacity that the replacement of `old` needs.
 
-        Return None if the new pod fits none of the relevant nodes.
+        Only the node of `old` and the nodes to which the workload's pods moved are checked. Return
+        None if `pod` can use none of them, even by preemption.
         """
         rules = self._rules(pod, cluster)
         names = (old.node, *(name for name in self._moved_to if name != old.node))
@@ -183,7 +194,7 @@ class _HarmfulPodSearch:
         return cluster.view(_as_pending(named[0].pod))
 
     def _rules(self, pod: PodView, cluster: ClusterView) -> Rules | None:
-        """Return the pod's scheduling rules; None if the scheduler would evaluate no node."""
+        """Return the pod's scheduling rules; None if the scheduler would not try it on any node."""
         if self._world.scheduler.reads_beyond_node(pod, cluster):
             self._evaluations += len(cluster.nodes)
         return self._world.scheduler.rules_if_tried(pod, cluster)

@@ -1,8 +1,8 @@
-"""Two proposed scheduler changes against deadlocks of StatefulSet rollouts.
+"""Two proposed scheduler changes that aim to prevent deadlocks in StatefulSet rollouts.
 
-With `hold`, a pod that is deleted by an upgrade triggers no retry of pending pods, and pods of an
-upgrade are scheduled before all others. With `reserve`, the capacity of a pod that is deleted by an
-upgrade stays reserved until its replacement has a node.
+With `hold`, the pods of a rollout are scheduled before all others. Deleting an old pod does not
+make the scheduler retry pending pods. With `reserve`, the capacity of a deleted old pod stays
+reserved until its replacement has a node.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ def _has_old_revision(world: World, live: LivePod) -> bool:
 
 
 class Hold(SchedulingPolicy):
-    """A policy that schedules upgraded pods first, and retries no pod when an old one leaves."""
+    """A policy that schedules the pods of a StatefulSet rollout before all other pods.
+
+    When a pod of the old revision leaves its node, pending pods are not retried.
+    """
 
     name: ClassVar[str] = "hold"
 

@@ -97,9 +97,9 @@ class RolloutRun(Record):
     """Number of pods of the new revision that are available at the end."""
     old: int
     seconds: Seconds
-    """Time until the last event of the workload's pods.
+    """Time until the last event that involves one of the workload's pods.
 
-    If the rollout does not complete, the events of all pods count.
+    If the rollout does not complete, this is the time until the last event of any pod.
     """
     stuck: tuple[str, ...] = ()
     """The workload's pods that are not Ready at the end."""
@@ -108,7 +108,7 @@ class RolloutRun(Record):
     thieves: tuple[Thief, ...] = ()
     waits: tuple[Wait, ...] = ()
     evicted: tuple[str, ...] = ()
-    """Pods that are preempted after the change."""
+    """Pods that are preempted during the rollout."""
     displaced: tuple[str, ...] = ()
     """Pods of other workloads that ran before and are Pending at the end."""
     timeline: tuple[TimelineEntry, ...] = ()
@@ -121,7 +121,7 @@ class RolloutRun(Record):
 
     @published
     def step(self) -> int:
-        """The number of the first pod update that cannot finish, counted from 1."""
+        """The step at which the rollout stops, counted from 1. Each step updates one pod."""
         return min(self.updated + 1, self.wanted)
 
 

@@ -33,18 +33,24 @@ class Rollout(Record):
     control_plane: ControlPlane
     snapshot: Snapshot
     steps: Sequence[Rollable]
-    """Successive versions of the workload. Each further one is applied once the cluster is idle."""
+    """The versions of the workload to apply, in order.
+
+    Each version after the first is applied once the cluster is idle.
+    """
     timing: Timing = field(default_factory=Timing)
     policy: SchedulingPolicy = DEFAULT_POLICY
     never_ready: bool = False
-    """Whether pods with the first step's template never become Ready."""
+    """Whether pods created from the template of `steps[0]` never become Ready."""
     also: tuple[Workload, ...] = ()
-    """Other workloads that are applied together with the first step, in this order.
+    """Other workloads that are applied together with `steps[0]`, in this order.
 
     The rollout's own workload is applied first unless it is listed here.
     """
     arrivals: Mapping[str, Pod] = field(default_factory=dict)
-    """Pods without a controller to create, each by the key of the pod whose stop triggers it."""
+    """Pods without a controller that are created during the rollout.
+
+    Each is stored under the key of an existing pod, and is created when that pod stops.
+    """
     deletes_old_pods: bool = False
     """Whether the old pods of a changed OnDelete workload are deleted one by one."""
 
@@ -61,7 +67,10 @@ class Rollout(Record):
         return tuple(first if Owner.of(item) == self.owner else item for item in self.also)
 
     def simulate(self, choices: Choices | None = None) -> SimulatedRollout:
-        """Simulate one order of events, by default the least favourable one."""
+        """Simulate the rollout in the order of events that `choices` selects.
+
+        The default is the least favourable order.
+        """
         choices = choices or Choices()
         world = World(
             self.control_plane, self.snapshot, self.timing, policy=self.policy, choices=choices
@@ -87,7 +96,7 @@ class Rollout(Record):
         return simulated
 
     def _make_never_ready_test(self, world: World) -> Callable[[LivePod], bool]:
-        """Return a test for whether a pod was created from the first step's template."""
+        """Return a function that tells whether a pod was created from `steps[0]`."""
         template = without_hash(self.steps[0].template)
 
         def never_ready(live: LivePod) -> bool:
@@ -108,7 +117,7 @@ class SimulatedRollout(Record, dict=True):
     settled: bool
     """Whether the simulation came to an end; False if events would repeat forever."""
     resized: bool = False
-    """Whether the last step only scales a workload whose rollout was already complete."""
+    """Whether the last change only scales a workload whose rollout was already complete."""
 
     @property
     def owner(self) -> Owner:
@@ -147,7 +156,7 @@ class SimulatedRollout(Record, dict=True):
 
     @cached_property
     def not_ready(self) -> tuple[LivePod, ...]:
-        """The workload's pods that are terminating or not yet Ready for minReadySeconds."""
+        """The workload's pods that are terminating or have not been Ready for `minReadySeconds`."""
         return tuple(p for p in self.pods if p.terminating or not self._available(p))
 
     @cached_property
@@ -162,7 +171,10 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def unsimulated_pods(self) -> int:
-        """The number of desired pods that were not simulated; 0 if a simulated pod is pending."""
+        """The number of the workload's pods that were only counted, because there are too many.
+
+        It is 0 if one of the simulated pods is already pending.
+        """
         waits = any(not live.node for live in self.pods)
         return 0 if waits else self.world.count_unsimulated_pods(self.owner)
 

@@ -24,7 +24,7 @@ class StuckRollout(Record, dict=True):
 
     worst: SimulatedRollout
     new_pod: NewPod | None = None
-    """The additional pod that makes the rollout get stuck, if it takes one."""
+    """The hypothetical new pod that blocks the rollout; None if it gets stuck without one."""
 
     @cached_property
     def run(self) -> RolloutRun:
@@ -55,8 +55,8 @@ class StuckRollout(Record, dict=True):
     ) -> RolloutRun:
         """Simulate the rollout again with these edits or this policy, and return the result.
 
-        It tries the order of events that got stuck and then the least favourable one. A result that
-        is stuck takes precedence.
+        Two orders of events are tried: the one in which the rollout got stuck, and the least
+        favourable one. If the rollout gets stuck in either, that result is returned.
         """
         rollout, cluster, choices = self.worst.rollout, self.cluster, self.worst.choices
         for edit in edits:

@@ -2,8 +2,8 @@
 
 Upstream: plugins/interpodaffinity/filtering.go (v1.35.4), preFilterState,
 topologyToMatchedTermCount, getExistingAntiAffinityCounts, getIncomingAffinityAntiAffinityCounts.
-Differences: the counts keep the pods behind them, so that a cause can name one. All terms that fail
-a check are reported.
+Differences: kschedx records which pods match a term, not only how many, so that a cause can name
+one of them. All terms that fail a check are reported.
 """
 
 from __future__ import annotations
@@ -37,10 +37,10 @@ _NO_PAIRS: Final[PairCounts[str]] = PairCounts({}, ())
 
 
 class AffinityState(Record):
-    """The InterPodAffinity filter state for one pod.
+    """The InterPodAffinity filter state for the pod being scheduled.
 
-    It counts the pods that match the pod's required terms, and the pods whose anti-affinity matches
-    the pod.
+    It counts the running pods that match this pod's required terms. It also counts the running pods
+    that have an anti-affinity term against this pod.
     """
 
     pod: PodView
@@ -53,9 +53,12 @@ class AffinityState(Record):
     near_counts: PairCounts[str] = _NO_PAIRS
     apart_counts: PairCounts[str] = _NO_PAIRS
     repelling: PairCounts[str] = _NO_PAIRS
-    """Counts of the running pods whose required anti-affinity matches the pod."""
+    """Number of running pods in each domain whose required anti-affinity selects the new pod."""
     perhaps_repelling: frozenset[Pair] = frozenset()
-    """Domains where other pods' anti-affinity may match, depending on unknown namespace labels."""
+    """Topology domains in which the anti-affinity of a running pod may select the new pod.
+
+    That depends on the labels of the new pod's namespace, which are unknown.
+    """
 
     @classmethod
     def of(cls, pod: PodView, cluster: ClusterView, release: Release) -> AffinityState:
@@ -107,7 +110,10 @@ class AffinityState(Record):
         return replace(self, near_counts=near, apart_counts=apart, repelling=repelling)
 
     def _near(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
-        """Return matches for those of `pods` that match all the required affinity terms."""
+        """Find the pods in `pods` that match all required affinity terms of the new pod.
+
+        Returns a Match for each such pod and term, with the topology domain of `node`.
+        """
         return [
             match
             for pod in (pods if self.near else ())
@@ -117,7 +123,10 @@ class AffinityState(Record):
         ]
 
     def _apart(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
-        """Return matches for those of `pods` that match a required anti-affinity term."""
+        """Find the pods in `pods` that match a required anti-affinity term of the new pod.
+
+        Returns a Match for each such pod and term, with the topology domain of `node`.
+        """
         return [
             match
             for pod in (pods if self.apart else ())
@@ -127,7 +136,10 @@ class AffinityState(Record):
         ]
 
     def _repelling(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
-        """Return matches for those of `pods` whose anti-affinity is known to match the new pod."""
+        """Find the pods in `pods` whose required anti-affinity is known to select the new pod.
+
+        Returns a Match for each such pod and term, with the topology domain of `node`.
+        """
         return [
             match
             for pod in pods
@@ -159,9 +171,9 @@ class AffinityState(Record):
                     yield key, node.labels[key]
 
     def may_exclude(self, labels: Mapping[str, str]) -> bool:
-        """Return whether a node with these labels could be rejected.
+        """Return whether pod affinity or anti-affinity might reject a node with these labels.
 
-        This is a quick test before `problems`, as anti-affinity affects few nodes.
+        This quick test avoids most calls of `problems`, because anti-affinity affects few nodes.
         """
         if self.near or self.perhaps_repelling:
             return True
@@ -173,7 +185,8 @@ class AffinityState(Record):
     def problems(self, labels: Mapping[str, str]) -> Iterator[Cause]:
         """Yield the causes that reject a node with these labels.
 
-        As upstream, stop at the first check that fails.
+        Three checks run in order: the pod's affinity, its anti-affinity, and the anti-affinity of
+        other pods. Like upstream, this stops at the first check that fails.
         """
         not_checked: list[Cause] = []
         for check, needed in (
@@ -234,6 +247,9 @@ class AffinityState(Record):
 
 
 def _match_on(term: AffinityTerm, pod: PodView, node: NodeView) -> tuple[Match[str], ...]:
-    """Return the match for a pod on this node, or () if the node lacks the topology key."""
+    """Return a tuple with one Match, which records the pod under the node's topology domain.
+
+    Returns () if the node does not have the term's topology key.
+    """
     domain = node.labels.get(term.topology_key)
     return () if domain is None else (Match((term.topology_key, domain), pod.key, term),)

@@ -18,9 +18,9 @@ from kschedx.cluster.affinity import AffinityTerm
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 
 CORRECT_FROM: Final = {34: 13, 35: 10, 36: 6}
-"""The first patch release of each minor version with correct namespace selectors.
+"""The first patch release with correct namespace selectors, by minor version.
 
-Earlier ones let NotIn and DoesNotExist match every namespace.
+In earlier patch releases, the operators NotIn and DoesNotExist match every namespace.
 """
 
 

@@ -2,8 +2,8 @@
 
 Upstream: plugins/interpodaffinity/filtering.go, scoring.go (v1.35.4), PreFilter, Filter, AddPod,
 RemovePod, PreScore, Score, NormalizeScore.
-Differences: if the snapshot has no Namespaces, their labels are unknown to the filter and empty for
-the scores.
+Differences: if the snapshot has no Namespaces, the filter treats namespace labels as unknown, and
+scoring treats them as empty.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
     has_prescore: ClassVar[bool] = True
     needs_prescore: ClassVar[bool] = True
     hard_pod_affinity_weight: int = 1
-    """The weight of a running pod's required affinity term in the scores; 0 to 100."""
+    """The score weight, from 0 to 100, used when a running pod has required affinity to the pod."""
     ignore_preferred_terms_of_existing_pods: bool = False
     """Whether to skip scoring for pods that have no preferred terms of their own."""
 
@@ -63,7 +63,11 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         return Reads.SPEC
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether the pod has affinity terms or a running pod's anti-affinity selects it."""
+        """Return whether the result for a node can depend on pods on other nodes.
+
+        That is the case if the pod has affinity terms, or if the anti-affinity of a running pod may
+        select it.
+        """
         return pod.has_affinity or any(cluster.pods_that_may_repel(pod))
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:

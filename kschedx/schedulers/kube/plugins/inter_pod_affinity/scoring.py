@@ -25,7 +25,7 @@ def affinity_scores(
 ) -> AffinityScores:
     """Return the pod's affinity score in each topology domain; empty if no term matches.
 
-    `hard_weight` is the weight of a required affinity term of a running pod.
+    `hard_weight` is added when a running pod has a required affinity term that selects this pod.
     """
     scores: dict[str, dict[str, int]] = {}
 
@@ -53,7 +53,10 @@ def affinity_scores(
 def _weights(
     terms: AffinityTerms, pod: PodView, namespace_labels: Mapping[str, str], hard_weight: int
 ) -> Iterator[tuple[str, int]]:
-    """Yield (topology key, weight) for each term of a running pod that matches the new pod."""
+    """Yield (topology key, weight) for each of `terms` that selects the new pod.
+
+    `terms` are the affinity terms of a running pod.
+    """
     weighted = [(term, hard_weight) for term in terms.required] if hard_weight > 0 else []
     weighted += [(term, term.weight) for term in terms.preferred]
     weighted += [(term, -term.weight) for term in terms.preferred_anti]

@@ -57,15 +57,21 @@ class SpreadConstraint(Record):
     honors_taints: bool = False
     """Whether only nodes whose taints the pod tolerates are counted."""
     slot: int = 0
-    """The index of this constraint's pod counts.
+    """The position of this constraint's entry in the list of pod counts.
 
-    Before 1.33, constraints with the same topology key share one index.
+    Before 1.33, constraints with the same topology key share one entry.
     """
     empty_counts_all: bool = True
-    """Whether an empty selector counts all pods of the namespace. Until 1.37 it counts none."""
+    """Whether an empty selector counts all pods of the namespace.
+
+    Before 1.38, it counts no pods.
+    """
 
     def counts(self, node: NodeView, pod: PodView, required: RequiredNodeAffinity) -> bool:
-        """Return whether the node inclusion policies let the pods on this node count."""
+        """Return whether the pods on this node count towards the constraint.
+
+        That depends on the constraint's `nodeAffinityPolicy` and `nodeTaintsPolicy`.
+        """
         if self.honors_affinity and not required.matches(node):
             return False
         return not (
@@ -75,9 +81,10 @@ class SpreadConstraint(Record):
         )
 
     def count_matching(self, node: NodeView, pods: Sequence[PodView]) -> int:
-        """Count the matching pods among `pods`, which are the node's pods in the namespace.
+        """Count the pods in `pods` that match the constraint's selector.
 
-        Upstream: countPodsMatchSelector.
+        `pods` are the node's pods in the namespace of the pod being scheduled. Upstream:
+        countPodsMatchSelector.
         """
         found = node.select(pods, self.selector) if pods else ()
         if not found or (self.selector.empty and not self.empty_counts_all):

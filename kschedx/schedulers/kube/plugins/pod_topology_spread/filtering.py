@@ -2,8 +2,9 @@
 
 Upstream: plugins/podtopologyspread/filtering.go (v1.35.4), preFilterState, criticalPaths,
 TpValueToMatchNum.
-Differences: all constraints that are violated in the same way as the first are reported. The
-minimum is exact after any change, upstream's only after changes on one node, as in its dry runs.
+Differences: besides the first violated constraint, all others that are violated in the same way are
+reported. The global minimum stays exact after any change. Upstream keeps it exact only for changes
+on a single node, which is enough for its preemption dry runs.
 """
 
 from __future__ import annotations
@@ -37,7 +38,11 @@ class DomainCounts:
         changes: Mapping[str, int] | None = None,
         ranking: Sequence[tuple[int, str]] | None = None,
     ) -> None:
-        """Create counts from `base` plus `changes`. `ranking` is `base` sorted by count."""
+        """Create the pod counts per domain, by adding `changes` to the counts in `base`.
+
+        `ranking` lists the entries of `base` as sorted (count, domain) pairs. It is computed if
+        omitted.
+        """
         self._base = base
         self._changes: Mapping[str, int] = changes or {}
         if ranking is None:
@@ -69,7 +74,10 @@ class SpreadState(Record, dict=True):
     required: RequiredNodeAffinity
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[DomainCounts, ...] = ()
-    """The matching pods per domain, indexed by each constraint's `slot`."""
+    """The number of matching pods in each domain.
+
+    A constraint's `slot` is its index in this list.
+    """
 
     @classmethod
     def of(
@@ -102,8 +110,8 @@ class SpreadState(Record, dict=True):
     ) -> SpreadState:
         """Return the state after adding pods to the node and removing pods from it.
 
-        As upstream, this also counts terminating pods and pods under an empty selector, which the
-        first count leaves out.
+        Like upstream, this counts terminating pods, and an empty selector matches every pod. The
+        initial count leaves such pods out.
         """
         changes = [(1, pod) for pod in added] + [(-1, pod) for pod in removed]
         changes = [(sign, pod) for sign, pod in changes if pod.namespace == self.pod.namespace]

@@ -24,7 +24,10 @@ class SpreadScores(Record):
 
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[Mapping[str, int], ...]
-    """The matching pods per domain, indexed by each constraint's `slot`."""
+    """The number of matching pods in each domain.
+
+    A constraint's `slot` is its index in this list.
+    """
     weights: tuple[float, ...]
     """The weight of each constraint. A topology key with more domains weighs more."""
     ignored: frozenset[str]
@@ -103,7 +106,10 @@ def _add_domains(
     scored: Iterable[NodeView],
     counts: Sequence[dict[str, int]],
 ) -> list[int]:
-    """Add the scored nodes' domains to `counts`, and return how many each constraint added."""
+    """Add the topology domains of the `scored` nodes to `counts`, each with a count of 0.
+
+    Returns the number of new domains for each constraint.
+    """
     sizes = [0] * len(constraints)
     for node in scored:
         for index, constraint in enumerate(constraints):

@@ -1,7 +1,8 @@
 """Checks of which nodes can access the volumes of bound PersistentVolumeClaims.
 
 Upstream: plugins/volumebinding/binder.go (v1.35.4), checkBoundClaims, tryTranslatePVToCSI.
-Differences: all claims that fail for the same reason are reported, upstream stops at the first.
+Differences: all claims that fail for the same reason are reported, whereas upstream stops at the
+first.
 """
 
 from __future__ import annotations
@@ -63,7 +64,10 @@ class BoundClaim(Record):
     """The claim's key, "namespace/name"."""
     volume_name: str
     volume: BoundVolume | SnapshotLacks | None
-    """The claim's volume; None if it does not exist, SnapshotLacks if volumes were not read."""
+    """The claim's volume, or None if that volume does not exist.
+
+    It is a SnapshotLacks if the snapshot does not include PersistentVolumes.
+    """
 
     @classmethod
     def of(cls, claim: PersistentVolumeClaim, snapshot: Snapshot) -> BoundClaim:
@@ -88,9 +92,10 @@ class BoundClaims(Record):
     release: Release
 
     def problems(self, node: NodeView) -> Iterator[Cause]:
-        """Yield causes for the first claim that rejects the node and others with the same reason.
+        """Yield the reasons why the pod's bound claims cannot be used on the node.
 
-        Raises TranslationError where upstream fails on an in-tree volume.
+        After the first failing claim, only claims that fail in the same way are reported. Raises
+        TranslationError if upstream would fail to translate an in-tree volume to CSI.
         """
         first: type[Cause] | None = None
         for claim in self.claims:
@@ -125,7 +130,8 @@ class BoundClaims(Record):
     def _migrated(self, volume: BoundVolume, node: NodeView) -> bool | None:
         """Return whether the volume's in-tree plugin has migrated to CSI on the node.
 
-        Returns None if that is unknown and would change the result.
+        Returns None if the snapshot has no CSINodes and migration could decide whether the node can
+        use the volume.
         """
         if volume.plugin is None:
             return False

@@ -2,8 +2,9 @@
 
 Upstream: plugins/volumebinding/volume_binding.go, binder.go (v1.35.4), PreFilter, Filter,
 FindPodVolumes; Score and scorer.go of v1.37.2.
-Differences: all claims that fail for the same reason are reported, upstream stops at the first. A
-CSIStorageCapacity without a capacity counts as full in the score, where upstream crashes.
+Differences: all claims that fail for the same reason are reported, whereas upstream stops at the
+first. When scoring, a CSIStorageCapacity without a `capacity` counts as full. Upstream crashes in
+that case.
 """
 
 from __future__ import annotations
@@ -62,7 +63,10 @@ class PodClaims(Record):
     bound: BoundClaims
     waiting: tuple[WaitingClaim, ...]
     results: dict[str, tuple[Node, list[Cause], ChosenVolumes]] = field(default_factory=dict)
-    """Cached results by node name. Dry runs reuse them, as they do not depend on other pods."""
+    """Cached filter results by node name.
+
+    The results do not depend on other pods, so preemption dry runs reuse them.
+    """
 
 
 class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
@@ -183,10 +187,12 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
         return prepared.state if isinstance(prepared.state, PodClaims) else None
 
     def score(self, state: PodClaims, node: NodeView) -> int:
-        """Return the mean score over the StorageClasses, rounded half up, or 0 without volumes.
+        """Score the node by how much of the available storage the pod's unbound claims would use.
 
-        Existing volumes count by their size. Without any, volumes to be provisioned count by the
-        remaining capacity.
+        The result is the mean over the StorageClasses, rounded half up, or 0 if there are no
+        volumes to score. If any claims get existing volumes, their requests are compared with the
+        sizes of those volumes. Otherwise the requests are compared with the capacity left for
+        provisioning.
         """
         _, chosen = self._find_volumes(state, node)
         requested: dict[str, int] = defaultdict(int)

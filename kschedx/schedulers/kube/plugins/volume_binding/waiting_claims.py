@@ -3,8 +3,9 @@
 Upstream: plugins/volumebinding/binder.go (v1.35.4), FindPodVolumes, findMatchingVolumes,
 checkVolumeProvisions, hasEnoughCapacity; pkg/apis/core/v1/helper/helpers.go,
 MatchTopologySelectorTerms.
-Differences: all claims that fail for the same reason are reported, upstream stops at the first. If
-several storage capacities suffice, the first by name is used, upstream uses the first in its cache.
+Differences: all claims that fail for the same reason are reported, whereas upstream stops at the
+first. If several CSIStorageCapacities are large enough, kschedx uses the first by name. Upstream
+uses the first in its cache.
 """
 
 from __future__ import annotations
@@ -72,7 +73,7 @@ class Provisioning(Record):
 
     @property
     def possible(self) -> bool:
-        """Whether the class provisions volumes at all."""
+        """Whether the StorageClass has a provisioner that can create volumes."""
         return self.storage_class.provisioner not in ("", NO_PROVISIONER)
 
     def allows(self, labels: Mapping[str, str]) -> bool:
@@ -203,11 +204,10 @@ def waiting_claims(
 def choose_volumes(
     claims: Sequence[WaitingClaim], node: NodeView
 ) -> tuple[list[Cause], ChosenVolumes]:
-    """Choose volumes for the claims on this node.
+    """Choose a volume for each claim, assuming that the pod runs on this node.
 
-    Returns the causes for the claims that get no volume, and the chosen volumes.
-
-    Raises SelectorError where upstream fails on a claim's selector.
+    Returns the reasons why some claims get no volume, and the volumes chosen for the others. Raises
+    SelectorError if a claim has an invalid selector.
     """
     chosen = ChosenVolumes()
     elsewhere: list[Cause] = [
@@ -237,9 +237,11 @@ def choose_volumes(
 def _provision_all(
     claims: Iterable[WaitingClaim], node: NodeView, chosen: ChosenVolumes
 ) -> Iterator[Cause]:
-    """Yield causes for the first claim that gets no new volume and others with the same reason.
+    """Add a new volume for each claim to `chosen`, and yield why some claims get none.
 
-    Upstream: checkVolumeProvisions, which stops at the first.
+    A claim fails because storage is exhausted or for some other reason. Only failures of the same
+    sort as the first failure are yielded, plus those that could not be checked.
+    Upstream: checkVolumeProvisions, which stops at the first failure.
     """
     exhausted: bool | None = None
     for claim in claims:
