@@ -11,6 +11,7 @@ from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.simulate.live_pod import LivePod
+from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 
 class ObjectStore:
@@ -91,8 +92,8 @@ class ObjectStore:
 
     def pods_of_workload(self, owner: Owner) -> list[LivePod]:
         """Return the pods of a workload, for a Deployment the pods of all its ReplicaSets."""
-        item = self.workloads.get(owner)
-        if item is None or not item.uses_replica_sets:
+        kind = WORKLOADS_BY_NAME.get(owner.kind)  # the workload itself may not be stored
+        if kind is None or not kind.uses_replica_sets:
             return self.pods_of(owner)
         sets = sorted(self.replica_sets_of(owner))
         return [live for replica_set in sets for live in self.pods_of(replica_set)]
