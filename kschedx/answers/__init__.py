@@ -1,1 +1,4 @@
-"""The functions that answer the commands. Only this package combines the layers below it."""
+"""The functions that compute the result of each CLI command.
+
+Only this package combines kschedx's lower-level packages.
+"""

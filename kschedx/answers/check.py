@@ -36,8 +36,9 @@ def check(
 ) -> CheckReport:
     """Check what problems a change to the manifests would cause in a cluster.
 
-    A finding is left out if the previous manifests (--base) already have it, or if the baseline
-    `accepted` lists it. Raises KschedxError if a scheduler configuration cannot be read.
+    Findings that the previous manifests (--base) already have are left out. So are the findings in
+    `accepted`, the user's baseline of known problems. Raises KschedxError if a scheduler
+    configuration cannot be read.
     """
     control_plane = control_plane_of(setup, snapshot)
 
@@ -94,7 +95,10 @@ def check(
 
 
 def _batch_scheduler_notes(applied: Applied) -> Iterator[str]:
-    """Yield a note for each batch scheduler, such as Volcano, that places the manifests' pods."""
+    """Yield a note for each batch scheduler that the pods in the manifests use.
+
+    Volcano is an example of a batch scheduler.
+    """
     for scheduler in applied.world.batch_schedulers:
         pods = [live for key, live in applied.world.store.pods.items() if key in applied.by_pod]
         names = {str(applied.by_pod[p.key].shown) for p in pods if scheduler.serves(p.view)}

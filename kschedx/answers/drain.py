@@ -32,9 +32,9 @@ from kschedx.simulate.scenarios.rollout.report import Search
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_NODES_FOR_ORDER_SEARCH: Final = 10
-"""Maximum number of drained nodes for which both the best and worst case are sought.
+"""Maximum size of a drain, in nodes, for simulating both the best and the worst case.
 
-For a larger drain, only the worst order of events is simulated.
+The two cases differ in the order of events. For a larger drain, only the worst case is simulated.
 """
 
 

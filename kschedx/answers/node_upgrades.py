@@ -1,5 +1,6 @@
-"""Node upgrade strategies, both manual and as the managed Kubernetes services document them.
+"""Strategies for node upgrades: a manual one, and those of GKE, EKS and AKS.
 
+The providers document their strategies here:
 GKE: https://cloud.google.com/kubernetes-engine/docs/reference/rest/v1/UpgradeSettings
 EKS: https://docs.aws.amazon.com/eks/latest/userguide/managed-node-update-behavior.html
 AKS: https://learn.microsoft.com/azure/aks/upgrade-aks-node-pools-rolling
@@ -24,20 +25,27 @@ class UpgradeSettings(Record):
     """The user's options for a node upgrade, which override the defaults."""
 
     like: str = ""
-    """The managed service to imitate: gke, eks or aks. Empty for a manual upgrade."""
+    """The managed Kubernetes service to imitate: "gke", "eks" or "aks".
+
+    It is empty for a manual upgrade.
+    """
     surge: int | str | None = None
     """How many extra nodes to add before draining: a number, or a percentage like "10%"."""
     max_unavailable: int | None = None
     allocatable: tuple[tuple[str, int], ...] = ()
-    """The change in an upgraded node's allocatable amount, by resource."""
+    """How much the upgrade changes a node's allocatable resources.
+
+    Each entry is a pair of a resource name and the difference.
+    """
 
 
 def upgrade_plan(
     snapshot: Snapshot, nodes: Sequence[str], settings: UpgradeSettings, plan: DrainPlan
 ) -> DrainPlan:
-    """Return the plan with the drain options and replacement strategy for a node upgrade.
+    """Return a copy of `plan` that is set up for a node upgrade.
 
-    Raises UsageError if the settings allow no node to be drained.
+    The copy has the upgrade's drain options and its strategy for replacing nodes. Raises UsageError
+    if the settings allow no node to be drained.
     """
     surge, max_unavailable = settings.surge, settings.max_unavailable
     service = SERVICES.get(settings.like)
@@ -79,5 +87,8 @@ def upgrade_plan(
 
 
 def _node_count(amount: int | str, nodes: Sequence[str]) -> int:
-    """Convert a number or a percentage of the nodes into a node count, rounding up."""
+    """Convert `amount`, such as "2" or "10%", into a number of nodes.
+
+    A percentage is taken of `nodes` and rounded up.
+    """
     return amount if isinstance(amount, int) else -(-int(amount[:-1]) * len(nodes) // 100)

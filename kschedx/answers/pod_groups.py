@@ -27,7 +27,10 @@ from kschedx.reports.queues import QueueRow
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _KINDS: Final = (PodGroup, Queue, VolcanoJob)
-"""The kinds for which `why` explains a pod group or a queue instead of single pods."""
+"""The object kinds that the `why` command explains as a whole, not pod by pod.
+
+Each stands for a pod group or a queue.
+"""
 _MAX_FIXES: Final = 3
 
 
@@ -58,7 +61,10 @@ def why_group_or_queue(
 
 
 class _Session(Record):
-    """The inputs and the result of one batch scheduling session over all queues."""
+    """The inputs and the result of one session (scheduling round) of a batch scheduler.
+
+    The session covers all queues.
+    """
 
     setup: Setup
     scheduler: Scheduler
@@ -139,7 +145,7 @@ def _why_queue(session: _Session, queue: Queue) -> QueueReport:
 
 
 def _missing_kinds(snapshot: Snapshot) -> tuple[str, ...]:
-    """Return the kinds that a batch session needs but that were not read into the snapshot."""
+    """Return the object kinds that batch scheduling needs but the snapshot did not read."""
     no_nodes = not snapshot.all(Node) and not snapshot.read(Node)
     return (*([Node.__name__] if no_nodes else ()), *unread_kinds(snapshot))
 
@@ -157,7 +163,7 @@ def require_batch_kinds(snapshot: Snapshot) -> None:
 
 
 def notes_of(batch: Batch) -> Iterator[str]:
-    """Yield notes about the assumptions and uncertainties of a batch session."""
+    """Yield notes on what is assumed or uncertain in the replay of a batch scheduler."""
     if batch.assumed:
         yield f"the scheduler's default configuration is assumed: {batch.assumed}"
     if batch.not_modelled:

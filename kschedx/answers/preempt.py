@@ -1,4 +1,4 @@
-"""The `preempt` command's answer: whether preemption gets a pod a node.
+"""The `preempt` command's answer: whether evicting other pods makes room for a pod.
 
 It also says where the replacements of the evicted pods would run.
 """
@@ -21,9 +21,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def preempt(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) -> PreemptReport:
-    """Dry-run preemption for one pod. A pod that has a node is treated as a new pod.
+    """Simulate preemption for one pod.
 
-    Raises KschedxError unless exactly one pod matches.
+    A pod that is already on a node is treated as if it were not scheduled yet. Raises KschedxError
+    unless exactly one pod matches `target`.
     """
     pod = find_pod_named(snapshot, target, namespace)
     scheduler = setup.scheduler_for(pod)

@@ -1,4 +1,7 @@
-"""The `queues` command's answer: the deserved and allocated resources of each queue."""
+"""The `queues` command's answer: each queue's fair share of resources, and its usage.
+
+Volcano calls these amounts `deserved` and `allocated`.
+"""
 
 from __future__ import annotations
 

@@ -77,12 +77,15 @@ class Replay:
         self.is_batch = Ability.BATCH in scheduler.abilities
         """Whether the scheduler is a batch scheduler, such as Volcano.
 
-        If so, what-if scenarios are skipped for single pods, because each scenario would schedule
-        all pods again. The answer about the pod's PodGroup has these scenarios instead.
+        If so, the explanation of a single pod has no what-if scenarios, because each scenario would
+        schedule all pods again. The explanation of the pod's PodGroup has them instead.
         """
 
     def as_new_pod(self, pod: Pod) -> tuple[PodView, ClusterView]:
-        """Return the pod without its node, and the cluster without the pod."""
+        """Return the pod and the cluster as they would be if the pod were not scheduled yet.
+
+        The pod has no node, and the cluster does not contain the pod.
+        """
         if not pod.spec.node_name:
             return self.cluster.view(pod), self.cluster
         return self.cluster.view(pod.with_spec(node_name="")), self.cluster.without_pods([pod.key])
@@ -95,7 +98,11 @@ class Replay:
         with_fixes: bool = False,
         all_fixes: bool = False,
     ) -> Explained:
-        """Explain one pod. `with_fixes` searches for fixes, and `with_nodes` lists every node."""
+        """Explain the scheduling state of one pod.
+
+        `with_nodes` lists every node in the result. `with_fixes` searches for fixes, and
+        `all_fixes` continues that search after the first few.
+        """
         view = self.cluster.view(pod)
         if pod.terminal or pod.spec.node_name:
             return self._explain_placed(view, with_fixes=with_fixes)
@@ -145,9 +152,10 @@ class Replay:
         return self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False).winners
 
     def _fixes(self, attempt: Attempt, *, thorough: bool) -> Fixes | None:
-        """Search for fixes for a pod that fits no node; None if no edit could help.
+        """Search for fixes for a pod that fits no node.
 
-        `thorough` searches for more than the first few fixes.
+        Return None if no change could help. With `thorough`, the search continues after the first
+        few fixes.
         """
         if not is_fixable(attempt):
             return None
@@ -156,7 +164,10 @@ class Replay:
         return fixes_for_pod(attempt, self.cluster, self.scheduler, rolls_out, thorough=thorough)
 
     def _rolls_out(self, pod: Pod, edits: Edits) -> bool | None:
-        """Whether the pod's workload can roll out these edits; None if that is unknown."""
+        """Return whether the pod's workload could complete a rollout with these edits.
+
+        Return None if that is unknown.
+        """
         workload = rollable_owner(pod, self.snapshot)
         if workload is None or Ability.SIMULATE not in self.scheduler.abilities:
             return True
@@ -182,7 +193,11 @@ class Replay:
         return simulate_recreation(pod, owner.name, self.snapshot, self._control_plane)
 
     def _with_rollout(self, fixes: Fixes, alternatives: WhatIf, pod: Pod) -> Fixes:
-        """Return the fixes. If the pod's rollout is stuck, put a fix for the rollout first."""
+        """Return `fixes`, with one more at the front if the pod's workload is stuck in a rollout.
+
+        The added fix unblocks the rollout. If that fix is to recreate a pod of an old revision,
+        fixes that edit the pod template are dropped.
+        """
         items, first = fixes.items, None
         if alternatives.outdated is not None:
             from kschedx.simulate.scenarios.stopped_rollout import recreation_fix
@@ -201,7 +216,10 @@ class Replay:
         return replace(fixes, items=(first, *items) if first is not None else items)
 
     def volumes_elsewhere(self, pod: Pod) -> tuple[AttachedElsewhere, ...]:
-        """Return the pod's volumes that are attached to another node and so block its start."""
+        """Return the pod's volumes that are attached to another node.
+
+        These volumes keep the pod from starting.
+        """
         if not pod.spec.node_name or pod.terminating or pod.status.phase != "Pending":
             return ()
         return tuple(attached_elsewhere(pod, self.snapshot, self._attached))
@@ -230,7 +248,10 @@ class Replay:
         )
 
     def _with_drift(self, placement: Placement, view: PodView) -> Placement:
-        """Return the placement with the reasons, if any, why the pod no longer fits its node."""
+        """Check whether a scheduled pod would still be accepted on its node.
+
+        Return a copy of `placement` that lists the reasons why it would not, if there are any.
+        """
         without = self.cluster.without_pods([view.key])
         fresh = without.view(view.pod.with_spec(node_name=""))
         if not self.scheduler.serves(fresh):
@@ -281,7 +302,7 @@ class Replay:
     def _explain_if_tried(self, attempt: Attempt, *, with_nodes: bool) -> Explanation | None:
         """Explain what would happen if the scheduler tried a pod that it now ignores.
 
-        Such a pod has scheduling gates, or names a scheduler that does not exist.
+        A pod is ignored if it has scheduling gates, or if it names a scheduler that does not exist.
         """
         pod = attempt.pod.pod
         if attempt.held is None or pod.terminating or self.is_batch:
@@ -310,9 +331,10 @@ class Replay:
         return pod.with_spec(scheduling_gates=(), scheduler_name=name)
 
     def _also_blocked(self, attempt: Attempt, *, with_nodes: bool) -> AlsoBlocked | None:
-        """Return what would still keep the pod off the nodes if it passed PreFilter.
+        """Return the further reasons why nodes would reject a pod that failed PreFilter.
 
-        Return None if PreFilter did not reject the pod.
+        The scheduler stops at PreFilter, so it never reports them. Return None if the pod did not
+        fail PreFilter.
         """
         if attempt.prefilter is None or attempt.pod.pod.terminating:
             return None
@@ -322,7 +344,10 @@ class Replay:
         return also_blocked(hypothetical, attempt.pod, self.cluster, with_nodes=with_nodes)
 
     def node_report(self, pod: Pod, node: NodeView) -> PodOnNode:
-        """Evaluate each rule for one pod on one node. A pod that has a node is treated as new."""
+        """Evaluate each scheduling rule for one pod on one node.
+
+        A pod that is already on a node is treated as if it were not scheduled yet.
+        """
         self.scheduler.require(Ability.FILTER_NODE)
         view, cluster = self.as_new_pod(self._as_schedulable(pod))
         hypothetical = self.scheduler.hypothetical_rules(view, cluster)
@@ -338,7 +363,7 @@ class Replay:
 
 
 class AllReplays:
-    """The Replay objects of one snapshot, one for each scheduler that its pods name."""
+    """The Replay objects of one snapshot, one for each scheduler that its pods use."""
 
     def __init__(
         self, snapshot: Snapshot, setup: Setup, on_progress: OnProgress = no_progress

@@ -22,11 +22,14 @@ _LACKS_A_NODE: Final = frozenset(
         Situation.PREEMPTION_BY_HAND,
     }
 )
-"""The situations in which a pod stays without a node, however long it waits."""
+"""The situations in which a Pending pod never gets a node just by waiting."""
 
 
 def with_scale_up(explanation: Explanation, pod: Pod, autoscaler: Autoscaler | None) -> Explanation:
-    """Return the explanation with the autoscaler's decision and fixes that let it add a node."""
+    """Add the autoscaler's decision to the explanation of a pod, and return the result.
+
+    The decision includes fixes that would let the autoscaler add a node.
+    """
     if autoscaler is None or explanation.situation not in _LACKS_A_NODE:
         return explanation
     fixes = explanation.fixes

@@ -1,4 +1,4 @@
-"""Detection of other schedulerName values in a cluster that are served by kube-scheduler."""
+"""Detection of custom `schedulerName` values that refer to a form of kube-scheduler."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def other_names(snapshot: Snapshot) -> Iterator[KubeBasedName]:
-    """Yield the non-default scheduler names that stand for a variant of kube-scheduler.
+    """Yield the non-default scheduler names that refer to a variant of kube-scheduler.
 
-    A name counts if it is in a list of known schedulers, or if its pods have messages like those of
-    kube-scheduler.
+    Known names are looked up in a built-in list. An unknown name is included if the scheduling
+    messages of its pods look like those of kube-scheduler.
     """
     labels = {label for node in snapshot.all(Node).values() for label in node.labels}
     by_name: dict[str, list[Pod]] = {

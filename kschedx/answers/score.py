@@ -12,9 +12,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def score(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) -> ScoreReport:
-    """Score a pod on all nodes that it fits. A pod that has a node is treated as a new pod.
+    """Score each node that the pod fits on.
 
-    Raises KschedxError unless exactly one pod matches.
+    A pod that is already on a node is treated as if it were not scheduled yet. Raises KschedxError
+    unless exactly one pod matches `target`.
     """
     pod = find_pod_named(snapshot, target, namespace)
     scheduler = setup.scheduler_for(pod)

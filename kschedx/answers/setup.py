@@ -25,16 +25,25 @@ class Setup(Record):
     server: Release
     """The Kubernetes release of the API server and its controllers."""
     scheduler: Scheduler
-    """The main scheduler. It handles all pods except those that select one of `others`."""
+    """The main scheduler.
+
+    It handles every pod whose `schedulerName` is not a key of `others`.
+    """
     others: Mapping[str, Scheduler] = field(default_factory=dict)
-    """Further schedulers, by the schedulerName with which pods select them."""
+    """The schedulers besides the main one, keyed by `schedulerName`."""
     version_assumed: bool = False
-    """Whether the scheduler's version is a guess because neither user nor snapshot named one."""
+    """Whether the scheduler's version is a guess.
+
+    It is guessed if neither the user nor the snapshot gives a version.
+    """
     autoscaler: AutoscalerSettings = AutoscalerSettings()
     request: SchedulerChoice = SchedulerChoice()
 
     def with_pseudonyms(self, name_of: Callable[[str], str]) -> Setup:
-        """Return the setup for a redacted snapshot, in which scheduler names have pseudonyms."""
+        """Return a copy for use with a redacted snapshot.
+
+        `name_of` translates each scheduler name to its pseudonym in that snapshot.
+        """
         names = tuple(
             replace(other, name=name_of(other.name)) for other in self.request.other_names
         )
@@ -46,7 +55,7 @@ class Setup(Record):
     def configured_texts(self) -> frozenset[str]:
         """The names and labels that occur in the schedulers' configuration.
 
-        Redaction must leave them unchanged.
+        Redacting a snapshot must leave them unchanged.
         """
         texts = (scheduler.configured_texts for scheduler in self.others.values())
         return self.scheduler.configured_texts.union(self.others, *texts)
@@ -57,7 +66,10 @@ class Setup(Record):
 
     @property
     def batch_scheduler(self) -> Scheduler:
-        """The scheduler that handles queues and pod groups. Raises KschedxError without one."""
+        """The scheduler that handles queues and pod groups, such as Volcano.
+
+        Raises KschedxError if there is none.
+        """
         schedulers = (self.scheduler, *self.others.values())
         scheduler = next(
             (candidate for candidate in schedulers if Ability.BATCH in candidate.abilities), None
@@ -72,9 +84,10 @@ def set_up(
     request: SchedulerChoice = SchedulerChoice(),  # noqa: B008 - immutable
     stated: str | None = None,
 ) -> Setup:
-    """Create the requested schedulers. `stated` is the Kubernetes version in the snapshot.
+    """Return a Setup with the schedulers that the user has chosen in `request`.
 
-    Raises KschedxError for an engine, version, feature gate or configuration that cannot be used.
+    `stated` is the Kubernetes version that the snapshot records. Raises KschedxError if the chosen
+    scheduler engine, version, feature gate or configuration cannot be used.
     """
     engine = engine_of(request)
     release = release_of(request, stated)
@@ -95,7 +108,10 @@ def control_plane(
     settings: AutoscalerSettings,
     others: Mapping[str, Scheduler] = MappingProxyType({}),
 ) -> ControlPlane:
-    """Create the control plane for simulations, with an autoscaler if the snapshot shows one."""
+    """Create a simulated control plane.
+
+    It includes an autoscaler if the snapshot shows that the cluster has one.
+    """
     from kschedx.simulate.control_plane import Autoscaling, ControlPlane
 
     autoscaler = autoscaler_of(snapshot, scheduler, settings)

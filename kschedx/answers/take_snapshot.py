@@ -1,4 +1,7 @@
-"""The `snapshot` command's file contents, and the check that redaction changes no verdict."""
+"""Builds the file that the `snapshot` command writes.
+
+It also checks that redacting the snapshot changes no scheduling result.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,10 @@ GATED: Final = "Scheduling is blocked due to non-empty scheduling gates"
 
 
 class TakenSnapshot(Record):
-    """A snapshot that is ready to be written, with its report. The report lacks the file size."""
+    """A snapshot that is ready to be written to a file, and the report about it.
+
+    The file size is not filled into the report yet.
+    """
 
     snapshot: Snapshot
     content: Iterator[bytes]
@@ -106,9 +112,11 @@ def _check_redaction(
 ) -> tuple[dict[str, str], int, int]:
     """Replay the Pending pods before and after redaction, and compare the results.
 
-    Return the scheduler's message for each redacted pod, the number of replayed pods, and the
-    number of dropped messages. A recorded message is dropped if the replay does not reproduce it.
-    Raises KschedxError if the results differ.
+    Return three values: the scheduler's message for each redacted pod, the number of replayed pods,
+    and the number of dropped messages. A pod's message from the real scheduler is dropped if the
+    replay does not reproduce it.
+
+    Raises KschedxError if redaction changes a result.
     """
     before = ClusterView.of(snapshot, setup.scheduler.accounting)
     after = ClusterView.of(redaction.snapshot, setup.scheduler.accounting)
@@ -147,10 +155,10 @@ def _verdict_changed_error(on: str) -> KschedxError:
 
 
 class _Session(Record):
-    """The decisions of one session of a batch scheduler, such as Volcano."""
+    """The decisions of one session (scheduling round) of a batch scheduler, such as Volcano."""
 
     attempts: Mapping[str, Attempt]
-    """The scheduling attempt of each pod, by the pod's key."""
+    """The scheduling attempt of each pod, keyed by "namespace/name"."""
     groups: Sequence[object]
     """The outcome of each PodGroup, in the snapshot's order.
 
@@ -159,9 +167,9 @@ class _Session(Record):
 
 
 def _run_session(cluster: ClusterView, setup: Setup) -> _Session:
-    """Run one session of the batch scheduler.
+    """Run one session (scheduling round) of the batch scheduler, such as Volcano.
 
-    The result is empty without PodGroups or without such a scheduler.
+    The result is empty if there are no PodGroups, or if there is no batch scheduler.
     """
     schedulers = (setup.scheduler, *setup.others.values())
     scheduler = next(
@@ -188,7 +196,10 @@ def _run_session(cluster: ClusterView, setup: Setup) -> _Session:
 def _differences(
     old: Attempt, new: Attempt, redaction: Redaction, before: ClusterView
 ) -> Iterator[str]:
-    """Yield how a pod's attempts before and after redaction differ, apart from names."""
+    """Yield the differences between a pod's scheduling results before and after redaction.
+
+    A name that was only replaced by its pseudonym is not a difference.
+    """
     if bool(old.error) != bool(new.error):
         yield "error"
     if _comparable_verdict(old.held) != _comparable_verdict(new.held):
@@ -211,11 +222,11 @@ def _differences(
 
 
 def _reorders_equal_pods(node: NodeView, redaction: Redaction) -> bool:
-    """Whether redaction would change the order in which this node's pods are preempted.
+    """Return whether redaction would change the order in which this node's pods are preempted.
 
-    Among pods with equal priority and start time, kschedx evicts in name order, while the real
-    scheduler uses any order. Redaction cannot keep all names in order, because there are different
-    sorts of names, and public names such as "default" stay unchanged.
+    If pods have equal priority and start time, kschedx evicts them in name order. The real
+    scheduler uses any order. Redaction replaces names with pseudonyms, which may sort differently:
+    there are several kinds of names, and public ones such as "default" stay unchanged.
     """
     equals: dict[object, list[str]] = {}
     for pod in sorted(node.pods, key=lambda pod: pod.key):
@@ -241,9 +252,10 @@ def _differences_by_node(old: Attempt, new: Attempt, redaction: Redaction) -> It
 
 
 def _comparable_verdict(verdict: Verdict | None) -> object:
-    """Return the parts of a verdict that redaction must not change.
+    """Return the parts of a scheduler plugin's verdict that redaction must not change.
 
-    These are the plugin, and the code, outcome and numbers of each cause.
+    One part is the plugin's name. The others come from each cause of the verdict: its code, its
+    outcome and the numbers in its details.
     """
     if verdict is None:
         return None
@@ -271,8 +283,10 @@ def _comparable_preemption(
 ) -> object:
     """Return the parts of a preemption result that redaction must not change.
 
-    `node` and `pod` translate names. `tied` lists the nodes on which chance decides which pods are
-    evicted. Their victims are left out. If there is such a node, the chosen node is left out too.
+    `node` and `pod` are functions that translate node names and pod keys for the comparison.
+
+    `tied` lists the nodes on which chance decides which pods are evicted. The evicted pods of these
+    nodes are left out. Unless `tied` is empty, the choice of node is left out too.
     """
     if preemption is None:
         return None

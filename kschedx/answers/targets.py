@@ -63,10 +63,10 @@ def find_target(snapshot: Snapshot, target: str, namespace: str | None) -> Pod |
 
 
 def kind_meant(snapshot: Snapshot, target: str, namespace: str | None) -> Kind | None:
-    """Return the kind in a target such as "deploy/web"; None if the target names no kind.
+    """Return the object kind that `target` names, such as Deployment for "deploy/web".
 
-    "jobs/x" could mean the Job x, or the pod x in the namespace "jobs". If both exist, it means the
-    Job. The user can name the pod with "pod/jobs/x".
+    Return None if it names no kind. "jobs/x" could mean the Job x, or the pod x in the namespace
+    "jobs". If both exist, it means the Job. The user can name the pod with "pod/jobs/x".
     """
     word, _, name = target.partition("/")
     kind = find_kind(word) if name else None
@@ -136,7 +136,10 @@ def _find_pod(snapshot: Snapshot, name: str, namespace: str | None) -> Pod:
 
 
 def _similar_pods(name: str, keys: Mapping[str, str]) -> list[str]:
-    """Return the keys of pods with similar names, then of pods whose names start with `name`."""
+    """Return the pods in `keys` that the user may have meant by `name`.
+
+    Pods with a similar name come first. They are followed by pods whose names start with `name`.
+    """
     similar = difflib.get_close_matches(name, keys, n=_MAX_SUGGESTED_NAMES)
     similar += [other for other in keys if other.startswith(name) and other not in similar]
     return [keys[other] for other in similar[:_MAX_SUGGESTED_NAMES]]
@@ -192,9 +195,10 @@ def find_named(snapshot: Snapshot, kind: Kind, name: str, namespace: str | None)
 def matches_by_name(
     snapshot: Snapshot, items: Iterable[Item], name: str, namespace: str | None
 ) -> list[Item]:
-    """Return the items with this name, in one namespace or (for None) in all.
+    """Return the items that have this name and are in this namespace.
 
-    If one of them is in the namespace of the current kubeconfig context, return only that one.
+    If `namespace` is None, all namespaces are searched. If a match is in the namespace of the
+    current kubeconfig context, only that match is returned.
     """
     matches = [i for i in items if i.metadata.name == name and namespace in (None, i.namespace)]
     return [i for i in matches if i.namespace == snapshot.context_namespace] or matches

@@ -1,6 +1,6 @@
 """The `simulate-upgrade` command's answer: whether rollouts complete.
 
-A single rollout gets a full report, and several get one summary each.
+A single rollout gets a full report. If there are several, each gets a summary.
 """
 
 from __future__ import annotations
@@ -55,9 +55,9 @@ NEVER_READY = "pods of the new revision never become Ready"
 _MAX_ROLLOUTS_WITH_EXTRA_NODE = 20
 """Maximum number of stuck rollouts that are simulated again with an extra node."""
 _MAX_NODE_SIZES = 3
-"""Maximum number of node sizes that are tried for the extra node."""
+"""Maximum number of node sizes to try when testing whether an extra node helps a rollout."""
 _MIN_WORKLOADS_FOR_PARALLEL = 40
-"""Minimum number of workloads for which rollouts are simulated in parallel."""
+"""Rollouts are simulated in parallel if there are at least this many workloads."""
 
 
 class UpgradeOptions(Record):
@@ -67,12 +67,15 @@ class UpgradeOptions(Record):
     never_ready: bool = False
     """Whether to assume that pods of the new revision never become Ready."""
     also: tuple[Workload, ...] = ()
-    """Workloads that are applied together with the simulated one, in this order.
+    """The workloads that are applied at the same time as the simulated workload.
 
-    The list may include the simulated workload itself.
+    They are applied in the order of this list. The list may include the simulated workload itself.
     """
     assumptions: tuple[str, ...] = ()
-    """Assumptions that were made in preparing the change, as sentences for the report."""
+    """Assumptions that were made while preparing the changed workload.
+
+    Each is a sentence for the report.
+    """
     order: str = "both"
     """Which order of events to simulate: the "worst" case, the "best" case or "both"."""
     new_pods: bool = True
@@ -88,7 +91,7 @@ class UpgradeOptions(Record):
     for its replacement.
     """
     spread: ParallelMap = map_sequentially
-    """The function that distributes the rollouts of many workloads over processors."""
+    """The function that runs the simulations of many workloads, possibly in parallel."""
 
 
 def simulate_upgrade(
@@ -100,9 +103,9 @@ def simulate_upgrade(
 ) -> RolloutReport:
     """Simulate the rollout of one workload, and search for fixes if it gets stuck.
 
-    `steps` are successive versions of the workload. Each is applied once the cluster is idle. Pass
-    the `control_plane` of an earlier simulation to reuse its caches. Raises KschedxError if the
-    workload is not in the snapshot.
+    `steps` are successive versions of the workload. Each is applied once nothing changes in the
+    simulated cluster any more. Pass the `control_plane` of an earlier simulation to reuse its
+    caches. Raises KschedxError if the workload is not in the snapshot.
     """
     options = options or UpgradeOptions()
     control_plane = control_plane or control_plane_of(setup, snapshot)
@@ -190,7 +193,7 @@ def _original(snapshot: Snapshot, item: Rollable, created: Sequence[Object]) -> 
 
 
 def describe_timing(timing: Timing) -> str:
-    """Return a sentence about the assumed times for pods to stop and to become Ready."""
+    """Return a sentence that says how long pods are assumed to take to stop and become Ready."""
     stop = "their grace period"
     if timing.stop_seconds is not None:
         stop = f"{float(timing.stop_seconds):.12g}s"
@@ -201,7 +204,10 @@ def describe_timing(timing: Timing) -> str:
 
 
 def describe_node_start(setup: Setup, control_plane: ControlPlane) -> Iterator[str]:
-    """Yield a sentence about the assumed start time of new nodes, if there is an autoscaler."""
+    """Yield a sentence that says how long a new node is assumed to take to start.
+
+    Yield nothing if there is no autoscaler.
+    """
     if control_plane.autoscaling is not None:
         yield f"the autoscaler's new nodes are ready after {format_duration(setup.autoscaler.node_start_seconds)}"
 
@@ -385,7 +391,10 @@ def _summary(item: Rollable, report: RolloutReport, cluster: ClusterView) -> Rol
 
 
 def _assumptions_for_all(options: UpgradeOptions, extra: int) -> Iterator[str]:
-    """Yield the assumptions that apply to all simulated workloads."""
+    """Yield the assumptions that apply to all simulated workloads, as sentences.
+
+    `extra` is the number of workloads whose new pods would compete for freed capacity.
+    """
     yield describe_timing(options.timing)
     if extra and options.order != "best":
         yield (

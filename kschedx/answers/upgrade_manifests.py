@@ -29,7 +29,10 @@ class Selection(Record):
     """The workload that the user asks about, and an optional further change to it."""
 
     stored: Rollable | None = None
-    """The selected workload in the snapshot; None for all workloads that the manifests change."""
+    """The selected workload, as it is stored in the snapshot.
+
+    None selects all workloads that the manifests change.
+    """
     edit: Callable[[Rollable], Rollable] | None = None
     """A function that changes the selected workload further, after its manifest is applied."""
 
@@ -41,7 +44,7 @@ def simulate_manifests(
     selection: Selection,
     options: UpgradeOptions,
 ) -> Answer:
-    """Simulate the rollouts that the manifests start.
+    """Simulate the rollouts that applying the manifests would start.
 
     Return a full report for one workload, or a list for several. Raises KschedxError if the
     manifests lack the selected workload, or if the API server would reject it.
@@ -75,14 +78,20 @@ def simulate_manifests(
 
 
 def _one_off_objects(delivery: Delivery) -> list[ObjectName]:
-    """Return the hooks, Jobs and bare pods that the change creates."""
+    """Return the objects that run only once when the manifests are applied.
+
+    These are hooks (such as Helm hooks), new Jobs and new pods without a controller.
+    """
     created = (t for t in delivery.targets if t.change == NEW and t.shown == ObjectName.of(t.item))
     new = (target.shown for target in created if runs_to_completion(target.item))
     return list(dict.fromkeys((*(ObjectName.of(h.item) for h in delivery.manifests.hooks), *new)))
 
 
 def _changed_workloads(delivery: Delivery) -> list[CheckTarget]:
-    """Return the created or changed workloads that have rollouts, in the order of the manifests."""
+    """Return the workloads that the manifests create or change, in manifest order.
+
+    Kinds without rollouts, such as Jobs, are left out.
+    """
     return [t for t in delivery.targets if t.rollable is not None and t.item is not t.before]
 
 
@@ -164,10 +173,11 @@ def _outcomes(answer: Answer) -> dict[ObjectName, RolloutOutcome]:
 def _differences(
     keeping: Answer, removing: Answer, refused: str
 ) -> Iterator[tuple[ObjectName, str]]:
-    """Yield each workload whose rollout has an uncertain result, with the reason.
+    """Yield (workload, reason) for each workload whose rollout result is uncertain.
 
-    An apply may keep or remove what the manifests omit. `keeping` and `removing` are the results of
-    these two cases. `refused` says why the API server may reject the apply, or is empty.
+    If the manifests omit a field or an object that is in the cluster, applying them may keep it or
+    remove it. `keeping` and `removing` are the simulation results for these two cases. `refused` is
+    the reason why the API server may reject the apply; it is empty if there is none.
     """
     others = _outcomes(removing)
     for name, outcome in _outcomes(keeping).items():

@@ -115,10 +115,11 @@ def simulate_change(
     change: RequestedChange,
     options: UpgradeOptions,
 ) -> RolloutReport | RolloutList:
-    """Simulate the rollout of a changed workload, with any others that --to changes.
+    """Simulate the rollout of a changed workload.
 
-    `workload` is a (name, namespace) pair. If the name is None, report on all workloads that --to
-    changes. Raises KschedxError if the named workload does not exist.
+    Other workloads that the manifests in --to change are rolled out with it. `workload` is a (name,
+    namespace) pair. If the name is None, the report covers all workloads that --to changes. Raises
+    KschedxError if the named workload does not exist.
     """
     name, namespace = workload
     old = None if name is None else find_workload(snapshot, name, namespace)

@@ -64,7 +64,7 @@ class _Verifier:
         self._shared: tuple[str, Rules] | None = None
 
     def compare_pending(self, pods: Sequence[Pod]) -> None:
-        """Compare each pod's recorded message with the replayed one."""
+        """Compare the real scheduler's message for each Pending pod with the replay's message."""
         for done, pod in enumerate(pods, 1):
             self._compare(pod)
             self._on_progress("Pending pods", done, len(pods))
@@ -139,9 +139,9 @@ class _Verifier:
             self._drifted.append(Drift(reference, node.name, causes))
 
     def _drift(self, pod: PodView, node: NodeView) -> tuple[Verdict, ...]:
-        """Return the verdicts of the rules that a scheduled pod no longer meets on its node.
+        """Check a scheduled pod against its node, and return a verdict for each failed rule.
 
-        Raises CycleError if the real scheduler would fail.
+        Raises CycleError if the real scheduler would fail with an error.
         """
         if _has_claims(pod.pod):
             emptied = node.without((pod,))
@@ -152,7 +152,7 @@ class _Verifier:
     def _shared_rules(self, pod: PodView) -> Rules:
         """Return the pod's scheduling rules.
 
-        If the scheduler treats this pod like the previous one, the previous rules are reused.
+        The rules from the previous call are reused if the scheduler treats both pods alike.
         """
         view = self.cluster.view(pod.pod.with_spec(node_name=""))
         shape = self._scheduler.equivalence_key(view)
@@ -181,8 +181,9 @@ def _workload_sort_key(pod: Pod) -> tuple[str, str, str]:
 
 
 def _has_claims(pod: Pod) -> bool:
-    """Whether the pod has a volume that is backed by a PersistentVolumeClaim.
+    """Return whether the pod has a volume that is backed by a PersistentVolumeClaim.
 
-    Pods can share a claim, so a node's volume count cannot be updated by just subtracting this pod.
+    Several pods can share a claim. Removing such a pod from a node therefore does not always lower
+    the node's volume count.
     """
     return any(v.persistent_volume_claim or v.ephemeral for v in pod.spec.volumes)

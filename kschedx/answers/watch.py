@@ -1,4 +1,7 @@
-"""The `watch` command's answer: Pending pods by workload, their age, and what would help them."""
+"""The `watch` command's answer: the Pending pods, grouped by workload.
+
+It shows their age and what would help them.
+"""
 
 from __future__ import annotations
 
@@ -147,10 +150,10 @@ def _new_node_helps(
 
 
 def _new_nodes(explanation: Explanation, nodes: Mapping[str, NodeView]) -> Iterator[AddNode]:
-    """Yield new nodes to try for the pod, as copies of existing nodes.
+    """Yield hypothetical new nodes on which to try the pod.
 
-    There is one for each combination of size and zone. A node is not copied if its copy would
-    reject the pod for the same reason, such as a missing label.
+    Each is a copy of an existing node, with one copy per combination of size and zone. A node is
+    skipped if its copy would reject the pod too, for example because of a missing label.
     """
     unsuitable = {name for b in explanation.blockers if _affects_new_node(b) for name in b.nodes}
     tried = set()
@@ -162,9 +165,9 @@ def _new_nodes(explanation: Explanation, nodes: Mapping[str, NodeView]) -> Itera
 
 
 def _affects_new_node(blocker: Blocker) -> bool:
-    """Whether this cause would also keep the pod off a new copy of the rejected nodes.
+    """Return whether this reason for rejecting a pod would also apply to a new, identical node.
 
-    That is true for a missing label, for example, but not for a full or cordoned node.
+    For example, a missing label would apply. Being full or cordoned would not.
     """
     cause = blocker.cause
     is_temporary = cause.code == NodeCordoned.code or (

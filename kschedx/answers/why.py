@@ -1,4 +1,7 @@
-"""The `why` command's answer: why one pod, a workload's pods or all Pending pods are Pending."""
+"""The `why` command's answer: the reasons why pods are Pending.
+
+It covers one pod, the pods of one workload, or all Pending pods.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ from kschedx.reports.why import WhyReport
 from kschedx.snapshot.snapshot import Snapshot
 
 _MIN_PODS_FOR_PARALLEL: Final = 20
-"""Minimum number of distinct pods for which explanations are computed in parallel."""
+"""Explanations are computed in parallel if there are at least this many distinct pods."""
 _MISSING_RIGHTS_NOTE: Final = (
     "the scheduler was not replayed. To show what is missing and to test fixes, kschedx needs the "
     "rights to list nodes, and pods in all namespaces. docs/rbac.yaml grants them"
@@ -44,13 +47,13 @@ class WhyQuestion(Record):
     node: str | None = None
     """The name of one node to check the pod against; None to check all nodes."""
     with_nodes: bool = False
-    """Whether to list every node with its causes."""
+    """Whether to list every node with its reasons for rejecting the pod."""
     with_fixes: bool = False
     """Whether to search for fixes. This is ignored if no pod or workload is named."""
     all_fixes: bool = False
     """Whether to search for more than the first few fixes."""
     spread: ParallelMap = map_sequentially
-    """The function that distributes the explanations of many pods over processors."""
+    """The function that computes the explanations of many pods, possibly in parallel."""
 
 
 def why(
@@ -104,7 +107,10 @@ def _why_pending(snapshot: Snapshot, question: WhyQuestion, replays: AllReplays)
 
 
 def _no_pods_note(question: WhyQuestion) -> str:
-    """Return a note that no pods match, so that an empty answer is not taken for good health."""
+    """Return a note that no pods match the question.
+
+    Without it, the user might mistake the empty answer for a healthy cluster.
+    """
     which = " with these labels" if not question.selector.empty else ""
     where = f" in namespace {question.namespace}" if question.namespace is not None else ""
     return f"the snapshot contains no pods{which}{where}"
@@ -172,7 +178,10 @@ def _explain_all(
 
 
 def _report(replays: AllReplays, explained: list[tuple[Pod, Explained]]) -> WhyReport:
-    """Build the report, with pods of the same causes in one group and the worst group first."""
+    """Build the report of the `why` command.
+
+    Pods that are Pending for the same reasons form one group. The worst group comes first.
+    """
     groups: dict[object, list[tuple[Pod, Explained]]] = {}
     for pod, result in explained:
         groups.setdefault(_grouping_key(result.explanation), []).append((pod, result))
@@ -190,7 +199,10 @@ def _report(replays: AllReplays, explained: list[tuple[Pod, Explained]]) -> WhyR
 
 
 def _sampling_notes(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[str]:
-    """Yield a note for each pod for which the scheduler scores only a sample of the nodes."""
+    """Yield a note for each pod whose node is chosen from only a sample of the fitting nodes.
+
+    The scheduler stops searching once it has found enough nodes to score.
+    """
     for _, result in explained:
         explanation = result.explanation
         if explanation.sought is not None:
@@ -202,7 +214,7 @@ def _sampling_notes(explained: Iterable[tuple[Pod, Explained]]) -> Iterator[str]
 
 
 def _grouping_key(explanation: Explanation) -> object:
-    """Return a grouping key that is equal for pods with the same causes."""
+    """Return a key that is equal for pods that are Pending for the same reasons."""
     return (
         explanation.situation,
         tuple((cause.code, cause.subject) for cause in explanation.rejection),
@@ -214,7 +226,7 @@ def _grouping_key(explanation: Explanation) -> object:
 
 
 def _merge_explanations(members: list[tuple[Pod, Explained]]) -> Explanation:
-    """Merge the explanations of pods that have the same causes into one."""
+    """Return one combined explanation for pods that are Pending for the same reasons."""
     members = sorted(members, key=lambda member: member[0].key)
     explanation = members[0][1].explanation
     pods = tuple(PodReference.of(pod) for pod, _ in members)

@@ -1,1 +1,4 @@
-"""Kubernetes objects as typed values, quantities, selectors and releases; imports no other layer."""
+"""Python types for Kubernetes objects, quantities, selectors and releases.
+
+This package imports no other package of kschedx.
+"""

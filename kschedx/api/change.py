@@ -11,7 +11,10 @@ from kschedx.api.meta import Struct
 
 
 def fingerprint(item: Struct) -> str:
-    """Return a short hash of the value, ignoring fields that have their default."""
+    """Return a short hash of the value.
+
+    Fields that are set to their default do not affect the hash.
+    """
     return hashlib.sha256(msgspec.json.encode(item, order="sorted")).hexdigest()[:10]
 
 

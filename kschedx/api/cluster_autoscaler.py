@@ -10,7 +10,10 @@ from typing import Final
 from kschedx.api.meta import Struct
 
 STATUS_MAP: Final = "cluster-autoscaler-status"
-"""Name of the ConfigMap that holds the autoscaler's status, under the key "status"."""
+"""Name of the ConfigMap in which Cluster Autoscaler stores its status.
+
+The status is in the ConfigMap's data, under the key "status".
+"""
 
 
 class BackoffInfo(Struct, frozen=True):
@@ -19,7 +22,10 @@ class BackoffInfo(Struct, frozen=True):
 
 class ScaleUpStatus(Struct, frozen=True):
     status: str = ""
-    """State of the group's scale-up: "NoActivity", "InProgress" or "Backoff"."""
+    """State of the node group's scale-up.
+
+    It is "NoActivity" (idle), "InProgress" (adding nodes) or "Backoff" (waiting after a failure).
+    """
     backoff_info: BackoffInfo = BackoffInfo()
 
 

@@ -1,8 +1,8 @@
 """API types of dynamic resource allocation (DRA): devices and resource claims.
 
 Upstream: api/resource/v1 (v1.37.3).
-Differences: driver configuration is left out, because it may contain anything. So is the data that
-drivers report about allocated devices.
+Differences: two kinds of data are left out, because they may contain anything: driver
+configuration, and what drivers report about allocated devices.
 """
 
 from __future__ import annotations
@@ -20,9 +20,15 @@ from kschedx.api.selectors import NodeSelector
 EXACT_COUNT: Final = "ExactCount"
 ALL_DEVICES: Final = "All"
 IMPLICIT_PREFIX: Final = "deviceclass.resource.kubernetes.io/"
-"""Every DeviceClass provides an extended resource named this prefix plus the class name."""
+"""Prefix of the extended resource that every DeviceClass provides implicitly.
+
+The name of that resource is this prefix followed by the name of the class.
+"""
 EXTENDED_RESOURCE_CLAIM: Final = "resource.kubernetes.io/extended-resource-claim"
-"""Annotation on a ResourceClaim that the scheduler created for a pod's extended resources."""
+"""Annotation that marks a ResourceClaim as created by the scheduler.
+
+The scheduler creates such a claim for the extended resources that a pod requests.
+"""
 
 
 class CELDeviceSelector(Struct, frozen=True):
@@ -108,7 +114,10 @@ class DeviceRequestAllocationResult(Struct, frozen=True):
     """One allocated device, or a share of it."""
 
     request: str = ""
-    """Name of the request that the device serves: "request" or "request/subrequest"."""
+    """Name of the device request in the ResourceClaim that this device was allocated for.
+
+    For an entry of a `firstAvailable` list, it has the form "<request>/<subrequest>".
+    """
     driver: str = ""
     pool: str = ""
     device: str = ""

@@ -1,4 +1,6 @@
-"""All feature gates: which of them affect scheduling, and in which versions they can be set.
+"""Tables of all Kubernetes feature gates.
+
+They say which gates affect scheduling, and in which versions each gate can be set.
 
 Upstream: pkg/features/kube_features.go and those of apiserver, apiextensions-apiserver,
 controller-manager, component-base and client-go, 1.30.14 to 1.38.0-beta.0.
@@ -60,7 +62,10 @@ NOT_REPLAYED: Final[Mapping[str, bool]] = {
     "StatefulSetAutoDeletePVC": False,
     "VolumeCapacityPriority": True,
 }
-"""Feature gate settings that kschedx does not model, as a map from gate to value."""
+"""Feature gate settings that kschedx does not support.
+
+Each entry maps the name of a gate to the unsupported value.
+"""
 
 _HISTORY: Final = """
 --------. AllocatorPoolBufferCap CertificateSigningRequestMLDSA ClientsAllowConnectionPool
@@ -224,8 +229,8 @@ tttttttt- PodSchedulingReadiness
 """
 """Table of the state of each feature gate, with one column per version from 1.30 to 1.38.
 
-"." means that the gate can be set, "t" and "f" that it is locked to true or false, and "-" that it
-does not exist in that version.
+"." means that the gate can be set. "t" means that it is locked to true, and "f" that it is locked
+to false. "-" means that it does not exist in that version.
 """
 
 HISTORIES: Final[Mapping[str, str]] = {
@@ -233,4 +238,8 @@ HISTORIES: Final[Mapping[str, str]] = {
     for columns, gates in re.findall(r"(?m)^([-.tf]+)((?: .+\n)+)", _HISTORY)
     for gate in gates.split()
 }
-"""State of each feature gate as one character per version, in the notation of `_HISTORY`."""
+"""The state of each feature gate over time, as a string with one character per version.
+
+"." means that the gate can be set. "t" means that it is locked to true, and "f" that it is locked
+to false. "-" means that it does not exist in that version.
+"""

@@ -13,9 +13,10 @@ Operation = Mapping[str, Any]
 
 
 def json_patch(before: Struct, after: Struct, path: str = "") -> tuple[Operation, ...]:
-    """Return the JSON patch that turns `before` into `after`, located at `path` in a document.
+    """Return the JSON patch that turns `before` into `after`.
 
-    Lists are patched item by item, because items may have fields that kschedx does not read.
+    `path` is the location of the value in the patched document. Lists are patched item by item,
+    because items may have fields that kschedx does not read.
     """
     return tuple(_operations(_document(before), _document(after), path))
 

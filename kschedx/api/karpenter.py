@@ -1,7 +1,7 @@
 """Karpenter's API objects and the instance types of a cloud provider.
 
 Upstream: sigs.k8s.io/karpenter pkg/apis/v1/{nodepool,nodeclaim}.go (v1.15.0).
-Differences: only fields that decide whether a new node comes.
+Differences: only the fields that affect whether Karpenter adds a node are included.
 """
 
 from __future__ import annotations
@@ -21,9 +21,15 @@ Amounts = dict[str, Quantity]
 READY_CONDITIONS: Final = ("ValidationSucceeded", "NodeClassReady", "Ready")
 """Conditions that a NodePool must meet before Karpenter uses it."""
 REGISTRATION_HEALTHY: Final = "NodeRegistrationHealthy"
-"""NodePool condition that is False if the pool's latest instances did not become nodes."""
+"""The NodePool condition that says whether new instances join the cluster.
+
+It is False if the pool's latest instances failed to register as nodes.
+"""
 REGISTRATION_FAILED: Final = "RegistrationFailed"
-"""Reason of NodeRegistrationHealthy=False when instances started but never registered."""
+"""The `reason` of a NodePool's condition if instances started but never joined as nodes.
+
+The condition is NodeRegistrationHealthy, with the status False.
+"""
 
 
 class Condition(Struct, frozen=True):
@@ -40,7 +46,7 @@ class NodeClassReference(Struct, frozen=True):
 
 
 class FlexibleRequirement(NodeSelectorRequirement, frozen=True):
-    """A node requirement with an optional minValues.
+    """A node selector requirement with Karpenter's optional `minValues` field.
 
     Upstream: NodeSelectorRequirementWithMinValues.
     """
@@ -112,7 +118,10 @@ class EC2NodeClass(Object, frozen=True, kw_only=True):
 
 
 class Offering(Struct, frozen=True):
-    """The price and availability of an instance type in one zone and capacity type."""
+    """The price and availability of an instance type in one zone, for one capacity type.
+
+    Examples of capacity types are "spot" and "on-demand".
+    """
 
     zone: str = ""
     capacity_type: str = ""
@@ -123,7 +132,10 @@ class Offering(Struct, frozen=True):
 
 
 class InstanceType(Struct, frozen=True):
-    """A cloud instance type, with its labels, resources and offerings."""
+    """A cloud instance type, with its labels, resources and offerings.
+
+    An offering is its price and availability in one zone, for example as a spot instance.
+    """
 
     name: str = ""
     requirements: tuple[NodeSelectorRequirement, ...] = ()

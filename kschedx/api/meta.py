@@ -60,8 +60,8 @@ class ObjectMeta(Struct, frozen=True):
     def controller(self) -> OwnerReference | None:
         """The owner reference that is marked as controller, if there is one.
 
-        If a custom kind has the name of a built-in one, its API group is appended to the kind:
-        "StatefulSet.apps.kruise.io".
+        A custom kind may have the same name as a built-in kind. In that case its API group is
+        appended, as in "StatefulSet.apps.kruise.io".
         """
         for owner in self.owner_references:
             if owner.controller:

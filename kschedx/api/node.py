@@ -55,7 +55,7 @@ _WITH_DIGEST: Final = re.compile(r"([^@]*@sha256:[0-9a-f]{12})[0-9a-f]{52}")
 def short_name(image: str) -> str:
     """Shorten the digest in an image name to 12 digits.
 
-    Large snapshots use this form for images that a node has cached but that nothing uses.
+    Large snapshots use this form for unused images in a node's image cache.
     """
     match = _WITH_DIGEST.fullmatch(image)
     return image if match is None else match[1]
@@ -89,7 +89,10 @@ class Node(Object, frozen=True, kw_only=True):
         return self.metadata.labels
 
     def with_cordon(self, *, unschedulable: bool) -> Node:
-        """Return a cordoned or uncordoned copy of the node, with the taint set to match."""
+        """Return a cordoned or uncordoned copy of the node.
+
+        The taint node.kubernetes.io/unschedulable is added or removed accordingly.
+        """
         taints = tuple(taint for taint in self.spec.taints if taint.key != UNSCHEDULABLE.key)
         if unschedulable:
             taints += (UNSCHEDULABLE,)
@@ -106,7 +109,10 @@ class Node(Object, frozen=True, kw_only=True):
         return replace(self, metadata=replace(self.metadata, labels=labels))
 
     def with_capacity(self, resource: str, quantity: Quantity) -> Node:
-        """Return a copy of the node with a resource's capacity and allocatable set."""
+        """Return a copy of the node that has `quantity` of the resource.
+
+        Both `status.capacity` and `status.allocatable` are set.
+        """
         status = self.status
         return replace(
             self,
@@ -123,7 +129,10 @@ class Node(Object, frozen=True, kw_only=True):
         return replace(self, status=replace(self.status, allocatable=allocatable))
 
     def labels_with_hostname(self, name: str) -> StringMap:
-        """Return the node's labels with the hostname label, if any, set to `name`."""
+        """Return the node's labels, with the hostname label changed to `name`.
+
+        If the node has no hostname label, none is added.
+        """
         labels = {**self.metadata.labels}
         if "kubernetes.io/hostname" in labels:
             labels["kubernetes.io/hostname"] = name

@@ -29,10 +29,13 @@ def parse_integer(text: str) -> int | None:
 
 
 def scaled_value(value: int | str | None, total: int, *, default: int | str, round_up: bool) -> int:
-    """Return a number as it is, or a percentage such as "25%" of `total`.
+    """Resolve a value that is either an integer or a percentage, such as "25%".
+
+    An integer is returned unchanged. A percentage is taken of `total`. If `value` is None,
+    `default` is used instead.
 
     Upstream: apimachinery util/intstr GetScaledValueFromIntOrPercent (v0.35.4).
-    Differences: text that is not a percentage counts as 0.
+    Differences: text that cannot be parsed counts as 0.
     """
     value = default if value is None else value
     if isinstance(value, int):

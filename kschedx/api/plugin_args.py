@@ -97,7 +97,7 @@ T = TypeVar("T", bound=PluginArgs)
 
 
 def unusable_args(plugin: str, problem: str) -> KschedxError:
-    """Return the error for plugin arguments that kube-scheduler rejects."""
+    """Return an error that says why kube-scheduler would reject a plugin's arguments."""
     return KschedxError(
         "scheduler-config-unreadable",
         f"scheduler configuration: arguments of {plugin}: {problem}",

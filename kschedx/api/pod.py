@@ -172,7 +172,10 @@ class Affinity(Struct, frozen=True):
         )
 
     def without_required_pods(self, topology_key: str, *, anti: bool) -> Affinity:
-        """Return a copy without the required pod (anti-)affinity terms for a topology key."""
+        """Return a copy without the required pod affinity terms that use `topology_key`.
+
+        If `anti` is set, the terms are removed from the pod anti-affinity instead.
+        """
         side = self.pod_anti_affinity if anti else self.pod_affinity
         if side is None:
             return self
@@ -181,7 +184,10 @@ class Affinity(Struct, frozen=True):
         return replace(self, **{"pod_anti_affinity" if anti else "pod_affinity": changed})
 
     def with_wider_topology(self, topology_key: str, wider: str) -> Affinity:
-        """Return a copy whose required pod affinity uses `wider` instead of `topology_key`."""
+        """Return a copy whose required pod affinity uses another topology key.
+
+        `topology_key` is replaced with `wider`, for example the hostname label with the zone label.
+        """
         side = self.pod_affinity
         if side is None:
             return self
@@ -378,9 +384,9 @@ class ContainerExtendedResourceRequest(Struct, frozen=True):
 
 
 class PodExtendedResourceClaimStatus(Struct, frozen=True):
-    """The ResourceClaim that was generated for a pod's requests of extended resources.
+    """The ResourceClaim that was generated for the extended resources that a pod requests.
 
-    It covers the extended resources that are provided by a DeviceClass.
+    It covers only the extended resources that a DeviceClass provides.
     """
 
     request_mappings: tuple[ContainerExtendedResourceRequest, ...] = ()
@@ -408,9 +414,9 @@ class PodStatus(Struct, frozen=True):
     extended_resource_claim_status: PodExtendedResourceClaimStatus | None = None
 
     def __post_init__(self) -> None:
-        """If the pod is Ready, drop the conditions that follow from that, such as Initialized.
+        """Drop redundant conditions, such as Initialized, if the pod is Ready.
 
-        This saves memory, because most pods are Ready.
+        Being Ready implies them. This saves memory, because most pods are Ready.
         """
         for own in self.conditions:
             if own.type == "Ready" and own.status == "True":
@@ -439,7 +445,7 @@ class Pod(Object, frozen=True, kw_only=True):
 
     @property
     def terminal(self) -> bool:
-        """Whether the pod has Succeeded or Failed, so that the scheduler ignores it."""
+        """Whether the pod's phase is Succeeded or Failed. The scheduler ignores such pods."""
         return self.status.phase in (SUCCEEDED, FAILED)
 
     @property

@@ -23,8 +23,11 @@ NAMED: Final = "named"
 HIDDEN: Final = "hidden"
 
 NodeNames = Annotated[tuple[str, ...], SHORTENED]
-"""A list of node names that JSON reports shorten to the first few and the total count."""
+"""Type marker for a list of node names that is shortened in JSON reports.
+
+The reports show only the first few names and the total count.
+"""
 Facts = Annotated[Mapping[str, Any], NAMED]
 """A map with snake_case keys. JSON reports convert the keys to camelCase."""
 Hidden = Annotated[T, HIDDEN]
-"""A field that JSON reports leave out."""
+"""Type marker for a field that is left out of JSON reports."""

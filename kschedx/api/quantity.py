@@ -1,7 +1,8 @@
 """Parsing and formatting of Kubernetes quantities ("1500m", "2Gi", "1e3") as exact integers.
 
 Upstream: apimachinery pkg/api/resource/quantity.go (v0.35.4), ParseQuantity, Value, MilliValue.
-Differences: `nano`, `milli` and `whole` are not limited to 64 bits; `amount` is, like the scheduler.
+Differences: the functions `nano`, `milli` and `whole` are not limited to 64 bits. The function
+`amount` has that limit, as the scheduler does.
 """
 
 from __future__ import annotations
@@ -30,22 +31,26 @@ _DECIMAL: Final = {"n": -9, "u": -6, "m": -3, "k": 3, "M": 6, "G": 9, "T": 12, "
 _STORED_UNITS: Final = {"E": 18, "P": 15, "T": 12, "G": 9, "M": 6, "k": 3, "": 0, "m": -3}
 _NANO_DIGITS: Final = 9
 _MAX_DIGITS: Final = 100
-"""Maximum number of digits that are kept before and after the decimal point.
+"""Maximum number of digits of a quantity that are kept on each side of the decimal point.
 
-An API server accepts longer quantities, but further digits change neither the low 64 bits nor the
-rounding.
+An API server accepts longer quantities. The dropped digits do not affect the value after it is
+rounded and cut to 64 bits.
 """
 _MAX_INT64: Final = 2**63 - 1
 _MIN_INT64: Final = -(2**63)
 _SMALL_DIGITS: Final = 18
 """Number of decimal digits that always fit into 64 bits."""
 _BINARY_DIGITS: Final = 14
-"""Maximum number of digits for which a quantity such as "512Mi" surely fits in 64 bits.
+"""Digit limit for deciding whether a quantity with a binary suffix fits in 64 bits.
 
-The limit is about three digits lower for each factor of 1024 in the suffix.
+Each factor of 1024 in the suffix uses up about three of these digits. For example, "512Mi" counts
+as about 3 + 6 digits.
 """
 _MAX_EXACT_LENGTH: Final = 7
-"""Maximum length of an amount that is shown without rounding, such as "99999Mi"."""
+"""Maximum number of characters for showing an amount exactly, as in "99999Mi".
+
+A longer amount is rounded.
+"""
 
 
 class QuantityError(ValueError):
@@ -77,9 +82,9 @@ def is_quantity(value: Quantity) -> bool:
 
 @lru_cache(maxsize=65536)
 def nano(quantity: Quantity) -> int:
-    """Return the quantity in units of 10^-9, rounded away from zero.
+    """Convert a quantity to billionths: "1m" gives 1000000.
 
-    Raises QuantityError if the text is not a quantity.
+    The result is rounded away from zero. Raises QuantityError if the text is not a quantity.
     """
     negative, integer, fraction, suffix = _parse(quantity)
     exponent = 0
@@ -125,7 +130,8 @@ def canonical(quantity: Quantity) -> str:
     """Return a quantity as an API server stores it: "3000m" as "3", "1024Mi" as "1Gi".
 
     Upstream: Quantity.CanonicalizeBytes.
-    Differences: upstream keeps some texts with three decimals or an exponent as they are.
+    Differences: upstream leaves some quantities unchanged if they are written with three decimals
+    or with an exponent.
     """
     return format_as_stored(milli(quantity), suffix_of(quantity))
 
@@ -136,9 +142,10 @@ def suffix_of(quantity: Quantity) -> str:
 
 
 def format_as_stored(value: int, suffix: str) -> str:
-    """Format an amount, given in thousandths, as an API server stores it.
+    """Format an amount the way an API server stores it.
 
-    The original `suffix` decides between binary, decimal and exponent notation.
+    `value` is in thousandths, so 1500 gives "1500m". `suffix` is the suffix that the quantity was
+    written with, such as "Mi". It selects binary, decimal or exponent notation.
     """
     if suffix in _BINARY and abs(value) >= 1024 * 1000 and value % 1000 == 0:
         return _exact_bytes(value // 1000)
@@ -168,11 +175,13 @@ def whole(quantity: Quantity) -> int:
 
 @lru_cache(maxsize=65536)
 def amount(resource: str, quantity: Quantity) -> int:
-    """Return the quantity as the scheduler counts it: cpu in millicores, others in whole units.
+    """Convert a quantity to the integer that the scheduler uses.
 
-    A value that overflows 64 bits gives the same result as in Kubernetes. If Kubernetes stores the
-    quantity as a 64-bit number times a power of ten, the result is 0. Otherwise it is the low 64
-    bits of the value.
+    CPU is counted in millicores, and other resources in whole units.
+
+    A value that overflows 64 bits gives the same result as in Kubernetes, which has two internal
+    forms for quantities. For the form "64-bit number times a power of ten", the result is 0. For
+    the other form, it is the low 64 bits of the value.
     """
     value = milli(quantity) if resource == CPU else whole(quantity)
     if _MIN_INT64 <= value <= _MAX_INT64:
@@ -221,9 +230,10 @@ def exact(resource: str, value: int) -> str:
 
 
 def round_down(resource: str, value: int) -> int:
-    """Round an amount of bytes down to whole Mi, or to whole pages for huge pages.
+    """Round an amount of bytes down to a multiple of 1Mi.
 
-    An amount below one Mi or one page is returned unchanged.
+    Huge pages are rounded down to a multiple of the page size instead. An amount that would become
+    0 is returned unchanged.
     """
     unit = 1 << 20 if _in_bytes(resource) else 1
     page = resource.removeprefix("hugepages-")
@@ -233,7 +243,10 @@ def round_down(resource: str, value: int) -> int:
 
 
 def show_each(resource: str, *values: int) -> list[str]:
-    """Format several amounts, without rounding if that would make different ones look equal."""
+    """Format several amounts of a resource for display.
+
+    If rounding would make different amounts look equal, they are shown exactly.
+    """
     shown = [show(resource, value) for value in values]
     if len(set(shown)) < len(set(values)):
         return [exact(resource, value) for value in values]
@@ -241,9 +254,10 @@ def show_each(resource: str, *values: int) -> list[str]:
 
 
 def show_shortfall(resource: str, missing: int, of: int) -> str:
-    """Format the amount of a resource that is missing from the total `of`.
+    """Format `missing`, the amount by which a resource falls short.
 
-    An amount of bytes below one percent of the total is shown exactly, such as "512 bytes".
+    `of` is the total that it is compared with. For resources counted in bytes, a shortfall below
+    one percent of the total is shown exactly, such as "512 bytes".
     """
     if _in_bytes(resource) and missing * 100 < of:
         return f"{missing} bytes"
@@ -251,7 +265,10 @@ def show_shortfall(resource: str, missing: int, of: int) -> str:
 
 
 def show_bytes(value: int) -> str:
-    """Format bytes with a binary suffix, rounded to one decimal if the exact text is long."""
+    """Format a number of bytes with a binary suffix, such as "Gi".
+
+    If the exact text would be long, the number is rounded to one decimal.
+    """
     text = _exact_bytes(value)
     if len(text) <= _MAX_EXACT_LENGTH or abs(value) < 1 << 20:
         return text

@@ -15,6 +15,7 @@ class _RecordType(msgspec.StructMeta):
 class Record(msgspec.Struct, metaclass=_RecordType, frozen=True):
     """An immutable value with named fields.
 
-    It works like a frozen dataclass, but its class is created 40 times as fast. That matters
-    because a command loads hundreds of them. Pass `dict=True` if the class has cached properties.
+    It works like a frozen dataclass, but defining a subclass is 40 times as fast. That matters
+    because a command imports hundreds of these classes. Pass `dict=True` in the class definition if
+    the class has cached properties.
     """

@@ -16,7 +16,10 @@ OLDEST: Final = 30
 NEWEST: Final = 38
 DEFAULT: Final = 35
 _OLDEST_ACCEPTED: Final = 18
-"""Oldest minor version that is accepted. Versions before 1.30 are treated as 1.30."""
+"""Oldest Kubernetes minor version that kschedx accepts.
+
+Accepted versions before 1.30 are treated as 1.30.
+"""
 _VERSION: Final = re.compile(r"v?1\.([0-9]{1,9})(?:\.([0-9]{1,9}))?")
 
 
@@ -28,7 +31,10 @@ class Release(Record):
     """Patch version. None means the newest patch release."""
     overrides: Mapping[str, bool] = field(default_factory=dict)
     instead_of: str = ""
-    """The version that was requested, if it is unsupported and this release is used instead."""
+    """The unsupported version that this release is a substitute for.
+
+    It is empty if the requested version is supported.
+    """
 
     def enabled(self, gate: str) -> bool:
         """Return whether a feature gate is on.
@@ -49,10 +55,11 @@ class Release(Record):
 
 
 def parse_release(version: str, gates: Mapping[str, bool] | None = None) -> Release:
-    """Parse a version such as "1.35" or "v1.35.4-gke.1".
+    """Parse a Kubernetes version such as "1.35" or "v1.35.4-gke.1".
 
-    Versions 1.18 to 1.29, and versions that are too new, give the nearest supported release. Raises
-    KschedxError for older versions, and for a feature gate that the release does not accept.
+    For versions 1.18 to 1.29, return the oldest supported release. For a version that is too new,
+    return the newest supported release. Raises KschedxError for a version before 1.18, or if the
+    release does not accept one of the feature gates in `gates`.
     """
     match = _VERSION.match(version.strip())
     wanted = int(match.group(1)) if match else -1
@@ -74,7 +81,10 @@ def parse_release(version: str, gates: Mapping[str, bool] | None = None) -> Rele
 
 
 def _validate_gate(gate: str, minor: int, *, on: bool) -> None:
-    """Raise UsageError for a gate setting that the release rejects or kschedx does not model."""
+    """Check that a feature gate can be set to the value `on` in Kubernetes 1.<minor>.
+
+    Raises UsageError if that version rejects the setting, or if kschedx does not support it.
+    """
     setting = f"{gate}={str(on).lower()}"
     history = HISTORIES.get(gate)
     if history is None:

@@ -110,7 +110,7 @@ def read_policy(value: Mapping[str, Any], source: str) -> Policy:
 
 
 def unusable_policy(source: str, problem: str, hint: str = "") -> KschedxError:
-    """Return the error for a policy that kube-scheduler rejects at start-up."""
+    """Return an error that says why kube-scheduler would reject a Policy file at start-up."""
     return KschedxError(
         "scheduler-config-unreadable",
         f"{source}: {problem}",

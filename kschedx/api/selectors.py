@@ -2,7 +2,8 @@
 
 Upstream: apimachinery pkg/labels/selector.go, component-helpers
 scheduling/corev1/nodeaffinity/nodeaffinity.go (v0.35.4).
-Differences: errors show an empty list of values as null, which is what an API server sends.
+Differences: error messages show an empty list of values as null. That is how an API server sends
+such a list.
 """
 
 from __future__ import annotations
@@ -250,7 +251,10 @@ class NodeTerm:
         self.labels: tuple[Requirement, ...] = ()
         self.valid = bool(term.match_expressions or term.match_fields)
         self.fields: tuple[tuple[str, bool, str], ...] = ()
-        """The term's matchFields, each as (field, whether it must equal the value, value)."""
+        """The term's `matchFields`, as (field, must_equal, value) tuples.
+
+        `must_equal` is true for the operator In, and false for NotIn.
+        """
         try:
             self.labels = tuple(
                 Requirement(e.key, e.operator, e.values) for e in term.match_expressions
@@ -299,7 +303,10 @@ def node_terms(selector: NodeSelector) -> tuple[NodeTerm, ...]:
 
 
 def any_term(terms: tuple[NodeTerm, ...], name: str, labels: Mapping[str, str]) -> bool:
-    """Return whether a node satisfies one of the terms. Without terms, no node does."""
+    """Return whether a node satisfies at least one of the node selector terms.
+
+    The result is false if there are no terms.
+    """
     return any(term.matches(name, labels) for term in terms)
 
 

@@ -8,7 +8,10 @@ from typing import Final, Protocol, TypeVar
 from kschedx.api.words import OnProgress
 
 PARTS: Final = 4
-"""Number of parts. It is fixed, so that results do not depend on the number of processors."""
+"""Number of parts into which work is split for parallel processing.
+
+It is fixed, so that results do not depend on the number of processors.
+"""
 
 Item = TypeVar("Item")
 Part = TypeVar("Part")
@@ -25,7 +28,10 @@ class ParallelMap(Protocol):
 
 
 def split_into_parts(items: Sequence[Item], min_items: int) -> list[Sequence[Item]]:
-    """Split the items evenly into PARTS parts, or keep them in one part if there are few."""
+    """Split the items evenly into `PARTS` lists, for parallel processing.
+
+    If there are fewer than `min_items` items, return them all in one part.
+    """
     count = PARTS if len(items) >= min_items else 1
     return [items[part::count] for part in range(count)]
 

@@ -1,4 +1,7 @@
-"""Volumes, claims, classes and CSI objects. Upstream: api/core/v1 and api/storage/v1 (v1.35.4)."""
+"""PersistentVolumes, PersistentVolumeClaims, StorageClasses and CSI objects.
+
+Upstream: api/core/v1 and api/storage/v1 (v1.35.4).
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from kschedx.api.selectors import NodeSelector
 WAIT_FOR_FIRST_CONSUMER = "WaitForFirstConsumer"
 IMMEDIATE = "Immediate"
 BETA_CLASS = "volume.beta.kubernetes.io/storage-class"
-"""Annotation on claims and volumes that overrides spec.storageClassName."""
+"""Annotation that overrides `spec.storageClassName` of a PVC or PersistentVolume."""
 _DEFAULT_CLASS: Final = (
     "storageclass.kubernetes.io/is-default-class",
     "storageclass.beta.kubernetes.io/is-default-class",
@@ -151,7 +154,10 @@ class VolumeNodeResources(Struct, frozen=True):
 
 
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
-"""Annotation on a claim that names the node for which its volume is provisioned."""
+"""Annotation on a PersistentVolumeClaim that holds a node name.
+
+The claim's volume is provisioned for that node.
+"""
 
 
 class CSINodeDriver(Struct, frozen=True):

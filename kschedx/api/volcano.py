@@ -18,7 +18,7 @@ VOLCANO: Final = "volcano"
 GROUP_ANNOTATION: Final = "scheduling.k8s.io/group-name"
 """Annotation that names the PodGroup of a pod."""
 TASK_ANNOTATION: Final = "volcano.sh/task-spec"
-"""Annotation or label that names the task of a pod in its Volcano job."""
+"""Annotation or label that says which task of a Volcano Job a pod belongs to."""
 DEFAULT_QUEUE: Final = "default"
 CONFIG_MAP: Final = "volcano-scheduler-configmap"
 """Name of the ConfigMap that holds the Volcano scheduler's settings."""
@@ -69,10 +69,10 @@ class PodGroupSpec(Struct, frozen=True):
     queue: str = ""
     priority_class_name: str = ""
     min_resources: ResourceList | None = None
-    """The minimum resources that the group needs to run.
+    """The minimum resources that the PodGroup needs to run.
 
-    If it is None, the queue admits the group without checking its resources. An empty map is still
-    checked.
+    If this is None, the queue admits the PodGroup without a resource check. An empty map does not
+    skip that check.
     """
     network_topology: NetworkTopology | None = None
     sub_group_policy: tuple[SubGroupPolicy, ...] = ()
@@ -95,7 +95,10 @@ class PodGroupStatus(Struct, frozen=True):
 
 
 class PodGroup(Object, frozen=True, kw_only=True):
-    """A group of pods that Volcano schedules together (a gang). Its scheduler calls it a job."""
+    """A group of pods that Volcano schedules together (a gang).
+
+    Inside Volcano's scheduler, a PodGroup is called a job.
+    """
 
     spec: PodGroupSpec = PodGroupSpec()
     status: PodGroupStatus = PodGroupStatus()

@@ -31,7 +31,10 @@ class AddedNode(Record):
 
     node: Node
     like: Node
-    """An existing node whose static pods the new node gets; otherwise the new node itself."""
+    """The existing node from which the new node's static pods are copied.
+
+    If there is none, this is the new node itself.
+    """
     pods: tuple[str, ...]
     """The keys of the pending pods for which the node is added."""
 
@@ -43,7 +46,7 @@ def new_names(cluster: ClusterView) -> Iterator[str]:
 
 
 class Autoscaler(Protocol):
-    """A model of an autoscaler that adds nodes to one cluster for pods that fit no node."""
+    """A model of a cluster's node autoscaler, which adds nodes for unschedulable pods."""
 
     def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
         """Predict whether a node is added for the pod; `with_fixes` also searches for fixes."""

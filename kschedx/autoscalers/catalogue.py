@@ -1,4 +1,4 @@
-"""The catalogue of instance types that Karpenter can choose from, as far as they are known."""
+"""The catalogue of known instance types that Karpenter can choose from."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ class Catalogue(Record):
 
     machines: tuple[ParsedInstanceType, ...]
     source: str
-    """The source of the list as a phrase for reports, such as "from your file"."""
+    """A phrase that says where the instance types came from, such as "from your file".
+
+    It is shown in reports.
+    """
     partial: frozenset[str] = frozenset()
     """Names of the NodePools whose list of instance types is incomplete.
 
@@ -46,9 +49,10 @@ def catalogue(
 ) -> Catalogue:
     """Build the catalogue of instance types that Karpenter can choose from.
 
-    The user's list `given` is used if it is not empty. Otherwise, NodePools on AWS use the EC2
-    table that `ec2` returns, and other NodePools use the types of existing nodes. If an existing
-    node reports its capacity, that overrides the capacity in the table.
+    `given` is the user's own list, which is used if it is not empty. Otherwise, NodePools on AWS
+    use the table of EC2 instance types that the function `ec2` returns. Other NodePools use the
+    types of existing nodes. The capacity that an existing node reports overrides the capacity in
+    the table.
     """
     node_pools = snapshot.all(NodePool).values()
     on_ec2: dict[tuple[Ec2Types, tuple[str, ...]], list[str]] = {}
@@ -87,7 +91,10 @@ def node_class_of(node_pool: NodePool, snapshot: Snapshot) -> EC2NodeClass | Non
 
 
 def _zones(node_pool: NodePool, snapshot: Snapshot) -> tuple[str, ...]:
-    """Return the zones of the NodePool's subnets or, if unknown, those of the cluster's nodes."""
+    """Return the zones of the NodePool's subnets.
+
+    If these are unknown, return the zones of the cluster's nodes.
+    """
     node_class = node_class_of(node_pool, snapshot)
     zones = (
         {subnet.zone for subnet in node_class.status.subnets} if node_class is not None else set()
@@ -103,7 +110,10 @@ def _is_offered(item: InstanceType, sold: Ec2Types) -> bool:
 
 
 def _with_provider_settings(item: InstanceType, sold: Ec2Types) -> InstanceType:
-    """Return the instance type with the label names and the pod limit of provider `sold`."""
+    """Return the instance type adapted to a Karpenter provider, whose settings are in `sold`.
+
+    The label keys get the provider's domain. The number of pods is capped at the provider's limit.
+    """
     if sold.max_pods is not None and item.allocatable is not None:
         pods = min(whole(item.allocatable.get("pods", sold.max_pods)), sold.max_pods)
         item = replace(item, allocatable={**item.allocatable, "pods": pods})
@@ -111,9 +121,9 @@ def _with_provider_settings(item: InstanceType, sold: Ec2Types) -> InstanceType:
 
 
 def _with_label_domains(item: InstanceType, domains: Collection[str]) -> InstanceType:
-    """Return the instance type with "karpenter.k8s.aws" in its label keys replaced.
+    """Return the instance type with other domains in its label keys.
 
-    Each such label is repeated once for each of the `domains`.
+    Each label with the domain "karpenter.k8s.aws" is replaced by one copy for each of `domains`.
     """
     if set(domains) <= {AWS}:
         return item
@@ -139,9 +149,10 @@ def _with_reported_capacity(item: InstanceType, used: Mapping[str, InstanceType]
 
 
 def _types_in_use(snapshot: Snapshot) -> dict[str, InstanceType]:
-    """Return the instance types of the nodes that Karpenter created, by name.
+    """Return the instance types of the nodes that Karpenter created, keyed by type name.
 
-    Each is assumed to be offered in every zone and capacity type that one of these nodes uses.
+    Each type is assumed to be available in all zones in which these nodes run. The same goes for
+    their capacity types, such as "spot".
     """
     nodes = [
         node

@@ -1,4 +1,6 @@
-"""Predicts whether Cluster Autoscaler, or another scaler of node groups, adds a node for a pod.
+"""Predicts whether Cluster Autoscaler adds a node for a pod.
+
+The model also covers other autoscalers that resize node groups.
 
 Upstream: cluster-autoscaler core/scaleup/orchestrator, which runs kube-scheduler's filters on one
 empty node of each group.
@@ -81,7 +83,10 @@ class NodeGroup(Record):
 
     @property
     def in_backoff(self) -> bool:
-        """Whether the cloud failed to provide a node, so that the autoscaler retries later."""
+        """Whether the autoscaler is waiting before it tries to grow this node group again.
+
+        This happens after the cloud provider has failed to create a node.
+        """
         return self.status is not None and self.status.scale_up.status == "Backoff"
 
     @property
@@ -100,9 +105,9 @@ class NodeGroup(Record):
         return f"at its maximum of {maximum}" if self.full else ""
 
     def templates(self) -> dict[str, list[NodeView]]:
-        """Return, by zone, one ready node of each size and set of taints.
+        """Return example nodes that show what the group's next node may look like, keyed by zone.
 
-        The group's next node may be like any of them.
+        Each zone has one Ready node for each distinct combination of size and taints.
         """
         kinds: dict[str, dict[object, NodeView]] = {}
         for node in filter(_ready, self.nodes):
@@ -189,7 +194,10 @@ class NodeGroupAnswers:
         )
 
     def _other_groups(self) -> Iterator[GroupAnswer]:
-        """Yield the reason why there may be more node groups than the snapshot shows, if any."""
+        """Yield an "unknown" answer if the snapshot may not show all node groups.
+
+        For example, groups without nodes are not visible if the autoscaler's status was not read.
+        """
         creator = group_creator([view.node for view in self._cluster.nodes.values()])
         if creator:
             why = (
@@ -203,7 +211,8 @@ class NodeGroupAnswers:
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that the autoscaler would add for these pods.
 
-        A further node is added only for a pod that fits none of those added so far.
+        Each pod is first tried on the nodes added so far. Another node is added only if it fits
+        none of them.
         """
         cluster, groups = self._cluster, list(self._groups)
         ordered: list[AddedNode] = []
@@ -303,7 +312,10 @@ class NodeGroupAnswers:
 
 
 def _without_template(group: NodeGroup) -> GroupAnswer:
-    """Return the answer for a group that has no ready node to use as a template."""
+    """Return the autoscaling prediction for a node group that has no Ready node.
+
+    Without a node to copy, the labels, taints and size of a new node are unknown.
+    """
     lost = group.size > 0 and not group.nodes
     in_progress = group.status is not None and group.status.scale_up.status == "InProgress"
     if group.skip_reason and not in_progress:

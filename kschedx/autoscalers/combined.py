@@ -14,7 +14,7 @@ from kschedx.explain.scale_up import ScaleUp
 class TwoAutoscalers:
     """A model of two autoscalers in one cluster.
 
-    For each pod, it gives the more promising of their two answers.
+    For each pod, it asks both and returns the answer that comes closer to adding a node.
     """
 
     def __init__(
@@ -40,7 +40,7 @@ class TwoAutoscalers:
         return replace(answer, notes=(*answer.notes, other.headline))
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
-        """Return the nodes that both autoscalers would add for these pods.
+        """Return all nodes that the two autoscalers would add for these pods.
 
         The second autoscaler gets only the pods for which the first adds no node.
         """
@@ -54,9 +54,10 @@ class TwoAutoscalers:
 
 
 def _closeness(answer: ScaleUp) -> tuple[bool, bool, bool]:
-    """Return a sort key that is higher for a more promising answer.
+    """Return a sort key that is higher the closer an autoscaler is to adding a node.
 
-    Adding a node ranks highest, then possibly adding one, then having a fix.
+    "Adds a node" ranks highest, followed by "may add a node". Among otherwise equal answers, one
+    with a fix ranks higher.
     """
     fixes = any(group.fix is not None for group in answer.answers)
     return answer.adds is True, answer.adds is None, fixes

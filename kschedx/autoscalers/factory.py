@@ -23,7 +23,7 @@ from kschedx.snapshot.group_members import group_creator
 from kschedx.snapshot.snapshot import Snapshot
 
 AutoscalerFactory = Callable[[ClusterView], Autoscaler]
-"""A function that makes the model of an autoscaler for one state of its cluster."""
+"""A function that takes a cluster state and returns an autoscaler model for it."""
 _OUTDATED_SECONDS: Final = 3600
 """The age at which the status of Cluster Autoscaler is considered stale.
 
@@ -38,9 +38,10 @@ def autoscaler_of(
     settings: AutoscalerSettings,
     on_progress: OnProgress = no_progress,
 ) -> AutoscalerFactory | None:
-    """Return a function that creates a model of the cluster's autoscaler; None without one.
+    """Return a function that creates a model of the cluster's autoscaler.
 
-    The function takes a view of the cluster, such as a later state in a simulation.
+    Return None if the cluster has no autoscaler. The function takes a view of the cluster, such as
+    a later state in a simulation.
     """
     if settings.ignored:
         return None
@@ -95,9 +96,10 @@ def _karpenter(
 
 
 DETECTORS: Final = (_karpenter, _cluster_autoscaler)
-"""One function for each autoscaler, which returns None if the snapshot shows no sign of it.
+"""The functions that detect autoscalers in a snapshot, one for each kind of autoscaler.
 
-If a cluster has several autoscalers, the earlier one is asked first.
+A function returns None if it finds no sign of its autoscaler. If a cluster has several autoscalers,
+they are consulted in the order of this list.
 """
 
 

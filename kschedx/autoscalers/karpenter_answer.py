@@ -141,7 +141,8 @@ class KarpenterAnswers:
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that Karpenter would add for these pods.
 
-        This includes nodes that are launched but have not joined yet, if a pod fits on them.
+        A node that is launched but has not joined the cluster yet is included if one of the pods
+        fits on it.
         """
         snapshot = self._cluster.snapshot
         planned = self._plan(snapshot.with_objects(map(_mark_unschedulable, pods)))
@@ -243,7 +244,10 @@ class KarpenterAnswers:
             yield GroupAnswer(name, f"{reason_}{also}", decided, closeness=closeness)
 
     def _zones_unread(self, reason: NodePoolRefusal, template: Template) -> str:
-        """Return why the NodePool's zones are unknown, if the pod needs certain zones."""
+        """Return a note if the pod needs certain zones but the NodePool's zones are unknown.
+
+        They are unknown if its EC2NodeClass was not read. In all other cases, return "".
+        """
         node_class = template.node_pool.spec.template.spec.node_class_ref
         wants_zone = (isinstance(reason, NoInstanceType) and ZONE in reason.requirements) or (
             isinstance(reason, NoDomain) and reason.label == ZONE
@@ -257,7 +261,10 @@ class KarpenterAnswers:
         return f"its zones are not known, since {node_class.kind} {node_class.name} was not read"
 
     def _may_know_more(self, reason: NodePoolRefusal, template: Template) -> bool:
-        """Return whether the rejection may be due to labels, zones or types unknown to kschedx."""
+        """Return whether the real Karpenter might accept a pod that this model rejects.
+
+        Karpenter may know labels, zones or instance types that kschedx does not.
+        """
         partial = template.name in self._catalogue.partial
         if isinstance(reason, Incompatible) and isinstance(reason.reason, UnknownLabel):
             unknown = PROVIDERS[template.node_pool.provider].unknown_labels
@@ -321,9 +328,10 @@ def _adds_node(planned: Plan, pod: Pod) -> bool:
 
 
 def _may_offer(resource: str, amount: int, template: Template) -> bool:
-    """Return whether real nodes may have enough of a resource, although the known types do not.
+    """Return whether real nodes may have more of a resource than kschedx knows of.
 
-    An example is ephemeral storage, which depends on the disk size in the node class.
+    This applies only if no known instance type has `amount` of it. An example is ephemeral storage,
+    which depends on the disk size in the node class.
     """
     machines = template.machines
     if resource == EPHEMERAL_STORAGE:  # the node class sets the size of the disk
@@ -333,7 +341,10 @@ def _may_offer(resource: str, amount: int, template: Template) -> bool:
 
 
 def _mark_unschedulable(pod: Pod) -> Pod:
-    """Return the pod with the Unschedulable condition, which Karpenter waits for."""
+    """Return a copy of the pod that is marked as Unschedulable.
+
+    Karpenter adds nodes only for pods that have this mark.
+    """
     if any(
         (condition.type, condition.status, condition.reason)
         == (_UNSCHEDULABLE.type, _UNSCHEDULABLE.status, _UNSCHEDULABLE.reason)
@@ -384,7 +395,9 @@ def _expected_on(planned: Plan, pod: Pod) -> str:
 
 
 def launch_failure(node_pool: NodePool) -> str:
-    """Return why the NodePool's latest instances did not become nodes; empty if they did.
+    """Return why the NodePool's latest instances failed to join the cluster as nodes.
+
+    The result is empty if they did not fail.
 
     Upstream: pkg/controllers/nodeclaim/lifecycle/liveness.go updateNodePoolRegistrationHealth.
     """
@@ -405,7 +418,10 @@ def launch_failure(node_pool: NodePool) -> str:
 
 
 def _why_skipped(name: str, why: str, snapshot: Snapshot) -> str:
-    """Return the reason why Karpenter skips a NodePool for all pods."""
+    """Explain in plain words why Karpenter does not use the NodePool `name` for any pod.
+
+    `why` is the short reason that the provisioning pass has recorded.
+    """
     if why.startswith(f"{candidates.ALL_TYPES_FILTERED_OUT}: "):
         return "its instance types offer too little choice for minValues"
     if why == candidates.OTHER_PROVIDER:
@@ -451,7 +467,7 @@ def _remedies(
 def _higher_limits(
     left: ResourceAmounts, template: Template, request: PodToProvision
 ) -> Iterator[NodePoolEdit]:
-    """Yield edits that raise the NodePool's limits enough for one more node for the pod.
+    """Yield edits that raise the NodePool's limits, so that it can add a node for the pod.
 
     `left` is what the limits still allow. The edit for the smallest instance type comes first.
     """

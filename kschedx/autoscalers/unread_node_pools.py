@@ -13,7 +13,10 @@ from kschedx.explain.scale_up import IGNORES_DAEMON_PODS, KARPENTER, GroupAnswer
 
 
 class UnreadNodePools:
-    """A Karpenter model for unknown NodePools: its answer is "unknown" and it plans no nodes."""
+    """A stand-in for the Karpenter model, used if the NodePools were not read.
+
+    It answers "unknown" for every pod and plans no nodes.
+    """
 
     def __init__(self, cluster: ClusterView) -> None:
         labels = (node.labels for node in cluster.nodes.values())

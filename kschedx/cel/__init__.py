@@ -1,1 +1,4 @@
-"""CEL, the language of device selectors, as Kubernetes evaluates it, without any scheduling."""
+"""An implementation of CEL, the language of device selectors, as Kubernetes evaluates it.
+
+This package contains no scheduling logic.
+"""

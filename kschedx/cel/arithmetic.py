@@ -34,7 +34,10 @@ _FLOAT: Final = re.compile(
 _TRUE: Final = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE: Final = ("0", "f", "F", "FALSE", "false", "False")
 _RECEIVERS: Final = (str, Duration, Timestamp)
-"""Types with methods. Their "no such overload" error does not name the operator."""
+"""Types that have methods in CEL, such as strings.
+
+If an operator does not accept such a value, the "no such overload" error omits the operator's name.
+"""
 _NUMBERS: Final = (int, Uint, float)
 _FIRST_OPERAND_TYPES: Final[dict[str, tuple[type, ...]]] = {
     "_+_": (*_NUMBERS, str, bytes, list, Duration, Timestamp),

@@ -1,4 +1,6 @@
-"""The type checker, which finds each node's type, each call's overloads, and type errors.
+"""The type checker for CEL expressions.
+
+It finds the type of each node and the overloads that each call may use, and reports type errors.
 
 Upstream: cel-go checker/checker.go, cel/validator.go (v0.26.0).
 Differences: none.
@@ -90,7 +92,10 @@ class Checker:
         return ERROR
 
     def visit(self, node: Expr, names: dict[str, Type]) -> Type:
-        """Return a node's type. It is cached, because macros use some nodes twice."""
+        """Return the type of a syntax tree node.
+
+        The result is cached, because macros use some nodes twice.
+        """
         if node not in self.found.types:
             self.found.types[node] = self.type_of(node, names)
         return self.found.types[node]
@@ -196,9 +201,10 @@ class Checker:
         return result
 
     def join_types(self, before: Type | None, kind: Type) -> Type:
-        """Return the common type of two types, or dyn if they have none.
+        """Return the common type of two types, or `dyn` if they have none.
 
-        `before` is the type of a list's or map's items so far, and `kind` is that of the next item.
+        This is used for the items of a list or map. `before` is the type of the items so far.
+        `kind` is the type of the next item.
         """
         if before is None:
             return kind
@@ -257,7 +263,11 @@ class Checker:
         return self.bindings.resolve(self.visit(node.result, outer))
 
     def check_literals(self, node: Expr, *, in_format: bool) -> None:
-        """Report invalid patterns and format strings, and list or map literals of mixed types."""
+        """Report invalid literals in this node and the nodes below it.
+
+        These are invalid regular expressions, invalid format strings, and lists or maps of mixed
+        types. Mixed types are allowed inside a format() call, which `in_format` indicates.
+        """
         types = self.found.types
         match node:
             case Call(function="matches", args=(Literal(value=str() as pattern) as arg, *_)):

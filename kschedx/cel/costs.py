@@ -58,7 +58,7 @@ class Meter:
 
 
 def _scan_cost(length: int, times: int = 1) -> int:
-    """Return the cost of scanning a string of this length."""
+    """Return the CEL cost of scanning a string of this length `times` times."""
     return math.ceil(length * times * 0.1)
 
 
@@ -123,7 +123,7 @@ def _new_list(function: str, size: int, values: list[object]) -> int:
 
 
 def _overload_cost(function: str, overloads: tuple[Overload, ...], sizes: list[int]) -> int:
-    """Return the cost of a call, for functions whose cost depends on the argument types.
+    """Return the cost of a call to a function whose cost depends on its argument types.
 
     `sizes` are the sizes of the arguments. The cost is 1 if more than one overload may apply.
     """

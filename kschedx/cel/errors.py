@@ -1,4 +1,7 @@
-"""The errors of CEL expressions. Unless stated otherwise, str() is exactly upstream's text."""
+"""The exceptions for CEL expressions.
+
+Their messages are exactly those of Kubernetes, unless a class says otherwise.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +11,7 @@ class CelError(Exception):
 
 
 class CompileError(CelError):
-    """The expression is invalid, so the claim or class cannot be used."""
+    """An invalid CEL expression. Its ResourceClaim or DeviceClass cannot be used."""
 
 
 class EvaluationError(CelError):
@@ -28,14 +31,14 @@ def with_hint(error: str) -> str:
 class StoppedError(CelError):
     """An error that aborts the whole evaluation. It is used only inside this package.
 
-    Unlike other errors, it is not ignored when another operand decides a `&&` or `||`.
+    Other errors are ignored in expressions such as `error || true`. This one is not.
     """
 
 
 class NotEvaluatedError(CelError):
-    """The expression is beyond what kschedx can evaluate.
+    """An error for an expression that kschedx is unable to evaluate.
 
-    The text is kschedx's own, and says why.
+    The message says why. It comes from kschedx, not from Kubernetes.
     """
 
 

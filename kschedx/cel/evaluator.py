@@ -35,9 +35,9 @@ _NEEDS_LIST: Final = frozenset(("sort", "@sortByAssociatedKeys", "distinct"))
 _NO_LIST: Final = (
     "internal error: interface conversion: *types.Err is not traits.Lister: missing method Add"
 )
-"""The error that Kubernetes gives if the list for sort() or distinct() fails to evaluate.
+"""The error message for a call of sort() or distinct() whose list fails to evaluate.
 
-It comes from a Go panic in the code that computes the cost of the call.
+In Kubernetes, it comes from a Go panic in the code that computes the cost of the call.
 """
 
 
@@ -70,7 +70,10 @@ class _LazyVariable(NamedTuple):
 
 
 def evaluate(function: Run, names: dict[str, object]) -> object:
-    """Evaluate a planned expression. Raises EvaluationError, StoppedError, NotEvaluatedError."""
+    """Run a function that the Planner built for an expression, with the variables in `names`.
+
+    Raises EvaluationError, StoppedError or NotEvaluatedError.
+    """
     return function(Scope(names, Meter()))
 
 
@@ -175,7 +178,10 @@ class Planner:
         return isinstance(node, Select) and node.test
 
     def is_choice(self, node: Expr) -> bool:
-        """Return whether the node is `a ? b : c`, or selects from the result of one."""
+        """Return whether the node is a conditional `a ? b : c`, or a selection from one.
+
+        An example of a selection is `(a ? b : c).d`.
+        """
         while isinstance(node, Select) or (isinstance(node, Call) and node.function in _INDEXES):
             if node in self.checked.qualified:
                 return False
@@ -389,7 +395,7 @@ def _evaluate_arguments(
 ) -> tuple[list[object], EvaluationError | None]:
     """Evaluate the arguments of a call, and return their values and the first error.
 
-    As upstream does, a call with two arguments evaluates both even if the first fails.
+    If there are two arguments, both are evaluated even if the first fails. Upstream does the same.
     """
     values: list[object] = []
     problem = None

@@ -1,4 +1,7 @@
-"""Finds the part of an expression that decided its result, and the values that it read."""
+"""Finds the part of a CEL expression that decided the result.
+
+It also finds the device values that this part read.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,10 @@ class Reading(Record):
     source: str
     """The subexpression that read the value, as the user wrote it."""
     value: str | None
-    """The value in CEL syntax, such as "T4" with its quotes. None if the device lacks it."""
+    """The value in CEL syntax, so a string includes its quotes.
+
+    None if the device does not have the value.
+    """
 
 
 class DecidingPart(Record):
@@ -50,7 +56,7 @@ class _Explainer:
         self.names = names
 
     def outcome(self, node: Expr) -> tuple[object, str]:
-        """Return the value of a node and "", or None and the error text."""
+        """Evaluate a node. Return (value, "") on success, and (None, error message) on failure."""
         try:
             return evaluate(self.plan.plan(node), self.names), ""
         except (CelError, RecursionError) as error:

@@ -40,7 +40,10 @@ class Overload(Record):
     run: _Run | None
 
     def takes(self, values: list[object]) -> bool:
-        """Return whether the values have this overload's types, ignoring item types."""
+        """Return whether this overload accepts the values as its arguments.
+
+        The types of the items inside lists and maps are not checked.
+        """
         return len(values) == len(self.args) and all(
             kind.variable or is_dynamic(kind) or kind.name == type_name(value)
             for kind, value in zip(self.args, values, strict=True)
@@ -69,7 +72,7 @@ def _table(*rows: tuple[str, _Run | None]) -> dict[str, tuple[Overload, ...]]:
 
 
 def _for_each_type(signature: str, types: list[str]) -> str:
-    """Repeat the signature once for each type, with that type in place of X."""
+    """Repeat a signature once for each type, replacing the placeholder "X" with that type."""
     return " | ".join(signature.replace("X", each) for each in types)
 
 
@@ -264,7 +267,10 @@ FUNCTIONS: Final = _table(
 
 
 SINCE: Final = {"includes": 36}
-"""The first minor release that has a function, for functions that older releases lack."""
+"""The Kubernetes minor version that introduced each CEL function.
+
+Functions that all versions have are not listed.
+"""
 _UNGUARDED: Final = frozenset(("contains", "startsWith", "endsWith", "matches"))
 """Functions whose "no such overload" error does not name the function."""
 

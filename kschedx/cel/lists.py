@@ -150,7 +150,10 @@ def insert(target: dict[object, object], *entry: object) -> dict[object, object]
 
 
 def optional_of_non_zero(value: object) -> Optional:
-    """Implement `optional.ofNonZeroValue(x)`, which is empty for a zero value."""
+    """Implement `optional.ofNonZeroValue(x)`.
+
+    The result is an empty optional if x is the zero value of its type, such as 0 or "".
+    """
     zero = value is None or (
         isinstance(value, int | float | str | bytes | list | dict) and not value
     )

@@ -29,7 +29,10 @@ _TO_SORT: Final = "@sorted"
 
 
 def expand_macro(call: Call) -> Expr:
-    """Expand a call if it is a macro, else return it unchanged. Raises Mistake."""
+    """Expand a call if it is a macro, and otherwise return it unchanged.
+
+    Raises the exception `Mistake` if the macro is used incorrectly.
+    """
     target, args = call.target, call.args
     if target is None:
         return _has(call) if (call.function, len(args)) == ("has", 1) else call
@@ -105,7 +108,7 @@ class _Loop:
         )
 
     def collect(self, start: Expr, step: Expr, only_if: Expr | None) -> Expr:
-        """Return a loop that begins with the value `start` and applies `step` for each item.
+        """Return a loop whose accumulator starts as `start` and is updated by `step` for each item.
 
         Items for which `only_if` is false are skipped.
         """

@@ -39,7 +39,10 @@ _ESCAPE: Final = re.compile(
 _CONTROL: Final = dict(zip("abfnrtv", "\a\b\f\n\r\t\v", strict=True))
 _LEVELS: Final = (("==", "!=", "<", "<=", ">", ">=", "in"), ("+", "-"), ("*", "/", "%"))
 _LONG: Final = 99
-"""An integer literal with this many digits or more is out of range, and is not parsed."""
+"""Number of digits at which an integer literal is too long to parse.
+
+A literal with this many digits or more is treated as out of range.
+"""
 _CONSTANTS: Final = {"true": True, "false": False, "null": None}
 _RESERVED: Final = frozenset(
     [
@@ -131,7 +134,10 @@ class _Parser:
         return SourceError(token.start, f"Syntax error: {problem}")
 
     def place(self, first: int, at: int) -> SourcePosition:
-        """Return the source range from token number `first` to the last consumed token."""
+        """Return the position of the text from token number `first` to the last consumed token.
+
+        `at` is the offset that error messages point to.
+        """
         return SourcePosition(at, self.tokens[first].start, self.tokens[self.next - 1].end)
 
     def parse_all(self) -> Expr:

@@ -1,4 +1,4 @@
-"""Converts the devices of a ResourceSlice into the form that selectors evaluate."""
+"""Converts the devices of a ResourceSlice into the input for CEL selectors."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from kschedx.cel.selector import CelDevice, Version
 
 
 def to_selector_device(driver: str, device: PublishedDevice) -> CelDevice:
-    """Convert a device of this driver into the form that selectors evaluate."""
+    """Convert a device from a ResourceSlice of this driver into the input for CEL selectors."""
     return CelDevice(
         driver=driver,
         attributes={name: attribute_value(each) for name, each in device.attributes.items()},

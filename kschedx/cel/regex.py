@@ -16,7 +16,10 @@ from typing import Any, Final
 from kschedx.cel.errors import NotEvaluatedError
 
 _MAX_SIZE: Final = 50_000
-"""Maximum length of a pattern. It also applies after expanding `a{3}` to `aaa`."""
+"""Maximum length of a regular expression.
+
+The limit also applies after repetitions are expanded, such as `a{3}` to `aaa`.
+"""
 _MAX_REPEATS: Final = 1000
 _MAX_DEPTH: Final = 249
 """Maximum nesting depth of groups in a pattern.
@@ -24,7 +27,10 @@ _MAX_DEPTH: Final = 249
 Go allows a syntax tree of 1,000 levels, and each group can add as many as 4 levels.
 """
 _MAX_STEPS: Final = 500_000_000
-"""Maximum work for one search: the compiled pattern's size times the text's bytes."""
+"""Maximum amount of work for one regular expression search.
+
+The work is the size of the compiled pattern multiplied by the length of the text in bytes.
+"""
 _TOO_LARGE: Final = "a regular expression is too large for kschedx"
 _MISSING_PARENTHESIS: Final = "missing closing )"
 _INVALID_RANGE: Final = "invalid character class range"
@@ -38,7 +44,7 @@ _GO_PROBLEMS: Final = {
     "no argument for repetition operator": "missing argument to repetition operator",
     "trailing \\": "trailing backslash at end of expression",
 }
-"""Go's wording of RE2's errors, where the two differ."""
+"""Go's error messages for invalid patterns, where they differ from those of RE2."""
 _TOKEN: Final = r"""(?sax)
       (?P<modifier> [*+?] | \(\? [-imsU]* \) | \\Q\\E )
     | \\Q .*? (?: \\E | \Z )
@@ -52,7 +58,10 @@ _TOKEN: Final = r"""(?sax)
     | (?P<close> \) )
     | .
 """
-"""Matches one token of a pattern. A class in brackets and a quoted text are one token each."""
+"""Matches one token of a regular expression.
+
+A character class such as `[a-z]` is a single token. So is a quoted text.
+"""
 _INVALID_IN_GO: Final = {
     "escape": "invalid escape sequence",
     "name": "invalid named capture",
@@ -71,7 +80,7 @@ class PatternError(Exception):
 
 @lru_cache(maxsize=64)  # each may take 8 MB
 def compile_pattern(pattern: str) -> Any:
-    """Return RE2's program for a pattern. Raises PatternError, NotEvaluatedError."""
+    """Compile a regular expression with RE2. Raises PatternError or NotEvaluatedError."""
     if len(pattern) > _MAX_SIZE:
         raise NotEvaluatedError(_TOO_LARGE)
     tokens = list(re.finditer(_TOKEN, pattern))
@@ -90,9 +99,10 @@ def compile_pattern(pattern: str) -> Any:
 
 
 def _check_go_syntax(tokens: Iterable[re.Match[str]]) -> None:
-    """Raise PatternError for syntax that Go rejects but RE2 accepts or reports differently.
+    """Raise PatternError for invalid syntax that RE2 does not report the way Go does.
 
-    Nothing is raised if the pattern has another mistake earlier, because Go reports only the first.
+    RE2 either accepts such syntax or gives another message. Go reports only the first mistake in a
+    pattern, so nothing is raised if there is an earlier one.
     """
     for token in tokens:
         if token.lastgroup == "count":
@@ -106,7 +116,10 @@ def _check_go_syntax(tokens: Iterable[re.Match[str]]) -> None:
 
 
 def _bounds(count: re.Match[str]) -> tuple[int, int]:
-    """Return the minimum and maximum of a repetition such as `{2,5}`, each cut to five digits."""
+    """Return the minimum and maximum of a repetition such as `{2,5}`.
+
+    Only the first five digits of each number are read.
+    """
     return int(count["min"][:5]), int((count["max"] or count["min"])[:5])
 
 
@@ -138,7 +151,10 @@ def _expanded_size(tokens: Iterable[re.Match[str]]) -> int:
 
 
 def _may_be_go_class(part: str) -> bool:
-    r"""Return whether Go may know a Unicode class that RE2 does not, such as `\p{Letter}`."""
+    r"""Return whether a Unicode class that RE2 rejects may be valid in Go.
+
+    An example is `\p{Letter}`.
+    """
     unicode_class = re.fullmatch(r"\\[pP]\{?\^?([-A-Za-z_ ]+)\}?", part)
     if unicode_class is None or ("{" in part) != ("}" in part):
         return False
@@ -183,7 +199,10 @@ def _compile_with_re2(pattern: str, *, only_parse: bool) -> Any:
 
 
 def _utf8(text: str) -> bytes:
-    """Encode a text. A lone surrogate becomes U+FFFD, as in Go's decoder of JSON."""
+    """Encode a string as UTF-8.
+
+    An unpaired surrogate is replaced with U+FFFD, as Go's JSON decoder does.
+    """
     try:
         return text.encode()
     except UnicodeEncodeError:
@@ -191,7 +210,10 @@ def _utf8(text: str) -> bytes:
 
 
 def _matches(pattern: str, text: str) -> Iterator[str]:
-    """Yield the successive matches. As in Go, an empty one directly after another is skipped."""
+    """Yield the matches of a pattern in the text, from left to right.
+
+    An empty match directly after another match is skipped, as in Go.
+    """
     program, data = compile_pattern(pattern), _utf8(text)
     position, last_end, steps = 0, -1, 0
     while position <= len(data):

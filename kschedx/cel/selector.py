@@ -30,7 +30,7 @@ if TYPE_CHECKING:  # the compiler loads slowly, and most clusters have no select
     from kschedx.cel.tree import Expr
 
 _DYNAMIC_ATTRIBUTES: Final = 37
-"""The first minor release whose type checker allows attributes to be lists."""
+"""The first Kubernetes minor version in which CEL allows device attributes to be lists."""
 _NO_BOOL: Final = {
     "string": "unsupported native conversion from string to 'bool'",
     "int": "unsupported type conversion from 'int' to bool",
@@ -48,10 +48,10 @@ class Version(Record):
 
 
 class CelDevice(Record, dict=True):
-    """A device as selectors see it. Create it once per device, because it caches its CEL value.
+    """A device in the form that CEL selectors read.
 
-    If the name of an attribute or capacity has no "domain/" prefix, the driver's name is its
-    domain.
+    Create only one instance per device, because it caches its CEL value. Names of attributes and
+    capacities have the form "domain/name". If the domain is missing, the driver's name is used.
     """
 
     driver: str
@@ -104,9 +104,10 @@ class CelSelector(Record, eq=False):
     _plan: Planner
 
     def matches(self, device: CelDevice) -> bool:
-        """Return whether the device matches. Raises EvaluationError with the scheduler's text.
+        """Return whether the device matches the selector.
 
-        Raises NotEvaluatedError if kschedx cannot tell.
+        Raises EvaluationError, with the scheduler's message, if the expression fails. Raises
+        NotEvaluatedError if kschedx cannot evaluate the expression.
         """
         try:
             value = self._evaluate(device.variables)
@@ -121,7 +122,10 @@ class CelSelector(Record, eq=False):
         raise EvaluationError(f"CEL result of type {kind} could not be converted to bool: {reason}")
 
     def decided_by(self, device: CelDevice) -> DecidingPart:
-        """Explain why the device matches or not, or why the expression fails. Never raises."""
+        """Explain the selector's result for this device: a match, a mismatch or an error.
+
+        This method never raises an exception.
+        """
         from kschedx.cel.explain import DecidingPart, decide
 
         try:
@@ -135,7 +139,8 @@ class CelSelector(Record, eq=False):
 def compile_selector(expression: str, minor: int) -> CelSelector:
     """Compile an expression as kube-scheduler 1.<minor> does. Results are cached.
 
-    Raises CompileError with the scheduler's text, NotEvaluatedError if kschedx cannot tell.
+    Raises CompileError, with the scheduler's message, if the expression is invalid. Raises
+    NotEvaluatedError if kschedx cannot tell whether it is valid.
     """
     from kschedx.cel.checker import Checker
     from kschedx.cel.evaluator import Planner, evaluate

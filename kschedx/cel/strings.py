@@ -189,7 +189,10 @@ def format_verbs(text: str) -> list[str]:
 
 
 def format_error(letter: str, kind: str) -> str:
-    """Return the error for formatting this type with %<letter>, or "" if that is allowed."""
+    """Return the error message if a format verb does not accept the type `kind`.
+
+    `letter` is the verb, such as "d" for `%d`. Return "" if the verb accepts the type.
+    """
     if not letter:
         return "unexpected end of string"
     if letter.lower() not in _CLAUSES or letter in "DBOFES":

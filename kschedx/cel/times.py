@@ -114,7 +114,10 @@ def _field(read: Callable[[datetime], int]) -> Callable[[Timestamp], int]:
 
 
 def _unit(nanoseconds: int) -> Callable[[Duration], int]:
-    """Return a function that converts a duration to this unit, rounded towards zero."""
+    """Return a function that converts a duration to a unit, such as hours.
+
+    `nanoseconds` is the length of that unit. The function rounds towards zero.
+    """
     return lambda value: abs(int(value)) // nanoseconds * (-1 if value < 0 else 1)
 
 

@@ -80,7 +80,10 @@ class Fold(Expr, eq=False):
     over: Expr
     variable: str
     second: str
-    """The name of the second loop variable, which holds the value; "" if there is only one."""
+    """The name of the loop's second variable, such as `v` in `m.all(k, v, ...)`.
+
+    Empty if the loop has only one variable.
+    """
     total: str
     start: Expr
     condition: Expr
@@ -97,4 +100,7 @@ OPTIONAL_INDEX = "_[?_]"
 OPTIONAL_SELECT = "_?._"
 NOT_FALSE = "@not_strictly_false"
 ACCUMULATOR = "@result"
-"""The name of a macro's accumulator, which is not a valid name in an expression."""
+"""The name of the variable in which a macro accumulates its result.
+
+It is not a valid CEL identifier, so it cannot clash with a user's variable.
+"""

@@ -112,7 +112,10 @@ class Bindings:
         return Type(kind.name, tuple(parameters))
 
     def accept(self, wanted: tuple[Type, ...], given: tuple[Type, ...]) -> bool:
-        """Return whether the given types match the wanted ones, and bind variables only if so."""
+        """Return whether the `given` types match the `wanted` types.
+
+        If they match, type variables are bound accordingly. Otherwise the bindings stay unchanged.
+        """
         before = dict(self.known)
         if len(wanted) == len(given) and all(map(self._fits, given, wanted)):
             return True

@@ -79,16 +79,19 @@ def fits_int64(number: int) -> bool:
 
 
 class Quantity(Record):
-    """A Kubernetes quantity.
+    """A Kubernetes quantity, such as "500Mi".
 
-    Kubernetes usually stores one as a 64-bit number times 10^`scale`. `scale` is None if Kubernetes
-    needs an arbitrary-precision decimal instead.
+    Kubernetes usually stores a quantity as a 64-bit integer multiplied by 10^`scale`. If it needs
+    an arbitrary-precision decimal instead, `scale` is None.
     """
 
     nano: int
     scale: int | None
     computed: bool = False
-    """Whether this is a result of add() or sub(), which upstream cannot compare with anything."""
+    """Whether this quantity is the result of add() or sub().
+
+    Kubernetes cannot compare such a quantity with any other value.
+    """
     text: str = ""
 
     def __eq__(self, other: object) -> bool:
@@ -337,7 +340,10 @@ def index_of(items: list[object], value: object) -> int:
 
 
 def compare(a: object, b: object) -> int:
-    """Return -1, 0 or 1 if a < b, a == b or a > b. Raises EvaluationError for unordered values."""
+    """Return -1 if a < b, 0 if a == b, and 1 if a > b.
+
+    Raises EvaluationError if the values cannot be ordered.
+    """
     if type(a) in _NUMBERS and type(b) in _NUMBERS:
         if (isinstance(a, float) and math.isnan(a)) or (isinstance(b, float) and math.isnan(b)):
             raise EvaluationError("NaN values cannot be ordered")

@@ -240,7 +240,11 @@ def check(
 def _require_manifests(
     manifests: "Manifests", paths: list[str], sources: Sources, *, allow_empty: bool
 ) -> None:
-    """Raise KschedxError if there is nothing to check, so that a mistyped path does not pass."""
+    """Raise KschedxError if there are no manifests to check.
+
+    Otherwise a mistyped path would pass the check. With `allow_empty`, empty input is accepted,
+    unless it contains a folder that must be rendered first.
+    """
     from kschedx.fixes.commands import check_output_of
 
     if not manifests.nothing_to_check:
@@ -305,7 +309,10 @@ def _read_baseline(path: str | None) -> "list[Finding]":
 
 
 def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
-    """Save all findings to the baseline file, and return the report with them marked accepted."""
+    """Save all findings to the baseline file.
+
+    Return the report with these findings marked as accepted.
+    """
     from kschedx.api.record import replace
     from kschedx.gate import baseline
     from kschedx.snapshot.files.save import write

@@ -21,12 +21,19 @@ if TYPE_CHECKING:
 
 TIMEOUT_SECONDS: Final = 2.0
 _PLAIN: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
-"""Matches every valid Kubernetes name, but no option and nothing that a shell would evaluate."""
+"""Pattern for words that are safe to offer as shell completions.
+
+It matches every valid Kubernetes name. It does not match command-line options, or text that a shell
+would evaluate.
+"""
 _SCRIPTS: Final = {"bash": "kschedx.bash", "zsh": "_kschedx", "fish": "kschedx.fish"}
 
 
 def complete_target(context: typer.Context, incomplete: str) -> list[str]:
-    """Complete POD, NAMESPACE/POD or KIND/NAME. If Pending pods match, offer no other pods."""
+    """Return shell completions for POD, NAMESPACE/POD or KIND/NAME.
+
+    If any Pending pod matches the typed text, pods that are not Pending are left out.
+    """
     from kschedx.api.pod import Pod
     from kschedx.snapshot.kinds import find_kind
 
@@ -73,7 +80,10 @@ def complete_node(context: typer.Context, incomplete: str) -> list[str]:
 
 
 def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
-    """Complete a namespace. Without Namespace objects, offer the namespaces of the pods."""
+    """Return shell completions for a namespace.
+
+    If the input has no Namespace objects, the namespaces of its pods are offered.
+    """
     from kschedx.api.namespace import Namespace
     from kschedx.api.pod import Pod
 
@@ -145,7 +155,7 @@ def _names(context: typer.Context, kind: "type[Object]", *, pending: bool = Fals
 
 
 def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
-    """Call a function and return its result, or nothing if it fails or takes too long."""
+    """Call `work` and return its result. Return () if it fails or takes too long."""
     results: list[Sequence[Any]] = []
 
     def run() -> None:

@@ -1,6 +1,7 @@
-"""All settings of Python's garbage collector.
+"""All changes that kschedx makes to the settings of Python's garbage collector.
 
-A snapshot has millions of objects, none of which becomes garbage. The collector must not scan them.
+A snapshot has millions of objects, and none of them becomes garbage. Scanning them would waste
+time.
 """
 
 import gc
@@ -22,9 +23,9 @@ def pause_until_read() -> None:
 
 
 def resume_after_reading(snapshot: "Snapshot") -> None:
-    """Turn the garbage collector back on, but keep it from scanning the existing objects.
+    """Turn the garbage collector back on after a snapshot has been read.
 
-    These include the snapshot.
+    The collector will skip all objects that already exist, including the snapshot.
     """
     # A frozen cycle keeps the objects until the process ends: freeing them one by one takes long.
     kept: list[object] = [snapshot]

@@ -1,6 +1,8 @@
 """kubectl's global options, and the spellings that kubectl accepts for them.
 
-Upstream: `kubectl options` (1.35). Like kubectl, the help of a command does not list them all.
+As in kubectl, a command's help does not list all of these options.
+
+Upstream: `kubectl options` (1.35).
 """
 
 import functools

@@ -9,7 +9,9 @@ from kschedx.cli.main import COMPLETE_VARIABLE, run
 
 
 def kubectl_complete() -> None:
-    """Complete the last word for kubectl, which runs `kubectl_complete-schedx WORDS...`.
+    """Print shell completions for the last word of a `kubectl schedx` command line.
+
+    kubectl calls this by running `kubectl_complete-schedx WORDS...`.
 
     Upstream: kubectl pkg/cmd/plugin_completion.go (v0.35.4).
     """

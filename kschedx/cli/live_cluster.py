@@ -23,7 +23,10 @@ Report = TypeVar("Report")
 
 
 class LiveCluster:
-    """The live cluster that the options select. The selection is made once, on first use."""
+    """The live cluster that the command-line options select.
+
+    The options are resolved once, when the cluster is first used.
+    """
 
     def __init__(self, sources: Sources) -> None:
         self._sources = sources
@@ -51,8 +54,8 @@ class LiveCluster:
     ) -> "Snapshot":
         """Read the cluster into a snapshot, with a progress bar on stderr.
 
-        Raises KschedxError if an `essential` kind cannot be read. If listing all pods or nodes is
-        forbidden, `namespaces` are read instead.
+        Raises KschedxError if a kind in `essential` cannot be read. If the user may not list all
+        pods or all nodes, only the given `namespaces` are read.
         """
         from kschedx.api.record import replace
         from kschedx.snapshot.live.read import read_cluster

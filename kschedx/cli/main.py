@@ -94,12 +94,18 @@ def kschedx(
 
 
 def _help(command: Callable[..., int | None]) -> str:
-    """Return a command's docstring as help text, in which typer does not wrap the examples."""
+    """Return a command's docstring as its help text.
+
+    The examples in it are marked so that typer does not wrap their lines.
+    """
     return inspect.cleandoc(command.__doc__ or "").replace("Examples:\n", "\b\nExamples:\n")
 
 
 def _add_commands(arguments: Sequence[str]) -> None:
-    """Register the command named by the first argument, or all commands if it names none."""
+    """Register the subcommand that the first argument names.
+
+    If the first argument is not a subcommand, register all subcommands.
+    """
     called, only_listed = list(COMMANDS), False
     if COMPLETE_VARIABLE not in os.environ:
         called = [name for name in COMMANDS if name in arguments[:1]] or called

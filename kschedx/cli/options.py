@@ -62,7 +62,7 @@ class PageFormat(enum.StrEnum):
 
 
 class SimulationFailsOn(enum.StrEnum):
-    """The values of --fail-on, which select the simulation outcomes that make a command fail."""
+    """The values of --fail-on, an option that selects which simulation outcomes are failures."""
 
     ERROR = "error"
     NOT_CHECKED = "not-checked"
@@ -130,7 +130,7 @@ Namespace = Annotated[
 UnusedNamespace = Annotated[str | None, hidden_option("--namespace", "-n")]
 """A hidden --namespace option that is accepted and ignored.
 
-Cluster-wide commands have it, because kubectl accepts --namespace for such commands too.
+It is for commands that cover the whole cluster. kubectl also accepts --namespace for such commands.
 """
 AllNamespaces = Annotated[
     bool, cluster_option("--all-namespaces", "-A", help="Use all namespaces. This is the default.")

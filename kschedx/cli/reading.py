@@ -32,7 +32,10 @@ class Need(enum.Enum):
 
     NOTHING = enum.auto()
     PODS = enum.auto()
-    """The pods of one namespace, which are enough to explain recorded scheduler messages."""
+    """The command needs only the pods of one namespace.
+
+    They are enough to explain the messages that the scheduler recorded on those pods.
+    """
     REPLAY = enum.auto()
     """All pods and all nodes, which a replay of the scheduler requires."""
 
@@ -131,11 +134,11 @@ def _required_kinds(need: Need) -> "tuple[type[Object], ...]":
 def reading_bar(
     paths: Sequence[str], display: Display, later: Sequence[str] = ()
 ) -> "Iterator[OnRead]":
-    """Show a progress bar while files are read.
+    """Show a progress bar while the files in `paths` are read.
 
-    The bar appears only after all pipes have been read, because a command that writes to a pipe may
-    ask for a password. `later` lists the paths that are read after this step. If one of them is a
-    pipe, no bar is shown.
+    A command that writes to a pipe may prompt for a password, so the bar stays hidden until all
+    pipes have been read. `later` lists the paths that will be read after this step. If one of them
+    is a pipe, no bar is shown at all.
     """
     pipes = set(filter(_is_pipe, (*paths, *later)))
     bar = progress_bar(sys.stderr, "reading files", quiet=display.quiet or not paths)
@@ -221,9 +224,9 @@ def _refuse_cluster_options(sources: Sources) -> None:
 
 
 def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
-    """Raise KschedxError if the nodes were not read into the snapshot.
+    """Raise KschedxError if the cluster's nodes were not read into the snapshot.
 
-    It is not an error if they were read and the cluster has no nodes.
+    A cluster that really has no nodes is not an error.
     """
     from kschedx.api.node import Node
 

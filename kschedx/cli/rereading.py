@@ -88,7 +88,8 @@ class Rereader:
 def _states_below(path: Path) -> Iterator[_FileState]:
     """Yield (path, modification time, size) for a file, or for a folder and all its contents.
 
-    Nothing is yielded for a path that does not exist, such as "example:gang".
+    Nothing is yielded if the path does not exist on disk. That is the case for bundled examples,
+    such as "example:gang".
     """
     for each in (path, *(sorted(path.rglob("*")) if path.is_dir() else ())):
         try:

@@ -39,7 +39,10 @@ _simulation_option = functools.partial(typer.Option, rich_help_panel="Simulation
 
 
 class Order(enum.StrEnum):
-    """The orders of simultaneous events that a simulation can try."""
+    """The order in which a simulation handles simultaneous events.
+
+    "worst" tries the least favourable order, "best" the most favourable one, and "both" tries both.
+    """
 
     WORST = "worst"
     BEST = "best"

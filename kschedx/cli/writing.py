@@ -25,7 +25,10 @@ def write_report(
     *,
     no_color: bool,
 ) -> None:
-    """Write the report, and nothing else, to standard output in the selected format."""
+    """Write the report to standard output in the format `output`, and write nothing else.
+
+    `as_text` renders the report if the format is text.
+    """
     if output == OutputFormat.JSON:
         from kschedx.render.json import render_json
 
@@ -47,7 +50,10 @@ def write_report(
 
 
 def style_of_stdout(*, no_color: bool) -> "Style":
-    """Return the width, colours and characters that stdout supports. A pipe has a fixed width."""
+    """Return the width, colours and characters that stdout supports.
+
+    If stdout is not a terminal, a fixed default width is used.
+    """
     from kschedx.render.text.page import PIPE_WIDTH, Style
 
     terminal = sys.stdout.isatty()

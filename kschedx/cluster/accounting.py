@@ -56,11 +56,11 @@ class Accounting(Record):
     The feature gate is InPlacePodLevelResourcesVerticalScaling.
     """
     resize_by_pod_sums: bool = False
-    """Whether the requests of a resized pod are compared as totals for the pod (since 1.37).
+    """Whether the requests of a resized pod are summed first and then compared (since 1.37).
 
-    A container has requests in its spec, allocated requests and actuated (applied) requests. If
-    true, each of the three is summed over the containers, and the largest sum counts. If false, the
-    largest of the three is taken for each container, and these are summed.
+    A container has three sets of requests: those in its spec, the allocated ones, and the actuated
+    (applied) ones. If true, each set is summed over the containers, and the largest sum counts. If
+    false, the largest of the three is taken for each container, and the results are summed.
     """
     status_includes_overhead: bool = False
     """Whether the resources in a pod's status already include its overhead (since 1.38).
@@ -68,14 +68,21 @@ class Accounting(Record):
     The overhead is then subtracted from them, so that it is not counted twice.
     """
     allocated_counts_alone: bool = False
-    """Whether status.allocatedResources counts even without status.resources (since 1.38)."""
-    scoring_defaults_always: bool = False
-    """Whether scoring gives containers default requests despite pod-level requests (since 1.38).
+    """Whether `status.allocatedResources` counts even if `status.resources` is not set.
 
-    If true, the defaults apply to every resource that `spec.resources` does not request.
+    This is true since Kubernetes 1.38.
+    """
+    scoring_defaults_always: bool = False
+    """Whether scoring uses default container requests even if the pod has pod-level requests.
+
+    This is true since Kubernetes 1.38. The defaults then apply to every resource that
+    `spec.resources` does not request.
     """
     nonzero_counts_sidecars: bool = True
-    """Whether scoring counts sidecars and pod-level requests for pods on nodes (since 1.32)."""
+    """Whether scoring counts the sidecars and pod-level requests of pods already on a node.
+
+    This is true since Kubernetes 1.32.
+    """
     ports_of_sidecars: bool = True
     """Whether the host ports of sidecars count (since 1.33)."""
     like_1_11: bool = False
@@ -150,7 +157,7 @@ _INT64_OVERFLOW: Final = 2**63
 
 
 def thousandths(amounts: ResourceList) -> dict[str, int]:
-    """Convert each quantity to thousandths of its unit, such as cpu "2" to 2000."""
+    """Convert each quantity to thousandths of its unit. For example, cpu "2" becomes 2000."""
     return {name: milli(quantity) for name, quantity in amounts.items()}
 
 
@@ -170,12 +177,12 @@ def in_units(
 ) -> dict[str, int]:
     """Convert amounts from thousandths to the scheduler's units.
 
-    cpu stays in millicores, and other resources are rounded up to whole units. Resources that the
+    cpu stays in millicores. Other resources are rounded up to whole units. Resources that the
     scheduler does not track are dropped.
 
-    `written` returns the original quantities that were summed for a resource. It is called only if
-    the amount overflows 64 bits. A sum of several quantities then wraps around. For a single
-    quantity, the result depends on its notation.
+    `written` is a function that returns the original quantities behind a resource's amount. It is
+    called only if the amount overflows 64 bits. If the amount is a sum of several quantities, it
+    wraps around. If it is a single quantity, the result depends on how that quantity is written.
     """
     units = {
         name: value if name == CPU else -(-value // 1000)
@@ -244,7 +251,10 @@ class _Sum(Record):
     statuses: Mapping[str, ContainerStatus] = field(default_factory=dict)
     infeasible: bool = False
     init_statuses: bool = False
-    """Whether the statuses of all init containers count, not only of sidecars (since 1.37)."""
+    """Whether the resources in the statuses of all init containers count (since 1.37).
+
+    If false, the only init containers whose status counts are sidecars.
+    """
 
     def _need(
         self,
@@ -262,9 +272,11 @@ class _Sum(Record):
     def of(
         self, pod: Pod, share: Callable[[_ContainerWithStatus], dict[str, int]]
     ) -> dict[str, int]:
-        """Return the most that the pod's containers request at the same time, in thousandths.
+        """Return the peak total requests of the pod's containers, in thousandths of a unit.
 
-        `share` returns the requests of one container.
+        The peak is the largest total among containers that run at the same time. `share` is a
+        function that returns the requests of one container.
+
         Upstream: AggregateContainerRequests.
         """
         total: dict[str, int] = {}
@@ -410,7 +422,7 @@ def pod_requests(
 
 
 def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
-    """Return the pod's limits, in thousandths. Upstream: PodLimits."""
+    """Return the pod's limits in thousandths of a unit, such as millicores. Upstream: PodLimits."""
     total = _Sum({}).of(pod, lambda seen: thousandths(seen.container.resources.limits))
     whole_pod = pod.spec.resources
     if accounting.pod_level and whole_pod is not None:
@@ -423,7 +435,10 @@ def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
 
 
 SCORING_DEFAULTS: Final[Amounts] = {CPU: DEFAULT_MILLI_CPU, MEMORY: DEFAULT_MEMORY * 1000}
-"""Requests, in thousandths, that scoring assumes if a container omits cpu or memory."""
+"""The requests that scoring assumes if a container does not request cpu or memory.
+
+The amounts are in thousandths of a core or of a byte.
+"""
 
 _MAX_CACHED_SHAPES: Final = 16384
 _requests_cache: Final[dict[tuple[object, ...], tuple[Amounts, PodSpec]]] = {}
@@ -501,7 +516,10 @@ def _count_requests_1_11(pod: Pod, *, with_init_containers: bool) -> Amounts:
 
 @lru_cache(maxsize=16384)
 def _sum_rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts:
-    """Sum the requests of containers, rounding each one up to the scheduler's units first."""
+    """Sum the requests of containers. Each request is first rounded up to the scheduler's units.
+
+    `shape` holds the (resource, quantity) pairs of each container.
+    """
     total: dict[str, int] = {}
     for container in shape:
         _add(total, {name: amount(name, own) for name, own in container if is_tracked(name)})
@@ -541,10 +559,10 @@ def _nonzero_of_containers(pod: Pod) -> tuple[int, int]:
 
 
 def _nonzero_until_1_31(pod: Pod) -> tuple[int, int]:
-    """Return the (millicores, memory bytes) that scoring counts for a pod before 1.32.
+    """Return the pod's (millicores, memory bytes) as scoring counts them before Kubernetes 1.32.
 
-    A sidecar's requests are added to those of the init containers that follow it. They are not
-    added to those of the regular containers.
+    A sidecar's requests are added to each init container that starts after it. They are not added
+    to the requests of the regular containers.
     """
     cpu, memory = _nonzero_of_containers(pod)
     sidecars: dict[str, int] = {}

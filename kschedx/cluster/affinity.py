@@ -64,7 +64,10 @@ class AffinityTerms(Record, eq=False):
     preferred: tuple[AffinityTerm, ...] = ()
     preferred_anti: tuple[AffinityTerm, ...] = ()
     error: str = ""
-    """Upstream's error message for the invalid terms (framework.NewPodInfo); empty if none."""
+    """The error message that Kubernetes gives for invalid terms; empty if all are valid.
+
+    Upstream: framework.NewPodInfo.
+    """
 
 
 NO_TERMS: Final = AffinityTerms()
@@ -152,9 +155,10 @@ def affinity_terms(affinity: Affinity, namespace: str) -> AffinityTerms:
 def required_anti_terms(
     affinities: frozenset[AffinityTerms],
 ) -> LabelIndex[tuple[AffinityTerm, AffinityTerms]]:
-    """Index the required anti-affinity terms by a label that their selectors require.
+    """Build an index of the required anti-affinity terms, for fast lookup by pod labels.
 
-    Each item is a pair of a term and the AffinityTerms that contains it.
+    Each term is stored under one label that its selector requires. Each item of the index is a
+    pair: the term, and the AffinityTerms object that it comes from.
     """
     return LabelIndex(
         ((term, own), required_label_of(term.selector))

@@ -36,9 +36,9 @@ class Disk(Record):
     claim: str
     """The PersistentVolumeClaim, as "namespace/name"."""
     driver: str = ""
-    """Name of the volume's CSI driver, set only if the snapshot lacks CSIDriver objects.
+    """Name of the volume's CSI driver, set only if the snapshot has no CSIDriver objects.
 
-    In that case, it is unknown whether the volume has to be attached at all.
+    Without those objects, kschedx cannot tell whether the driver attaches volumes at all.
     """
 
 
@@ -101,13 +101,13 @@ class AttachedElsewhere(Record):
     node: str
     """Name of the node that the volume is attached to."""
     pods: tuple[str, ...]
-    """The first few pods ("namespace/name") that use the volume where it is attached."""
+    """The first few pods that use the volume on its current node, as "namespace/name"."""
     pod_count: int
     """Number of pods that use the volume on the node that it is attached to."""
     driver: str = ""
-    """Name of the volume's CSI driver, set only if the snapshot lacks CSIDriver objects.
+    """Name of the volume's CSI driver, set only if the snapshot has no CSIDriver objects.
 
-    In that case, it is unknown whether the volume has to be attached at all.
+    Without those objects, kschedx cannot tell whether the driver attaches volumes at all.
     """
 
     @published
@@ -131,7 +131,10 @@ class AttachedElsewhere(Record):
 
 
 def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, Attached]:
-    """Return where the pods' volumes are attached, by PersistentVolume name. O(pods)."""
+    """Return the node and the users of each attached volume, by PersistentVolume name.
+
+    Only the volumes of these pods are considered. The run time is linear in the number of pods.
+    """
     users: dict[str, list[Pod]] = {}
     for pod in pods:
         if pod.spec.volumes and holds_volumes(pod):
@@ -169,7 +172,10 @@ def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, At
 def attached_elsewhere(
     pod: Pod, snapshot: Snapshot, where: Mapping[str, Attached]
 ) -> Iterator[AttachedElsewhere]:
-    """Yield the pod's volumes that are attached to another node, and so keep it from starting."""
+    """Yield the volumes that keep the pod from starting because they are attached elsewhere.
+
+    `where` is the result of `find_attachments`.
+    """
     for disk in disks_of(pod, snapshot):
         found = where.get(disk.volume)
         if found is not None and found.node != pod.spec.node_name:
@@ -185,7 +191,7 @@ def unattachable_nodes(
 ) -> Mapping[str, AttachedElsewhere]:
     """Return the nodes on which the pod cannot start because a volume is attached elsewhere.
 
-    The result maps each node name to that volume.
+    The result maps the name of each such node to the blocking volume.
     """
     if next(disks_of(pod, cluster.snapshot), None) is None:
         return {}

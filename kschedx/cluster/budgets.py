@@ -67,7 +67,7 @@ class Health(Record):
     desired: int
     """Number of pods that must stay healthy."""
     expected: int
-    """Total number of pods that the budget expects."""
+    """Total number of pods that the budget should cover, whether healthy or not."""
 
     @property
     def allowed(self) -> int:

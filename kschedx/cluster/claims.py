@@ -66,7 +66,10 @@ def volume_class(volume: PersistentVolume) -> str:
 
 
 def storage_nano(amounts: Mapping[str, Quantity]) -> int:
-    """Return the "storage" amount in units of 10^-9 bytes, so that comparisons are exact."""
+    """Return the "storage" entry of `amounts`, converted to billionths of a byte.
+
+    This unit keeps comparisons exact.
+    """
     return nano(amounts.get(STORAGE, 0))
 
 
@@ -76,9 +79,9 @@ def storage_bytes(amounts: Mapping[str, Quantity]) -> int:
 
 
 def parse_terms(terms: tuple[NodeSelectorTerm, ...] | None) -> tuple[NodeTerm, ...] | None:
-    """Parse a volume's node affinity terms, one of which a node has to match.
+    """Parse the node affinity terms of a PersistentVolume. A node must match at least one.
 
-    None means that the volume has no node affinity, and is returned unchanged.
+    If `terms` is None, the volume has no node affinity, and None is returned.
     """
     return None if terms is None else tuple(NodeTerm(term) for term in terms)
 
@@ -93,7 +96,8 @@ def affinity_of(volume: PersistentVolume) -> tuple[NodeTerm, ...] | None:
 def reaches(terms: tuple[NodeTerm, ...] | None, labels: Mapping[str, str]) -> bool:
     """Return whether a node with these labels satisfies a volume's node affinity.
 
-    matchFields requirements always pass, because upstream does not give this check the node's name.
+    `matchFields` requirements always pass. Kubernetes runs this check without knowing the node's
+    name.
     """
     return terms is None or any(
         term.valid and all(requirement.matches(labels) for requirement in term.labels)
@@ -209,10 +213,11 @@ class MatchFinder:
         )
 
     def _suits(self, claim: PersistentVolumeClaim, volume: PersistentVolume) -> bool:
-        """Return whether the volume suits the claim in size, volume mode and attributes class.
+        """Return whether the volume meets the basic requirements of the claim.
 
-        The volume must not be terminating or reserved for another claim. These checks apply even to
-        a volume that is reserved for this claim.
+        It must be large enough, and have the same volume mode and VolumeAttributesClass. It must
+        not be terminating or reserved for another claim. These checks also apply to a volume that
+        is reserved for this claim.
         """
         want, have = claim.spec, volume.spec
         return (

@@ -31,7 +31,11 @@ def format_duration(seconds: Seconds) -> str:
 
 
 class Timing(Record):
-    """The time that pods take to start and stop, and the idle time that ends a simulation."""
+    """The time settings of a simulation.
+
+    They say how long pods take to start and to stop, and how long the simulation continues if
+    nothing changes.
+    """
 
     stop_seconds: Seconds | None = None
     """Seconds from deleting a pod until its containers stop.

@@ -42,7 +42,11 @@ def all_tolerations(item: DaemonSet) -> tuple[Toleration, ...]:
 
 
 class DaemonNodes:
-    """The nodes that should run a DaemonSet's pod, ignoring resources, ports and volumes."""
+    """A test for which nodes should run a DaemonSet's pod.
+
+    It checks the node name, node selector, node affinity and taints. It does not check resources,
+    ports or volumes.
+    """
 
     def __init__(self, item: DaemonSet) -> None:
         spec = item.spec.template.spec
@@ -61,8 +65,8 @@ class DaemonNodes:
 def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod]:
     """Yield the pods that a new node starts with: its DaemonSet pods and static pods.
 
-    The static pods are copied from the existing node `like`. All these pods are placed before any
-    others, because they tolerate a node that is not ready yet.
+    The static pods are copied from the existing node `like`. DaemonSet pods and static pods reach a
+    node before any others, because they do not wait for it to be ready.
     """
     view, sets = NodeView(node), cluster.snapshot.all(DaemonSet)
     for key, item in sets.items():

@@ -17,7 +17,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def device_claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
-    """Return the ResourceClaim name for an entry in spec.resourceClaims, or None if it has none."""
+    """Return the name of the ResourceClaim for an entry of the pod's `spec.resourceClaims`.
+
+    Return None if no ResourceClaim has been created for the entry.
+    """
     if entry.resource_claim_name is not None:
         return entry.resource_claim_name
     made = (each for each in pod.status.resource_claim_statuses if each.name == entry.name)
@@ -25,10 +28,10 @@ def device_claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
 
 
 def with_claims(pod: Pod, snapshot: Snapshot) -> tuple[Pod, tuple[ResourceClaim, ...]]:
-    """Create the pod's missing ResourceClaims from templates; return the pod and new claims.
+    """Create the pod's missing ResourceClaims from their templates.
 
-    The returned pod has the claim names in its status. If a template does not exist, no claim is
-    created and the pod waits for it.
+    Return the updated pod and the new claims. The updated pod has the claim names in its status. If
+    a template does not exist, its claim is not created, and the pod has to wait.
     """
     made = tuple(_from_templates(pod, snapshot))
     if not made:

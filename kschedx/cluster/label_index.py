@@ -15,7 +15,10 @@ from kschedx.api.selectors import IN, Selector
 T = TypeVar("T")
 
 RequiredLabel = tuple[str, frozenset[str]]
-"""A label key and its allowed values. A node or pod must have the label with one of them."""
+"""A label requirement, as (label key, allowed values).
+
+To match, a node or pod must have this label, set to one of the allowed values.
+"""
 
 
 def narrowest(pins: Iterable[RequiredLabel]) -> RequiredLabel | None:

@@ -1,4 +1,4 @@
-"""Creation of a new node from an existing one as its template."""
+"""Functions that create a simulated node by copying an existing node."""
 
 from __future__ import annotations
 
@@ -8,7 +8,11 @@ from kschedx.ecosystem.taints import STARTING, TEMPORARY
 
 
 def lasting_taints(node: Node) -> tuple[Taint, ...]:
-    """Return the node's taints, without the temporary ones that a new, healthy node lacks."""
+    """Return the node's permanent taints.
+
+    Temporary taints, such as "not-ready", are left out because a new, healthy node does not have
+    them.
+    """
     return tuple(
         [
             own
@@ -19,7 +23,7 @@ def lasting_taints(node: Node) -> tuple[Taint, ...]:
 
 
 def clone_node(node: Node, name: str) -> Node:
-    """Return a new, healthy copy of the node with this name and without temporary taints."""
+    """Return a healthy copy of the node, renamed to `name`. Temporary taints are removed."""
     return replace(
         node,
         metadata=replace(node.metadata, name=name, uid="", labels=node.labels_with_hostname(name)),

@@ -11,10 +11,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def drivers_objects(name: str, like: str, snapshot: Snapshot) -> Iterator[CSINode | ResourceSlice]:
-    """Yield copies of the CSINode and ResourceSlices of node `like` for the new node `name`.
+    """Yield the CSINode and ResourceSlices for the new node `name`.
 
-    This also works if the Node `like` has been removed from the snapshot. Nothing is yielded if
-    `name` equals `like`.
+    They are copied from those of the node named `like`. That Node object may already be gone from
+    the snapshot. Nothing is yielded if `name` equals `like`.
     """
     if name == like:
         return

@@ -98,7 +98,10 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
 
 
 def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
-    """Return the pods of every workload in O(pods). Pods without a controller have the key None."""
+    """Group the snapshot's pods by workload, in one pass over the pods.
+
+    Pods without a controller are stored under the key None.
+    """
     by_owner = defaultdict[Owner | None, list[Pod]](list)
     for pod in snapshot.all(Pod).values():
         owner = owner_of(pod.metadata)
@@ -188,7 +191,10 @@ def ordinal(pod: Pod) -> int | None:
 
 
 def waits_for(pod: Pod, other: Pod, snapshot: Snapshot) -> bool:
-    """Return whether the StatefulSet of both pods creates `pod` only after `other` is Ready."""
+    """Return whether `pod` is created only after `other` is Ready.
+
+    This can be true only if both pods belong to the same StatefulSet.
+    """
     owner, pod_ordinal, other_ordinal = owner_of(pod.metadata), ordinal(pod), ordinal(other)
     if (
         owner is None

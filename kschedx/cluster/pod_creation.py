@@ -48,7 +48,10 @@ class CreationRefusal(Record):
 
     code: str
     about: str
-    """The object or resource at fault. It distinguishes rejections that have the same code."""
+    """The object or resource that caused the rejection.
+
+    It tells apart two rejections that have the same `code`.
+    """
     message: str
 
 
@@ -66,7 +69,11 @@ class QuotaRefusal(CreationRefusal):
     """
 
     def hard_for(self, more: int) -> str:
-        """Return the quota's `spec.hard` value that would leave room for `more` such objects."""
+        """Return the `spec.hard` value that the quota would need to admit additional objects.
+
+        `more` is the number of additional objects. Each is assumed to need as much as the rejected
+        one.
+        """
         return exact(_strip_quota_prefix(self.resource), self.used + self.need * more)
 
 
@@ -273,10 +280,11 @@ def _refusal(
 def count_refusal(
     resource: str, namespace: str, existing: int, quotas: Iterable[ResourceQuota]
 ) -> QuotaRefusal | None:
-    """Return the rejection by the first quota that has no room for one more object, or None.
+    """Check whether ResourceQuotas allow one more object of a kind.
 
-    `resource` names an object count, such as "count/replicasets.apps". `existing` is the current
-    number of these objects.
+    Return the rejection from the first quota that is full, or None. `resource` is the quota's name
+    for the object count, such as "count/replicasets.apps". `existing` is the current number of
+    these objects.
     """
     for quota in sorted(quotas, key=lambda quota: quota.name):
         hard = quota.spec.hard.get(resource) if quota.namespace == namespace else None
@@ -302,7 +310,12 @@ def _use(pod: PodView, resource: str) -> int:
 
 
 def _must_be_set(resource: str, pod: PodView) -> bool:
-    """Return whether a container omits a value that the quota requires. Upstream: Constraints."""
+    """Return whether a container lacks a request or limit that a quota requires it to set.
+
+    For example, a quota on "limits.cpu" requires a cpu limit in every container.
+
+    Upstream: Constraints.
+    """
     kind, _, name = resource.rpartition(".")
     if name not in (CPU, MEMORY) or kind not in ("", "requests", "limits"):
         return False

@@ -36,7 +36,10 @@ def group_name(pod: Pod) -> str:
 
 
 def unread_kinds(snapshot: Snapshot) -> tuple[str, ...]:
-    """Return which of the kinds PodGroup and Queue were not read into the snapshot."""
+    """Return the names of the Volcano kinds that were not read into the snapshot.
+
+    Only PodGroup and Queue are checked.
+    """
     return tuple(kind.__name__ for kind in (PodGroup, Queue) if not snapshot.read(kind))
 
 

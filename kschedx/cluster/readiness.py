@@ -26,9 +26,10 @@ class WorkloadReadiness(Record):
     reason: str = ""
     """The reason why pods are pending, or why the workload has fewer Ready pods."""
     recreated: bool = True
-    """Whether kschedx simulates the workload's controller, which replaces lost pods.
+    """Whether the simulation replaces this workload's lost pods.
 
-    If not, `after` counts only the pods that existed at the start.
+    It does so only if kschedx models the workload's controller. If false, `after` counts only the
+    pods that existed at the start.
     """
     kind: Hidden[str] = ""
     """The workload's kind; "Pod" for a pod without a controller."""

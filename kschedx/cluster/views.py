@@ -54,7 +54,11 @@ class HostPorts:
             self._first.setdefault(("", protocol, number), (order, key, address))
 
     def holder(self, wanted: HostPort) -> tuple[str, str] | None:
-        """Return (pod key, address) of the first pod whose port conflicts with `wanted`."""
+        """Find the first pod that uses a host port which conflicts with `wanted`.
+
+        Return the pod's "namespace/name" and the IP address of its port, or None if there is no
+        conflict.
+        """
         address, protocol, number = wanted
         held_on = ("",) if address == EVERY_ADDRESS else (address, EVERY_ADDRESS)
         found = [self._first.get((each, protocol, number)) for each in held_on]
@@ -168,7 +172,7 @@ class NodeView:
         return frozenset([name for image in self.node.status.images for name in image.names])
 
     def max_copies_of(self, pod: PodView) -> int:
-        """Return how many copies of the pod the empty node would have resources for."""
+        """Return how many copies of the pod would fit in the node's resources if it were empty."""
         needs = {PODS: 1, **pod.requests}
         return min(
             self.allocatable.get(name, 0) // need for name, need in needs.items() if need > 0
@@ -195,7 +199,11 @@ class NodeView:
 
     @cached_property
     def load(self) -> str:
-        """A key that is equal for nodes with equal allocatable and requested resources."""
+        """A key for grouping nodes by their resources.
+
+        Two nodes have the same key if both their allocatable and their requested resources are
+        equal.
+        """
         return repr((self.allocatable, self.requested, self.nonzero_requested))
 
     @cached_property
@@ -217,9 +225,9 @@ class NodeView:
 
     @cached_property
     def required_anti_affinities(self) -> frozenset[AffinityTerms]:
-        """The distinct AffinityTerms of the pods on this node.
+        """The parsed affinity of the pods on this node that have required anti-affinity.
 
-        Only pods with a required anti-affinity term are included.
+        Each distinct AffinityTerms object appears once.
         """
         return frozenset(pod.affinity for pod in self.pods_with_required_anti_affinity)
 
@@ -372,9 +380,9 @@ class ClusterView:
 
     @cached_property
     def required_anti_affinities(self) -> frozenset[AffinityTerms]:
-        """The distinct AffinityTerms of the pods on all nodes.
+        """The parsed affinity of all pods on nodes that have required anti-affinity terms.
 
-        Only pods with a required anti-affinity term are included.
+        Each distinct AffinityTerms object appears once.
         """
         nodes = self.required_anti_affinity_nodes
         return frozenset[AffinityTerms]().union(*(node.required_anti_affinities for node in nodes))
@@ -400,10 +408,10 @@ class ClusterView:
         return self._by_namespace.keys()
 
     def waiting_partners(self, pod: PodView) -> tuple[str, ...]:
-        """Return the keys of the other pending pods that match this pod's required pod affinity.
+        """Return the keys of the pending pods that would satisfy this pod's required pod affinity.
 
-        Pods with the same controller as this pod are left out, because they are pending for the
-        same reason.
+        The pod itself is left out. So are pods with the same controller, because they are pending
+        for the same reason.
         """
         terms, owner = pod.affinity.required, pod.pod.metadata.controller
         return tuple(
@@ -452,7 +460,11 @@ class ClusterView:
     def _replace_nodes(
         self, nodes: Mapping[str, NodeView | None], waiting: dict[str, PodView] | None = None
     ) -> ClusterView:
-        """Return a view with these nodes replaced, or removed where the value is None."""
+        """Return a cluster view with some nodes replaced or removed.
+
+        `nodes` maps a node's name to its new view, or to None to remove the node. If `waiting` is
+        given, it replaces the pending pods.
+        """
         waiting = self.waiting if waiting is None else waiting
         if not nodes:
             own = self.nodes, waiting, self._by_namespace
@@ -511,7 +523,10 @@ class ClusterView:
         return self._replace_nodes({view.name: view for view in views})
 
     def without_node(self, name: str) -> ClusterView:
-        """Return a cluster view without this node and its pods, releasing their devices."""
+        """Return a cluster view without this node and its pods.
+
+        The devices that these pods have claimed are released.
+        """
         ended = [pod.pod for pod in self.nodes[name].pods]
         return self._replace_nodes({name: None}).with_snapshot(
             release_devices(ended, self.snapshot)
@@ -522,16 +537,19 @@ class ClusterView:
         return self._without_waiting(pod.key, {node: self.nodes[node].with_pod(pod)})
 
     def with_replacement(self, pod: Pod) -> tuple[PodView, ClusterView]:
-        """Return the pod as its controller would recreate it, and an updated cluster view.
+        """Return the replacement that the pod's controller would create, and a new cluster view.
 
-        The cluster view contains the ResourceClaims that the new pod gets from templates.
+        The new view includes the replacement's ResourceClaims, which are created from templates.
         """
         replacement, claims = with_claims(pod.as_replacement(), self.snapshot)
         cluster = self.with_snapshot(self.snapshot.with_objects(claims)) if claims else self
         return self.view(replacement), cluster
 
     def with_waiting(self, pod: PodView) -> ClusterView:
-        """Return a cluster view with this pending pod added, replacing one with the same key."""
+        """Return a cluster view with this pending pod added.
+
+        It replaces any pending pod with the same namespace and name.
+        """
         new = self._replace_nodes({}, {**self.waiting, pod.key: pod})
         nominated = pod.pod.status.nominated_node_name or pod.key in self.waiting
         return new if nominated else self._copy_cache_to(new, ("nominated",))
@@ -575,7 +593,10 @@ class ClusterView:
         return self._replace_nodes(nodes, waiting)
 
     def with_objects(self, items: Iterable[Object]) -> ClusterView:
-        """Return a cluster view with these objects added, replacing any of equal kind and key."""
+        """Return a cluster view with these objects added.
+
+        Each replaces any existing object with the same kind, namespace and name.
+        """
         items = list(items)
         pods = [self.view(item) for item in items if isinstance(item, Pod)]
         changed = self._without({pod.key for pod in pods}) if pods else self
@@ -608,7 +629,10 @@ class ClusterView:
         return changed.with_nodes(NodeView(view.node, view.pods) for view in touched)
 
     def with_snapshot(self, snapshot: Snapshot) -> ClusterView:
-        """Return a view with the same pods and nodes, but all other objects from `snapshot`."""
+        """Return a cluster view that keeps the current pods and nodes.
+
+        All other objects are taken from `snapshot`.
+        """
         if snapshot is self.snapshot:
             return self
         new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)

@@ -1,4 +1,4 @@
-"""Counts of a workload's desired, existing and pending pods, and why some are not created."""
+"""Counts a workload's desired, existing and pending pods, and explains the missing ones."""
 
 from __future__ import annotations
 
@@ -106,10 +106,10 @@ def _state(
 def workloads_lacking_pods(
     snapshot: Snapshot, namespace: str | None, server: Release
 ) -> Iterator[WorkloadState]:
-    """Yield the workloads that have fewer pods than desired, if the snapshot shows why.
+    """Yield the workloads that have fewer pods than desired.
 
-    Workloads that hold pods back on purpose, such as paused ones, are skipped. This takes O(pods +
-    workloads).
+    A workload is skipped if the snapshot does not show the cause. It is also skipped if it holds
+    pods back on purpose, for example because it is paused. The run time is O(pods + workloads).
     """
     if not snapshot.read(Pod):
         return
@@ -170,7 +170,10 @@ def _obstacles(
 
 
 def _without_replica_set(workload: Workload) -> Iterator[NotCreated]:
-    """Yield the recorded error if the API server has rejected the workload's new ReplicaSet."""
+    """Yield a reason if the API server has rejected the workload's new ReplicaSet.
+
+    The message comes from the workload's status conditions.
+    """
     for condition in workload.conditions:
         if (condition.type, condition.reason) == ("Progressing", "ReplicaSetCreateError"):
             yield NotCreated("replica-set-refused", condition.message)

@@ -1,6 +1,7 @@
-"""Tables of custom resources: those that create pods, and those that stand for manifests.
+"""Tables of known custom resources.
 
-An example of the second type is Flux's HelmRelease.
+Some custom resources make an operator create pods. Others, such as Flux's HelmRelease, deploy a set
+of manifests.
 """
 
 from __future__ import annotations
@@ -48,22 +49,23 @@ _MAKE_NONE: Final = frozenset(
         "tekton.dev",
     }
 )
-"""API groups and kinds that create no pods, although their specs mention pods or replicas.
+"""API groups and kinds of custom resources that create no pods.
 
-A kind that is listed in `_MAKE_PODS` creates pods even if its group is listed here.
+They are listed because their specs mention pods or replicas, which would suggest otherwise. A kind
+in `_MAKE_PODS` counts as creating pods even if its API group is listed here.
 """
 _ABOUT_PODS: Final = frozenset(
     {"containers", "image", "instances", "podSpec", "podTemplate", "replicas", "tolerations"}
     | {"affinity", "requests"}
 )
-"""Field names that suggest that an unknown custom resource creates pods.
+"""Field names, such as "containers", that suggest that a custom resource creates pods.
 
-They count at any depth of its spec.
+They are used for unknown kinds, and are searched for at any depth of the spec.
 """
 _ABOUT_SERVERS: Final = frozenset({"members", "resources", "size", "storage"})
-"""Field names that suggest that an unknown custom resource creates pods.
+"""Field names, such as "members", that suggest that a custom resource creates pods.
 
-They count only at the top level of its spec.
+They are used for unknown kinds, and are searched for only at the top level of the spec.
 """
 _MAX_DEPTH: Final = 8
 
@@ -143,8 +145,8 @@ RENDERERS: Final[Mapping[tuple[str, str], Callable[[str, str, Any], Command]]] =
     ("helm.toolkit.fluxcd.io", "HelmRelease"): _helm_release,
     ("kustomize.toolkit.fluxcd.io", "Kustomization"): _kustomization,
 }
-"""Functions that each build a command line, by the (group, kind) of a custom resource.
+"""Functions that build the command to render the manifests of a custom resource.
 
-The command, such as `helm template`, prints the manifests that the resource deploys. Each function
-takes the resource's name, namespace and spec.
+The keys are (API group, kind). For example, the function for Flux's HelmRelease builds a `helm
+template` command. Each function takes the resource's name, namespace and spec.
 """

@@ -20,9 +20,9 @@ _SYNC_OPTIONS: Final = "argocd.argoproj.io/sync-options"
 _TRACKING_ID: Final = "argocd.argoproj.io/tracking-id"
 
 Option = tuple[str, str]
-"""An option of a deploy tool, as (annotation or label key, word in its value).
+"""A setting for a deploy tool, written on an object as an annotation or label.
 
-An example is ("helm.sh/resource-policy", "keep").
+The pair holds the key and one word of the value, such as ("helm.sh/resource-policy", "keep").
 """
 
 
@@ -33,10 +33,10 @@ class DeployTool(Record):
     """The tool's identifier in saved snapshots, such as "argo-cd"."""
     name: str
     mark: str = ""
-    """Key of the annotation or label that the tool puts on the objects that it deploys.
+    """Key of the annotation or label that the tool puts on every object that it deploys.
 
-    Helm is not detected by the label `managed-by: Helm`, because charts set that label even if
-    another tool deploys them.
+    It is used to detect the tool. For Helm, the label `managed-by: Helm` is unsuitable, because
+    charts set it even if another tool deploys them.
     """
     manager: str = ""
     """The tool's manager name in managedFields."""
@@ -47,9 +47,10 @@ class DeployTool(Record):
     delete objects only if they are configured to prune.
     """
     stops_at_conflicts: bool = False
-    """Whether the tool's server-side apply fails if it changes a field of another manager.
+    """Whether the tool's server-side apply fails on a conflict.
 
-    Forcing conflicts avoids the failure.
+    A conflict is a change to a field that another field manager owns. The user can avoid the
+    failure by forcing conflicts.
     """
     hooks: tuple[str, ...] = ()
     """Annotations that mark an object as a hook, in order of precedence."""
@@ -133,9 +134,9 @@ def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
 def release_of(manifest: Object, stored: Object | None) -> str:
     """Return the name of the Helm release that a manifest probably belongs to.
 
-    `stored` is the manifest's object in the cluster. If it exists, the name comes from its release
-    annotation. Otherwise it comes from the manifest's label app.kubernetes.io/instance, which most
-    charts set.
+    `stored` is the existing version of the object in the cluster, if any. The name then comes from
+    its release annotation. For a new object, the name comes from the manifest's
+    `app.kubernetes.io/instance` label, which most charts set.
     """
     if stored is not None:
         return stored.metadata.annotations.get(RELEASE_NAME, "")

@@ -50,7 +50,7 @@ A node lacks such a label if its instance type does not define it.
 def well_known(group: str) -> frozenset[str]:
     """Return the well-known labels of the Karpenter provider with this API group.
 
-    A NodePool that does not constrain such a label can create nodes with any value for it.
+    If a NodePool has no requirement for such a label, its nodes may have any value for that label.
     """
     provider = PROVIDERS.get(group, Provider())
     return CORE | provider.type_labels | provider.other_labels

@@ -30,9 +30,9 @@ class Ec2Types(Record):
 
 
 class Provider(Record):
-    """The well-known labels and the instance types of a Karpenter provider.
+    """A Karpenter cloud provider, with its well-known node labels and its instance types.
 
-    A pod may require these labels even if no NodePool mentions them.
+    A pod may require a well-known label even if no NodePool mentions it.
     """
 
     type_labels: frozenset[str] = frozenset()

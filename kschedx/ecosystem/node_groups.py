@@ -8,9 +8,10 @@ from typing import Final
 from kschedx.api.record import Record
 
 OWN_LABEL: Final = "kschedx.io/node-group"
-"""Label that holds the name of a node's group, as Cluster Autoscaler's status spells it.
+"""Node label that holds the name of the node's node group.
 
-kschedx adds it to redacted and simulated nodes, because their names do not reveal their group.
+The name is spelled as in Cluster Autoscaler's status. kschedx adds this label to redacted and
+simulated nodes, because the names of these nodes do not reveal their group.
 """
 GKE_POOL: Final = "cloud.google.com/gke-nodepool"
 GROUP_LABELS: Final = (
@@ -25,9 +26,10 @@ GROUP_LABELS: Final = (
 )
 """Labels that name the group of a node, in order of precedence."""
 MACHINE_ANNOTATIONS: Final = ("cluster.x-k8s.io/machine", "machine.openshift.io/machine")
-"""Annotations that name a node's Machine, as "name" or "namespace/name".
+"""Node annotations that name the node's Machine object (Cluster API or OpenShift).
 
-Without them, the node's name is used as the machine's name.
+The value is "name" or "namespace/name". If a node has no such annotation, its Machine is assumed to
+have the same name as the node.
 """
 IN_NO_GROUP: Final = (
     "node-role.kubernetes.io/control-plane",
@@ -51,7 +53,10 @@ class NameForm(Record):
 
     pattern: re.Pattern[str]
     suffix: str = ""
-    """Regular expression for the rest of a machine's name, after the prefix."""
+    """Regular expression for the end of a machine's name, such as a random suffix.
+
+    It matches the text that follows the `prefix` captured by `pattern`.
+    """
 
 
 _RANDOM: Final = "-[a-z0-9]{5,}"
@@ -74,21 +79,24 @@ NAME_FORMS: Final = (
 )
 """Known formats of the node group names in Cluster Autoscaler's status.
 
-A name in any other format is searched for the value of a node's group label. For example,
-"prod-workers-1" matches the value "workers".
+If a name has none of these formats, kschedx checks whether it contains the value of a node's group
+label. For example, the name "prod-workers-1" contains the label value "workers".
 """
 SHORTENED_TO: Final = 16
 """Length to which GKE truncates a pool's name in the names of its machines."""
 
 
 class GroupCreator(Record):
-    """A service, such as GKE Autopilot, that creates new node groups to fit pending pods."""
+    """A cloud feature, such as GKE Autopilot, that creates node groups for pending pods."""
 
     name: str
     node_prefixes: tuple[str, ...] = ()
-    """Prefixes of the names of the nodes that the service creates."""
+    """Prefixes of node names that reveal this cloud feature, such as "gk3-" for GKE Autopilot."""
     pool_prefixes: tuple[str, ...] = ()
-    """Prefixes of the names of the node pools that the service creates."""
+    """Prefixes of node pool names that reveal this cloud feature.
+
+    For example, GKE's node auto-provisioning creates pools whose names start with "nap-".
+    """
 
 
 GROUP_CREATORS: Final = (
@@ -96,9 +104,9 @@ GROUP_CREATORS: Final = (
     GroupCreator("GKE's node auto-provisioning", pool_prefixes=("nap-",)),
 )
 CREATOR_LABEL: Final = "kschedx.io/creates-node-groups"
-"""Node label that marks a cluster in which a service creates node groups automatically.
+"""Node label that shows that the cloud creates node groups automatically in this cluster.
 
-Such a service, for example GKE Autopilot, is normally detected from the names of nodes or pools.
+GKE Autopilot does that, for example. kschedx normally detects it from the names of nodes or pools.
 Redaction changes these names, so redacted snapshots use this label instead.
 """
 

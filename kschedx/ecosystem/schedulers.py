@@ -13,7 +13,10 @@ class KubeBased(Record):
     may_reject: bool = True
     """Whether extra plugins or an extender may reject a node on which the pod seems to fit."""
     ignored_resources: tuple[str, ...] = ()
-    """Resources that the scheduler's extender checks. A node need not list them as allocatable."""
+    """Resources that the scheduler's extender checks, such as "topolvm.io/capacity".
+
+    A pod that requests one can run on a node that does not list it as allocatable.
+    """
     node_label: str = ""
     """Node label whose presence shows that this scheduler runs in the cluster."""
 
@@ -50,4 +53,7 @@ BY_DOMAIN: Final = {"gke.io": _GKE}
 For example, the entry "gke.io" covers every name of the form "gke.io/NAME".
 """
 UNLISTED: Final = KubeBased(ignored_resources=(*_TOPOLVM, *_HAMI))
-"""Fallback for a scheduler that is not in `SCHEDULERS` but writes kube-scheduler's messages."""
+"""The assumed properties of a scheduler whose name is not in `SCHEDULERS`.
+
+They are used if the scheduler's messages look like those of kube-scheduler.
+"""

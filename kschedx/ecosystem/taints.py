@@ -12,9 +12,9 @@ UNHEALTHY: Final = (
 )
 """Prefixes of the taint keys that mark a node as cordoned or unhealthy."""
 STARTING: Final = ("not-ready", "uninitialized")
-"""Suffixes that identify the key of a startup taint, such as "not-ready".
+"""Suffixes, such as "not-ready", that identify the key of a startup taint.
 
-A node agent removes such a taint once the agent is running.
+A startup taint keeps pods off a new node until an agent on the node is running and removes it.
 """
 LEAVING: Final = {
     "ToBeDeletedByClusterAutoscaler": "the cluster autoscaler is about to remove the node",

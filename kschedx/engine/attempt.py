@@ -39,7 +39,10 @@ class Candidate(Record):
     violations: int
     """The number of victims whose eviction violates a PodDisruptionBudget."""
     spared: tuple[PodView, ...] = ()
-    """Lower-priority pods that need not be evicted, in the order the scheduler spared them."""
+    """Lower-priority pods on the node that do not have to be evicted.
+
+    They are listed in the order in which the scheduler decided to keep them.
+    """
     violated: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The PodDisruptionBudgets that evicting each victim would violate.
 
@@ -48,11 +51,14 @@ class Candidate(Record):
     rank: tuple[float, ...] = ()
     """The candidate's value for each of the scheduler's ranking criteria; higher is better."""
     not_checked: tuple[str, ...] = ()
-    """Rules that could not be checked: the node may reject the pod even after the evictions."""
-    equivalent_pods: tuple[PodView, ...] = ()
-    """Pods that are not evicted here, but that the real scheduler may evict instead of a victim.
+    """Scheduling rules that kschedx could not check.
 
-    Each of them is exactly as important as one of the victims.
+    One of them may still reject the pod on this node after the evictions.
+    """
+    equivalent_pods: tuple[PodView, ...] = ()
+    """Pods that the real scheduler may evict instead of one of the `victims`.
+
+    Each of them is exactly as important as a victim, so the choice between the two is arbitrary.
     """
 
 
@@ -66,7 +72,10 @@ class Preemption(Record):
     """Names of the nodes on which preemption was tried in a dry run."""
     candidates: Mapping[str, Candidate] = field(default_factory=dict)
     still_rejected: Mapping[str, NodeTrace] = field(default_factory=dict)
-    """The verdicts that still reject the pod once all lower-priority pods are gone, by node."""
+    """The filter results of nodes that reject the pod even without their lower-priority pods.
+
+    The keys are node names.
+    """
     no_victims: tuple[str, ...] = ()
     """Names of the nodes that were tried but have no lower-priority pod to evict."""
     not_helpful: tuple[str, ...] = ()
@@ -88,14 +97,15 @@ class Preemption(Record):
     None means that it ranks all candidates.
     """
     claims_to_deallocate: tuple[str, ...] = ()
-    """ResourceClaims ("namespace/name") whose allocated devices rule out a node for the pod.
+    """ResourceClaims of the pod that keep it off a node, as "namespace/name".
 
-    The scheduler deallocates one of these claims.
+    The devices already allocated to these claims rule out that node. The scheduler deallocates one
+    of the claims.
     """
     undecided_by: tuple[str, ...] = ()
-    """Plugins and rules that could change which nodes are the best candidates.
+    """Plugins and rules that kschedx does not model or could not check.
 
-    kschedx either does not model them or could not check them.
+    They could change which nodes are the best candidates for preemption.
     """
 
     stays_nominated: bool = False
@@ -108,7 +118,10 @@ class Preemption(Record):
 
     @property
     def error(self) -> str:
-        """The scheduler's error message if preemption fails; otherwise empty."""
+        """The scheduler's error message if a plugin returns an error during preemption.
+
+        Empty if there is no such error.
+        """
         return join_errors([failure.error for failure in self.failures]) if self.failures else ""
 
     @property
@@ -168,19 +181,28 @@ class Attempt(Record, dict=True):
     unknown_fields: tuple[str, ...] = ()
     """Fields that the pod sets but the scheduler does not know, such as "spec.overhead"."""
     can_write_reason: Callable[[str], bool] | None = None
-    """A function that tells whether this scheduler version uses a given reason text.
+    """A function that tells whether this scheduler version can produce a reason text.
 
-    It is applied to the reasons in the pod's recorded scheduler message, to detect a message from
-    another version. If None, every reason is accepted.
+    An example of such a text is "Insufficient cpu". The function is used to detect that the message
+    in the pod's status comes from another scheduler version. If None, every text is accepted.
     """
     by_nomination: bool = False
-    """Whether the pod fits its nominated node, so that this node is chosen regardless of scores."""
+    """Whether the scheduler chooses the pod's nominated node, regardless of scores.
+
+    It does so if the pod fits that node.
+    """
     round_robin: bool = False
-    """Whether tied nodes are chosen round-robin, in reverse name order, instead of at random."""
+    """Whether the scheduler takes turns among the nodes that have the highest score.
+
+    It then goes through them in reverse name order. If False, it picks one at random.
+    """
     may_reject: tuple[str, ...] = ()
-    """Plugins that may reject a node where the pod seems to fit. kschedx does not model them."""
+    """Plugins that kschedx does not model and that may reject the pod.
+
+    Because of them, the pod may not really fit a node that it seems to fit.
+    """
     error: str = ""
-    """The scheduler's error message if the cycle or its preemption fails; otherwise empty."""
+    """The scheduler's message if scheduling or preemption ends in an error; otherwise empty."""
     batch: Batch | None = None
     """The result of the whole session, if the scheduler is a batch scheduler such as Volcano."""
     error_cause: Cause | None = None
@@ -198,11 +220,11 @@ class Attempt(Record, dict=True):
 
     @cached_property
     def outcome(self) -> Outcome:
-        """The pod's best filter outcome on any node.
+        """The best result of filtering the nodes for this pod.
 
-        It is FITS if the pod fits a node. It is NOT_CHECKED if no node is known to fit, but one
-        might. If the pod is rejected before any node is evaluated, the outcome of that rejection is
-        used.
+        It is FITS if the pod fits at least one node. It is NOT_CHECKED if no node is known to fit,
+        but one might. If the pod is rejected before any node is evaluated, the outcome of that
+        rejection is used.
         """
         if self.held is not None:
             return self.held.outcome

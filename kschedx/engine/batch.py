@@ -1,4 +1,7 @@
-"""The result of one session of a batch scheduler: its queues, PodGroups, binds and evictions."""
+"""The result of one session (scheduling cycle) of a batch scheduler such as Volcano.
+
+It covers the queues, the PodGroups, and the pods that are bound or evicted.
+"""
 
 from __future__ import annotations
 
@@ -27,8 +30,8 @@ class QueueState(Record):
     at_most: Amounts = field(default_factory=dict)
     """The maximum resources that the queue can ever use.
 
-    This is the smaller of the queue's `capability` and the cluster resources that are not
-    guaranteed to other queues.
+    This is the cluster's total minus what is guaranteed to other queues. If the queue's
+    `capability` is lower, that is used instead.
     """
     deserved: Amounts | None = None
     """The queue's fair share of the cluster's resources; None if no plugin computes shares."""
@@ -45,9 +48,9 @@ class QueueState(Record):
     inqueue: Amounts = field(default_factory=dict)
     """Resources requested by PodGroups that were admitted but have not started yet."""
     share: float = 0.0
-    """How much of its fair share the queue uses, as `allocated` divided by `deserved`.
+    """The fraction of its fair share that the queue uses: `allocated` divided by `deserved`.
 
-    The resource with the highest ratio counts.
+    The fraction is computed for each resource, and this is the highest one.
     """
     phases: Mapping[str, int] = field(default_factory=dict)
     """The number of PodGroups in each phase (Pending, Inqueue, Running, ...) after the session."""
@@ -70,11 +73,17 @@ class GroupMember(Record):
     causes: tuple[Cause, ...] = ()
     """Causes that keep the pod from starting and are not specific to one node."""
     traces: Mapping[str, NodeTrace] = field(default_factory=dict)
-    """The verdicts that reject the pod, by node name. Set only if no node was found for the pod."""
+    """The reasons why each node rejects the pod, by node name.
+
+    Set only if the scheduler found no node for the pod.
+    """
 
     @property
     def has_node(self) -> bool:
-        """Whether the pod runs, or fits a node now or after other pods have terminated."""
+        """Whether the pod runs on a node, or the scheduler has found a node for it.
+
+        The pod may still have to wait for other pods on that node to terminate.
+        """
         return bool(self.node)
 
 
@@ -101,7 +110,7 @@ class Group(Record):
 
     @property
     def placed(self) -> int:
-        """The number of the group's pods that run or were assigned a node."""
+        """The number of pods in the PodGroup that are running or have been assigned a node."""
         return sum(member.has_node for member in self.members)
 
 
@@ -110,20 +119,28 @@ class BatchEviction(Record):
 
     pod: str
     reason: str
-    """The Volcano action that evicts the pod: preempt, reclaim or shuffle."""
+    """The Volcano action that evicts the pod.
+
+    It is "preempt" (to make room within a queue), "reclaim" (to make room for another queue) or
+    "shuffle" (to rebalance the nodes).
+    """
     for_pod: str = ""
-    """The pending pod for which this pod is evicted, if any."""
+    """The pending pod that this eviction makes room for, if any."""
 
 
 class BatchVictim(Record):
-    """A running pod that uses resources which a pending PodGroup could use."""
+    """A running pod whose eviction would free resources for a pending PodGroup."""
 
     pod: str
     node: str
     group: str
     queue: str
     by: str
-    """The action that could evict the pod: preempt (same queue) or reclaim (another queue)."""
+    """The Volcano action that could evict the running pod.
+
+    It is "preempt" if the pod is in the same queue as the pending PodGroup, and "reclaim" if it is
+    in another queue.
+    """
     protected_by: tuple[Cause, ...] = ()
     """Causes that protect the pod from eviction; empty if it may be evicted."""
 
@@ -142,8 +159,14 @@ class Batch(Record):
     not_modelled: tuple[str, ...] = ()
     """Features that the configuration or the PodGroups use but that kschedx does not model."""
     may_refuse: tuple[str, ...] = ()
-    """Features that kschedx does not model, and that may block a PodGroup that seems to start."""
+    """Scheduler features that kschedx does not model and that may block a PodGroup.
+
+    Because of them, a group that starts in the simulation may not start in the real cluster.
+    """
     may_evict: tuple[str, ...] = ()
     """Features that kschedx does not model, and that may evict pods for a pending PodGroup."""
     assumed: str = ""
-    """Why kschedx assumes the scheduler's default configuration; empty if the real one is known."""
+    """The reason why kschedx had to assume the scheduler's default configuration.
+
+    Empty if the cluster's actual configuration is known.
+    """

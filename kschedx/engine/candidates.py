@@ -17,13 +17,17 @@ from kschedx.engine.causes.cause import NotModelled
 from kschedx.engine.verdict import NodeTrace
 
 _PRIORITY_OFFSET: Final = 2**31
-"""An offset added to each victim's priority before the priorities are summed.
+"""An offset added to the priority of each pod that preemption would evict.
 
-Without it, a victim with a negative priority would lower the sum.
+Nodes are ranked by the sum of these priorities. Without the offset, a negative priority would lower
+the sum.
 """
 
 Criterion = tuple[str, Callable[[Candidate], float]]
-"""A ranking criterion: its name, and a function that rates a candidate (higher is better)."""
+"""A criterion for choosing the node on which to preempt pods, as (name, function).
+
+The function rates a candidate node. A higher rating is better.
+"""
 
 COMMON_CRITERIA: Final[tuple[Criterion, ...]] = (
     ("fewest disruption budgets violated", lambda c: -c.violations),
@@ -37,18 +41,27 @@ COMMON_CRITERIA: Final[tuple[Criterion, ...]] = (
     ),
     ("fewest victims", lambda c: -len(c.victims)),
 )
-"""The ranking criteria that every kube-scheduler release uses, in the order it applies them."""
+"""The criteria for choosing the node on which to preempt pods, in order of precedence.
+
+Every kube-scheduler release uses these.
+"""
 
 
 def with_rank(candidate: Candidate, criteria: Sequence[Criterion]) -> Candidate:
-    """Return a copy of the preemption candidate, with one rating per criterion in `rank`."""
+    """Return a copy of the preemption candidate with its `rank` filled in.
+
+    The rank is a tuple that holds the candidate's rating for each of the `criteria`.
+    """
     return replace(candidate, rank=tuple(figure(candidate) for _, figure in criteria))
 
 
 def best_candidates(
     candidates: Mapping[str, Candidate], criteria: Sequence[Criterion]
 ) -> tuple[tuple[str, ...], str]:
-    """Return the sorted node names of the best candidates, and the criterion that decided."""
+    """Return the best nodes for preemption, and the name of the deciding criterion.
+
+    The node names are sorted. There are several if the nodes tie on all `criteria`.
+    """
     remaining = list(candidates.values())
     decided_by = ""
     for index, (name, _) in enumerate(criteria):
@@ -63,9 +76,10 @@ def best_candidates(
 
 
 def unchecked_rules(trace: NodeTrace) -> tuple[str, ...]:
-    """Return descriptions of the rules that could not be checked on a node, sorted.
+    """Return sorted descriptions of the filter rules that could not be checked on a node.
 
-    Call it only for a node that no rule rejects, because it lists every cause in `trace`.
+    `trace` holds the node's filter results. It must contain no rejections, because they would be
+    listed too.
     """
     rules = {
         cause.what if isinstance(cause, NotModelled) else f"{verdict.plugin} ({cause.sentence()})"

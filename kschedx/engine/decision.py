@@ -18,7 +18,10 @@ class Decision(Record):
     rejected_by: frozenset[str] = frozenset()
     """Names of the plugins that rejected the pod. Upstream: Diagnosis.UnschedulablePlugins."""
     causes: Mapping[str, int] = field(default_factory=dict)
-    """Map from each cause's text to the number of nodes that it rules out, largest number first."""
+    """The number of nodes that reject the pod for each cause, largest number first.
+
+    The key is the text of the cause, such as "insufficient cpu".
+    """
     node_count: int = 0
     preemption: Preemption | None = None
     unknown_reason: str = ""
@@ -60,16 +63,19 @@ def node_counts_by_cause(attempt: Attempt) -> dict[str, int]:
 
 
 def sort_by_count(counts: Mapping[str, int]) -> dict[str, int]:
-    """Return the counts above 0, sorted by descending count and then by name."""
+    """Return `counts` sorted by descending count and then by key.
+
+    Entries with a count of 0 or less are dropped.
+    """
     counted = [(subject, count) for subject, count in counts.items() if count > 0]
     return dict(sorted(counted, key=lambda item: (-item[1], item[0])))
 
 
 def _unknown_reason(attempt: Attempt) -> str:
-    """Return the reason why the attempt's result is unknown, or "" if it is known.
+    """Return the reason why the result of the scheduling attempt is unknown.
 
-    If several rules could not be checked, the one that comes first in its node's verdicts is
-    reported. Ties are broken alphabetically.
+    Return "" if it is known. If several filter rules could not be checked, only one is reported. It
+    is the one that appears earliest in a node's filter results. Ties are broken alphabetically.
     """
     if attempt.error:
         return attempt.error

@@ -59,7 +59,11 @@ class PreEnqueuePlugin:
 
 
 class Reads(enum.IntEnum):
-    """The parts of a pod that a plugin reads. Each level includes the lower ones."""
+    """How much of a pod a scheduler plugin reads.
+
+    This decides which pods can share a cached result. A higher value includes everything that a
+    lower value does.
+    """
 
     SPEC = 0
     """The plugin reads only the pod's namespace and spec."""
@@ -70,17 +74,17 @@ class Reads(enum.IntEnum):
 class Plugin:
     """Base class of filter and score plugins.
 
-    A plugin declares which inputs it reads, for example by overriding `reads`. Schedulers use this
-    to cache its results. The results of a plugin that declares nothing are never cached.
+    A plugin can declare which inputs it reads, for example by overriding `reads`. The scheduler
+    caches the plugin's results only if it does so.
     """
 
     name: ClassVar[str]
     """The plugin's upstream name, as written in a scheduler configuration."""
 
     def reads(self, pod: PodView) -> Reads:
-        """Return which parts of the pod the plugin's result depends on.
+        """Return how much of the pod the plugin reads: only its namespace and spec, or all of it.
 
-        Filter plugins use `reads_beyond_node` to declare that they also depend on other objects.
+        A filter plugin declares its other inputs in `reads_beyond_node`.
         """
         return Reads.NAME
 
@@ -89,38 +93,52 @@ class FilterPlugin(Plugin):
     """A plugin that can reject nodes for a pod. Subclasses keep no state between calls."""
 
     has_prefilter: ClassVar[bool] = False
-    """Whether the real plugin has a PreFilter step. A scheduler profile can disable that step."""
+    """Whether this plugin has a PreFilter step in kube-scheduler.
+
+    A scheduler profile can disable that step.
+    """
     prefilter_since: ClassVar[int] = 0
     """The first Kubernetes minor version in which the plugin has a PreFilter."""
     needs_prefilter: ClassVar[bool] = False
-    """Whether upstream's Filter fails with an error if its PreFilter has not run."""
+    """Whether, in kube-scheduler, this plugin's Filter fails if its PreFilter has not run."""
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether the result for one node depends on other nodes, their pods, or claims.
+        """Return whether the plugin needs more than the node itself to filter a node.
 
-        To decide this, an implementation must read only the pod, `cluster.snapshot` and
-        `cluster.required_anti_affinities`.
+        It may need other nodes, the pods on them, or claims. An override of this method may read
+        only the pod, `cluster.snapshot` and `cluster.required_anti_affinities`.
         """
         return True
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        """Compute, once per pod, everything that does not depend on the node being filtered."""
+        """Compute the data that `filter` needs for this pod and that is the same for all nodes.
+
+        This is called once per pod.
+        """
         return Prepared()
 
     def filter(self, state: Any, node: NodeView) -> Iterable[Cause]:
-        """Yield the causes that reject the node; none if the pod fits. Has no side effects."""
+        """Yield the reasons why the pod does not fit the node; yield nothing if it fits.
+
+        `state` is the data that `prepare` computed for the pod. This method has no side effects.
+        """
         raise NotImplementedError
 
     def add_details(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
-        """Return the causes with extra details that are needed only to explain them to users."""
+        """Return `causes` with details added for display.
+
+        The details only help to explain the rejection to users. They do not affect scheduling.
+        """
         return causes
 
     def update_state(
         self, state: Any, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
     ) -> Any:
-        """Return the plugin's state as if these pods were added to or removed from the node.
+        """Return the plugin's `state`, adjusted for a change to the pods on `node`.
 
-        The `state` argument is not modified.
+        The pods in `added` are put on the node, and those in `removed` are taken off it. The
+        `state` argument is not modified.
+
         Upstream: PreFilterExtensions AddPod and RemovePod.
         """
         return state
@@ -155,25 +173,29 @@ class ScorePlugin(Plugin):
     """A plugin that scores the feasible nodes for a pod."""
 
     has_prescore: ClassVar[bool] = False
-    """Whether the real plugin has a PreScore step. A scheduler profile can disable that step."""
+    """Whether this plugin has a PreScore step in kube-scheduler.
+
+    A scheduler profile can disable that step.
+    """
     needs_prescore: ClassVar[bool] = False
-    """Whether upstream's Score fails with an error if its PreScore has not run."""
+    """Whether, in kube-scheduler, this plugin's Score fails if its PreScore has not run."""
     score_since: ClassVar[int] = 0
     """The first Kubernetes minor version in which the plugin scores nodes."""
     score_is_cacheable: ClassVar[bool] = False
     """Whether the plugin's scores can be cached.
 
-    This requires that a score depends only on `NodeView.load` and on the plugin's state, and that
-    this state is hashable.
+    Two conditions must hold. A score must depend only on `NodeView.load` and on the state from
+    `prepare_score`. That state must be hashable.
     """
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> Any | None:
-        """Compute, once per pod, the state that `score` needs. `nodes` are the feasible nodes.
+        """Compute the data that `score` needs for this pod. This is called once per pod.
 
-        Return None to skip the plugin for this pod.
-        Upstream: PreScore, where None is Skip.
+        `nodes` are the nodes that the pod fits. Return None to skip the plugin for this pod.
+
+        Upstream: PreScore. Returning None corresponds to its Skip status.
         """
         return ()
 
@@ -192,7 +214,12 @@ MAX_NODE_SCORE: Final = 100
 def default_normalize(
     scores: Mapping[str, int], *, reverse: bool, highest: int = MAX_NODE_SCORE
 ) -> dict[str, int]:
-    """Scale scores proportionally to 0..`highest`. Upstream: helper.DefaultNormalizeScore."""
+    """Scale node scores proportionally, so that the largest becomes `highest`.
+
+    If `reverse` is set, each result is subtracted from `highest`, so that low scores win.
+
+    Upstream: helper.DefaultNormalizeScore.
+    """
     max_score = max(scores.values(), default=0)
     if max_score == 0:
         return dict.fromkeys(scores, highest if reverse else 0)

@@ -21,8 +21,8 @@ order.
 Rejects = Callable[[PodView], frozenset[str] | None]
 """A function that returns the names of the plugins that reject a pod.
 
-It returns None if the pod needs a full scheduling attempt, for example because it fits a node or
-would preempt other pods.
+It is a shortcut that avoids a full scheduling attempt. It returns None if a full attempt is needed,
+for example because the pod fits a node or would preempt other pods.
 """
 
 
@@ -72,7 +72,11 @@ class SimulatedQueue:
     """The mutable scheduling queue of a simulated scheduler; each simulation run has its own."""
 
     def add(self, pod: PodView, now: Seconds, *, held: bool = False) -> None:
-        """Add a new pod to the queue. If `held` is set, the scheduler does not try the pod."""
+        """Add a new pod to the scheduling queue at time `now`.
+
+        If `held` is set, the scheduler does not try to place the pod. An example is a pod with a
+        scheduling gate.
+        """
         raise NotImplementedError
 
     def update(self, pod: PodView) -> None:
@@ -84,7 +88,10 @@ class SimulatedQueue:
         raise NotImplementedError
 
     def pop(self, now: Seconds) -> tuple[QueuedPod, ...]:
-        """Remove and return the pods to schedule together now; empty if no pod is due."""
+        """Remove and return the pods that the scheduler tries next, as one batch.
+
+        The result is empty if no pod is ready to be tried at time `now`.
+        """
         raise NotImplementedError
 
     def peek(self) -> QueuedPod | None:
@@ -95,7 +102,7 @@ class SimulatedQueue:
         return None
 
     def put_back(self, entry: QueuedPod) -> None:
-        """Put a pod that was popped but not tried back at the front of the queue.
+        """Undo `pop` for a pod that was not tried, by returning it to the front of the queue.
 
         Only queues that implement `peek` need this method.
         """
@@ -104,18 +111,19 @@ class SimulatedQueue:
     def fail(
         self, entry: QueuedPod, pod: PodView, rejected_by: frozenset[str], now: Seconds
     ) -> None:
-        """Requeue a pod after a failed attempt.
+        """Put a pod back in the queue after a failed scheduling attempt.
 
-        `rejected_by` is empty if the attempt ended in an error.
+        `rejected_by` names the plugins that rejected the pod. It is empty if the attempt ended in
+        an error.
         """
         raise NotImplementedError
 
     def fail_while(self, rejected_by: Rejects, now: Seconds) -> None:
-        """Mark queued pods as failed, in order, for as long as `rejected_by` rejects them.
+        """Record a failed attempt for the pods at the front of the queue that still do not fit.
 
-        This is faster than calling `pop` and `fail` for each pod. It matters because most requeued
-        pods only fail again. The last of these pods stays queued, because the simulation may still
-        swap it with the pod behind it.
+        The function `rejected_by` is called for each pod in order, until it does not reject one.
+        This is a faster form of calling `pop` and `fail` for each pod. The last rejected pod is
+        left in place, because the simulation may still swap it with the next pod.
         """
 
     def move(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
@@ -142,7 +150,8 @@ class SimulatedQueue:
     def next_event_at(self, changed: Seconds) -> Seconds | None:
         """Return the next time at which a back-off ends or a waiting pod is retried.
 
-        `changed` is the time of the last change to any pod. Return None if every pending pod has
-        been tried since then, because another try would give the same result.
+        Return None if there is no such time. `changed` is the time of the last change to any pod. A
+        pod that has been tried since then gets no periodic retry, because the result would be the
+        same.
         """
         raise NotImplementedError

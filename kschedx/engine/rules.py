@@ -23,7 +23,10 @@ class Rules:
     narrowed_by: tuple[str, ...]
     """Sorted names of the plugins that limited the search to certain nodes."""
     not_checked: tuple[Verdict, ...]
-    """Verdicts of the rules that kschedx could not check. They apply to every node."""
+    """The results of the filter rules that kschedx could not check for this pod.
+
+    They are the same for every node.
+    """
     configured: tuple[str, ...]
     """Names of all the scheduler's filter rules, in the order in which it runs them."""
     applicable: tuple[str, ...]
@@ -45,14 +48,19 @@ class Rules:
         raise NotImplementedError
 
     def reuse_for(self, pod: PodView, cluster: ClusterView) -> Rules:
-        """Return a copy of these prepared rules for another pod that is scheduled identically.
+        """Return a copy of these filter rules for use with another pod.
 
-        `cluster` may differ from the original cluster only in the pods' nominated nodes.
+        That pod must be equivalent for scheduling, such as another replica. `cluster` must be the
+        cluster for which the rules were prepared, except that pods' nominated nodes may differ.
         """
         raise NotImplementedError
 
     def rejected_by_node_alone(self, node: NodeView) -> bool:
-        """Return whether this node is rejected by a rule that looks at no other node."""
+        """Return whether the pod fails a filter that depends only on the pod and this node.
+
+        A taint is an example. Filters that look at other nodes, such as topology spread, are not
+        run.
+        """
         raise NotImplementedError
 
     def traces(self, cluster: ClusterView, *, every: bool) -> dict[str, NodeTrace]:
@@ -99,8 +107,9 @@ class Rules:
         return verdicts if verdicts or self.evaluates(node.name) else (self._excluded_verdict(),)
 
     def drift_on(self, node: NodeView, *, removed: tuple[PodView, ...] = ()) -> tuple[Verdict, ...]:
-        """Return the verdicts that would reject a running pod if it were rescheduled to its node.
+        """Return the reasons why a running pod would be rejected if it were scheduled again.
 
+        `node` is the node on which it runs. The pods in `removed` are first taken off that node.
         Capacity reserved for nominated pods is ignored, because the running pod already has its
         resources.
         """
@@ -115,19 +124,23 @@ class Rules:
 
 
 class IgnoredRejection(Record):
-    """A verdict that rejects the pod on all nodes, but that is assumed to be fixed.
+    """A problem that keeps the pod off all nodes, but that the analysis treats as fixed.
 
-    `claims` and `rules` list what is ignored so that the remaining rules can be checked.
+    An example is an unbound claim. Ignoring it shows what else would block the pod. `claims` and
+    `rules` list the claims and plugins that are ignored for this purpose.
     """
 
     rejection: Verdict
     claims: tuple[str, ...] = ()
-    """The claims ("namespace/name") that are ignored to get past the rejection.
+    """The claims ("namespace/name") that are ignored because they keep the pod off all nodes.
 
     The pod's other claims are still checked.
     """
     rules: tuple[str, ...] = ()
-    """Plugins that are skipped to get past the rejection; empty if ignoring `claims` is enough."""
+    """The plugins that are skipped because they reject the pod on all nodes.
+
+    Empty if the pod passes them once the claims in `claims` are ignored.
+    """
 
 
 class HypotheticalRules(Record):
@@ -137,9 +150,9 @@ class HypotheticalRules(Record):
     """
 
     resolved: tuple[IgnoredRejection, ...]
-    """The rejections that are assumed to be fixed, in the order the scheduler would find them.
+    """The pod's problems that are assumed to be fixed, such as a missing claim.
 
-    The first one is the rejection that the scheduler reports now.
+    They are in the order in which the scheduler would find them, so it currently reports the first.
     """
     rules: Rules | None
     """The filter rules that remain once the `resolved` rejections are assumed to be fixed.
@@ -156,10 +169,11 @@ class HypotheticalRules(Record):
 def without_claims(
     pod: PodView, rejection: Verdict, cluster: ClusterView
 ) -> tuple[tuple[str, ...], PodView | None]:
-    """Return the claims that the rejection names, and a copy of the pod without these claims.
+    """Remove from a pod the claims that cause its `rejection`.
 
-    The copy is None in two cases: one of the rejection's causes names no claim, or the pod does not
-    refer to any of the claims.
+    Return the claims ("namespace/name") and a copy of the pod without them. The copy is None if one
+    of the causes in `rejection` is not about a claim. It is also None if the pod uses none of these
+    claims.
     """
     claims = tuple(dict.fromkeys(str(c.facts().get("claim", "")) for c in rejection.causes))
     spec = pod.pod.spec

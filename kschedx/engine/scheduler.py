@@ -21,9 +21,9 @@ from kschedx.engine.verdict import Verdict
 
 
 class Ability(enum.Enum):
-    """An optional ability of a scheduler engine.
+    """An optional ability of a scheduler engine, such as preemption or scoring.
 
-    Each value is a phrase for error messages, such as "evict pods" in "... cannot evict pods".
+    Each value is a phrase that follows "cannot" in an error message, such as "evict pods".
     """
 
     FILTER_NODE = "check a pod against a single node"
@@ -56,7 +56,10 @@ class Scheduler:
     retry: str = ""
     """When the scheduler retries a pending pod, such as "every second"; empty if unknown."""
     configured_texts: frozenset[str] = frozenset()
-    """All strings in the scheduler's configuration. Redacting a snapshot must not change them."""
+    """All strings that occur in the scheduler's configuration.
+
+    They must be left unchanged when a snapshot is redacted.
+    """
 
     def session(
         self,
@@ -66,7 +69,7 @@ class Scheduler:
         every_rule: bool = True,
         dry_runs: bool = True,
     ) -> Mapping[str, Attempt]:
-        """Try to schedule these pods as the scheduler would now; return attempts by pod key.
+        """Try to schedule these pods, and return the attempt for each by "namespace/name".
 
         If `every_rule` is set, report all rejections on each node, not only the first. If
         `dry_runs` is set, simulate preemption for pods that fit no node.
@@ -81,7 +84,10 @@ class Scheduler:
         every_rule: bool = True,
         dry_runs: bool = True,
     ) -> Attempt:
-        """Try to schedule one pod, as a `session` that contains only this pod."""
+        """Try to schedule one pod.
+
+        This is a shortcut for calling `session` with only this pod. The options are the same.
+        """
         return self.session((pod,), cluster, every_rule=every_rule, dry_runs=dry_runs)[pod.key]
 
     def hold_verdict(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
@@ -101,11 +107,17 @@ class Scheduler:
         return ()
 
     def equivalence_key(self, pod: PodView) -> str:
-        """Return a key for the pending pod. Pods with equal keys always get the same result."""
+        """Return a key that is shared only by pods that the scheduler treats identically.
+
+        Pending pods with equal keys always get the same scheduling result.
+        """
         return pod.key
 
     def decisions(self) -> Decisions:
-        """Return a new decision cache, which any number of simulation runs can share."""
+        """Return a new cache for this scheduler's decisions.
+
+        Several simulation runs can share the cache.
+        """
         return Decisions(self)
 
     def require(self, ability: Ability) -> None:
@@ -131,7 +143,11 @@ class Scheduler:
         raise NotImplementedError
 
     def rules_if_tried(self, pod: PodView, cluster: ClusterView) -> Rules | None:
-        """Prepare the pod's filter rules, or return None if no node would be evaluated."""
+        """Prepare the pod's filter rules, or return None if the scheduler would check no nodes.
+
+        That happens if the pod belongs to another scheduler, if it is rejected in advance, or if
+        preparing the rules fails with an error.
+        """
         if not self.serves(pod):
             return None
         try:
@@ -148,11 +164,14 @@ class Scheduler:
         raise NotImplementedError
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether a change on one node can affect the pod's filter result on another."""
+        """Return whether a change on one node can affect whether the pod fits another node."""
         return True
 
     def bind(self, pod: PodView, cluster: ClusterView, node: str) -> ClusterView:
-        """Return the cluster with the pod bound to a feasible node and its devices allocated."""
+        """Return the cluster as it would be after binding the pod to `node`.
+
+        The pod's devices are allocated too. The pod must fit the node.
+        """
         claims = tuple(self.device_claims(pod, cluster, node))
         if claims:
             cluster = cluster.with_snapshot(cluster.snapshot.with_objects(claims))
@@ -184,16 +203,19 @@ class Scheduler:
     # SIMULATE
 
     def queue(self, rank: Rank) -> SimulatedQueue:
-        """Return an empty scheduling queue for one simulation run."""
+        """Return an empty scheduling queue for one simulation run.
+
+        `rank` is a function that overrides the order of the pods: those with a lower rank are tried
+        first.
+        """
         raise NotImplementedError
 
 
 class Decisions:
-    """Provides the decisions of one scheduler to simulations.
+    """The interface through which simulations ask a scheduler where it would place pods.
 
-    Several runs can share an instance.
-
-    A subclass may cache decisions, but must give the same results as `Scheduler.session`.
+    Several simulation runs can share an instance. A subclass may cache decisions, but must give the
+    same results as `Scheduler.session`.
     """
 
     def __init__(self, scheduler: Scheduler) -> None:

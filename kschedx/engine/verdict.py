@@ -7,7 +7,10 @@ from kschedx.engine.causes.cause import FITS, NOT_CHECKED, Cause, Outcome
 
 
 class Verdict(Record):
-    """One plugin's result for a pod: why it rejects the pod, or why it could not be checked."""
+    """The result of one scheduler plugin that did not accept a pod.
+
+    It says why the plugin rejects the pod, or why kschedx could not run the plugin's check.
+    """
 
     plugin: str
     causes: tuple[Cause, ...]

@@ -1,6 +1,6 @@
-"""Comparison of the scheduler message recorded in the cluster with the one that kschedx computes.
+"""Comparison of the real scheduler's message about a pod with the one kschedx computes.
 
-This module also holds the parser for the message of the PodScheduled condition.
+The real message is in the pod's PodScheduled condition. This module also parses it.
 """
 
 from __future__ import annotations
@@ -40,9 +40,10 @@ class Agreement(Record):
 
 
 class Replayed(Record):
-    """The results of a replayed scheduling attempt, to compare with the real scheduler's.
+    """The results of kschedx's replay of a scheduling attempt.
 
-    The real scheduler's message is in the pod's status. Equivalent pods have the same results.
+    They are compared with the message that the real scheduler wrote to the pod's status. Equivalent
+    pods, such as replicas, have the same results.
     """
 
     message: str = ""
@@ -59,7 +60,7 @@ class Replayed(Record):
     If it is None, every text is considered possible.
     """
     has_what_if_changes: bool = False
-    """Whether the user changed the snapshot to ask "what if".
+    """Whether the user applied hypothetical changes to the snapshot, such as adding a node.
 
     The message that the real scheduler recorded does not reflect such changes.
     """
@@ -161,7 +162,10 @@ def compare(pod: Pod, replayed: Replayed) -> Agreement:
 
 
 def _reasons(condition: PodCondition) -> Iterator[str]:
-    """Yield the parts of the recorded message whose wording depends on the scheduler version."""
+    """Yield the reason texts from the message of a pod's PodScheduled condition.
+
+    An example is "Insufficient cpu". Their wording depends on the scheduler version.
+    """
     parsed = parse_fit_error(condition.message)
     if parsed is not None:
         yield from filter(None, (parsed.prefilter, *(parsed.reasons or ()), parsed.tail))

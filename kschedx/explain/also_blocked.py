@@ -1,7 +1,7 @@
-"""The causes that would still block a pod after its first problem is fixed.
+"""The causes that would still block a pod after the reported problem is fixed.
 
-This applies to pods that are rejected before any node is evaluated. The scheduler's own message
-does not mention these further causes.
+This applies to problems that stop the scheduler before it evaluates any node, such as an unbound
+claim. The scheduler's own message does not mention the further causes.
 """
 
 from __future__ import annotations
@@ -62,9 +62,9 @@ _MAX_CAUSES: Final = 3
 
 
 class AlsoBlocked(Record):
-    """The expected result for a pod once its first problem, such as an unbound claim, is fixed.
+    """The expected scheduling result for a pod once the reported problem is fixed.
 
-    The first problem is given in the explanation's `rejection`.
+    That problem, such as an unbound claim, is given in the explanation's `rejection`.
     """
 
     condition: str
@@ -72,16 +72,20 @@ class AlsoBlocked(Record):
     supposes: tuple[str, ...]
     """The assumptions made, such as "claim default/data is bound"."""
     unknown_claims: tuple[str, ...]
-    """Unbound claims, for which it is not yet known which nodes can access their volumes."""
+    """The pod's PersistentVolumeClaims that are not bound yet.
+
+    It is not yet known which nodes will be able to access their volumes.
+    """
     device_claims: tuple[str, ...]
     """The pod's ResourceClaims that were left out of this check.
 
     It is unknown which nodes have devices for them.
     """
     rejection: tuple[ReportedCause, ...]
-    """Further causes that reject the pod before any node is checked.
+    """Further problems that the scheduler would report after the first one is fixed.
 
-    The result assumes that these are fixed too.
+    Each rejects the pod before any node is checked. The results for the nodes assume that these
+    problems are fixed too.
     """
     node_count: int
     feasible: NodeNames = ()
@@ -149,10 +153,10 @@ class AlsoBlocked(Record):
 def also_blocked(
     hypothetical: HypotheticalRules, pod: PodView, cluster: ClusterView, *, with_nodes: bool = False
 ) -> AlsoBlocked:
-    """Find what else would block the pod once its first problem is fixed.
+    """Find what else would block the pod once a problem such as an unbound claim is fixed.
 
-    The filter rules in `hypothetical` are run on every node. `with_nodes` adds the result for each
-    node.
+    `hypothetical` holds the filter rules that would then apply. They are run on every node. If
+    `with_nodes` is set, the result for each node is included.
     """
     rules, resolved = hypothetical.rules, hypothetical.resolved
     assumed = dict(state for ignored in resolved for state in _assumed_states(ignored))
@@ -191,9 +195,9 @@ def also_blocked(
 
 
 def assumptions(resolved: IgnoredRejection) -> Iterator[str]:
-    """Yield what is assumed in order to ignore a rejection of the pod.
+    """Yield phrases that describe a pod's problem as fixed.
 
-    An example is "claim default/data is bound".
+    For example, yield "claim default/data is bound" if `resolved` is about an unbound claim.
     """
     for name, state in _assumed_states(resolved):
         yield f"{name} {state}"
@@ -204,9 +208,10 @@ def _is_about_device_claim(resolved: IgnoredRejection) -> bool:
 
 
 def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
-    """Yield what is assumed about each claim or rule in order to ignore a rejection.
+    """Yield (subject, state) pairs that describe a pod's problem as fixed.
 
-    An example is ("claim default/data", "is bound").
+    For example, yield ("claim default/data", "is bound") if `resolved` is about an unbound claim.
+    There is one pair for each claim or plugin that is ignored.
     """
     by_claim = {
         str(cause.facts().get("claim")): _STATE_ONCE_FIXED.get(type(cause), "is bound")

@@ -1,7 +1,7 @@
 """The causes that keep a pod off the nodes, grouped by cause or listed by node.
 
-The scheduler reports one cause for each node. Here a node counts for every cause that it has, so
-that a cause which affects all nodes is visible as such.
+The real scheduler reports only one cause for each node. This module reports all of them. That
+reveals a cause that blocks every node, even if other causes come first on some.
 """
 
 from __future__ import annotations
@@ -33,7 +33,10 @@ class ReportedCause(Record):
     """A short label for the cause; nodes with the same code and subject are grouped."""
     message: str
     outcome: Outcome
-    """The severity: evicting pods may help if "unschedulable", but not if "unresolvable"."""
+    """Whether evicting pods could remove this cause.
+
+    The value "unschedulable" means that it might, and "unresolvable" means that it cannot.
+    """
     facts: Facts = field(default_factory=dict)
     """The numbers and names that appear in the cause's message.
 
@@ -53,10 +56,13 @@ def causes_of(verdicts: Iterable[Verdict]) -> tuple[ReportedCause, ...]:
 
 
 class Detail(Record):
-    """A detail of a blocking cause, and the nodes to which this detail applies."""
+    """A text with details on why the pod is rejected, and the nodes to which it applies."""
 
     text: str
-    """The text that describes the cause on these nodes; empty if its short label says it all."""
+    """Details on why these nodes reject the pod.
+
+    Empty if there is nothing to add to the cause's `subject`.
+    """
     nodes: tuple[str, ...]
 
 
@@ -69,9 +75,9 @@ class Blocker(Record):
     alone: NodeNames
     """Names of the nodes that are blocked by this cause and no other."""
     evictable: NodeNames
-    """Names of the blocked nodes on which evicting pods could resolve all causes."""
+    """Names of the blocked nodes where evicting pods might let the pod fit."""
     checked: bool
-    """Whether the rule could be checked on at least one of the nodes."""
+    """Whether kschedx could check the rule behind this cause on at least one of the nodes."""
     nearest: str
     """The blocked node on which the pod comes closest to fitting.
 
@@ -80,15 +86,17 @@ class Blocker(Record):
     cause: ReportedCause
     """The cause as it occurs on the node that is closest to fitting."""
     short_by: int | None
-    """The amount missing on the nearest node, in the unit of the cause's facts.
+    """The amount that is missing on the node where the pod comes closest to fitting.
 
-    Null if the cause has no amount.
+    Amounts of cpu are in millicores, and other amounts are in whole units. Null if the cause has no
+    amount, such as a taint.
     """
     details: Hidden[tuple[Detail, ...]]
-    """The blocked nodes, grouped by the details of the cause, with the largest group first.
+    """The blocked nodes, grouped by the details of the cause.
 
-    For a lack of devices, the group that is closest to fitting comes first. It is empty if the
-    cause is a missing amount, such as of cpu. Only the node that lacks the least is shown then.
+    The largest group comes first. If the cause is a lack of devices, the group that is closest to
+    fitting comes first instead. The list is empty if the cause has a `short_by` amount, such as
+    insufficient cpu. Such a cause is shown only for the node that lacks the least.
     """
     merged_values: Hidden[int] = 0
     """The number of similar causes that are merged into this one; 0 if none are merged.
@@ -142,7 +150,11 @@ def is_cordon_taint(cause: Cause) -> bool:
 def traces_of_all(
     traces: Mapping[str, NodeTrace], narrowed_by: tuple[str, ...], node_names: Iterable[str]
 ) -> Iterator[NodeTrace]:
-    """Yield a filter result for every node, including those that PreFilter plugins excluded."""
+    """Yield a filter result for each node in `node_names`.
+
+    The results come from `traces`. A node that is missing there is reported as excluded by the
+    PreFilter plugins in `narrowed_by`.
+    """
     excluded = (Verdict("", (NodesNotSatisfying(narrowed_by),)),)
     for name in node_names:
         trace = traces.get(name)
@@ -150,9 +162,10 @@ def traces_of_all(
 
 
 _MAX_VALUES: Final = 3
-"""The maximum number of table rows for causes that differ only in a value, such as a taint's.
+"""The maximum number of similar causes that a table shows in separate rows.
 
-If there are more such causes, they share one row.
+An example is taints with the same key but different values. If there are more, they are merged into
+one row.
 """
 _Key = tuple[str, str]
 """The key by which causes are grouped: their code and subject."""
@@ -171,10 +184,14 @@ class _Rejection(Record):
 
 
 def blockers(traces: Iterable[NodeTrace]) -> tuple[tuple[Blocker, ...], tuple[Combination, ...]]:
-    """Group the nodes by cause, and by combination of several causes. Runs in O(nodes).
+    """Group the nodes by the causes that keep the pod off them.
 
-    Causes that block every node come first, then those that are the only cause on the most nodes.
-    Rules that could not be checked and nodes that the scheduler skips come last.
+    Return the groups for single causes, and the groups for combinations of several causes. Runs in
+    O(nodes).
+
+    Causes that block every node come first. The others are ordered by how many nodes they block on
+    their own. Rules that could not be checked come last, followed by the nodes that the scheduler
+    skips.
     """
     rejections: dict[_Key, list[_Rejection]] = {}
     combined: dict[tuple[_Key, ...], list[str]] = {}
@@ -205,10 +222,11 @@ def blockers(traces: Iterable[NodeTrace]) -> tuple[tuple[Blocker, ...], tuple[Co
 def blockers_of_all(
     traces: Mapping[str, NodeTrace], narrowed_by: tuple[str, ...], node_names: Iterable[str]
 ) -> tuple[tuple[Blocker, ...], tuple[Combination, ...]]:
-    """Group all nodes by cause, including the nodes that PreFilter plugins excluded.
+    """Group all nodes by the causes that keep the pod off them.
 
-    The result equals `blockers(traces_of_all(...))`. For speed, only one of the excluded nodes is
-    processed.
+    This includes the nodes that the PreFilter plugins in `narrowed_by` excluded. It is a faster
+    equivalent of `blockers(traces_of_all(...))`, because it processes only one of the excluded
+    nodes.
     """
     excluded = tuple([name for name in node_names if name not in traces])
     grouped, combinations = blockers(traces_of_all(traces, narrowed_by, [*traces, *excluded[:1]]))
@@ -285,7 +303,10 @@ def _blocker(subject: str, rejections: Sequence[_Rejection]) -> Blocker:
 
 
 def _distance(cause: Cause) -> tuple[int, ...]:
-    """Return a sort key for how close a node is to having enough devices; () for other causes."""
+    """Return a sort key for how close a node is to having the devices that the pod needs.
+
+    Return an empty tuple if the cause is not a lack of devices.
+    """
     return cause.distance() if isinstance(cause, TooFewDevices) else ()
 
 
@@ -305,7 +326,11 @@ def _importance(blocker: Blocker, node_count: int) -> tuple[bool, bool, bool, in
 def node_results(
     traces: Iterable[NodeTrace], scores: Mapping[str, NodeScore], pod: PodView, cluster: ClusterView
 ) -> tuple[NodeResult, ...]:
-    """Return the result for each node, ordered by fewest causes and then by highest score."""
+    """Return the scheduling result for each node.
+
+    Nodes with the fewest reasons to reject the pod come first. Ties are ordered by descending
+    score.
+    """
     rows = []
     for trace in traces:
         causes, score = causes_of(trace.verdicts), scores.get(trace.node)
@@ -322,7 +347,7 @@ def unchecked_nodes(attempt: Attempt) -> tuple[str, ...]:
 
 
 def unchecked_causes(attempt: Attempt) -> tuple[ReportedCause, ...]:
-    """Return the distinct causes that leave the result of some node unknown."""
+    """Return the reasons why kschedx could not check some nodes, without duplicates."""
     causes: dict[_Key, ReportedCause] = {}
     for name in unchecked_nodes(attempt):
         for cause in causes_of(attempt.traces[name].verdicts):

@@ -23,7 +23,10 @@ from kschedx.explain.remark import Causes, Remark, remark
 
 _DRIVER: Final = re.compile(r"""device\.driver\s*==\s*['"]([^'"]+)['"]""")
 _DRA_WORD: Final = "dra"
-"""The word that marks a DaemonSet's name as that of a Dynamic Resource Allocation driver."""
+"""The word by which a Dynamic Resource Allocation driver is recognized.
+
+It is searched for in the names of DaemonSets, such as "nvidia-dra-driver-gpu".
+"""
 _MAX_PODS_PER_CLAIM: Final = 256
 """The maximum number of pods that can use one claim. Upstream: ResourceClaimReservedForMaxSize."""
 
@@ -44,7 +47,7 @@ def device_remarks(attempt: Attempt, cluster: ClusterView, causes: Causes) -> It
 def _nodes_not_reporting(
     cluster: ClusterView, causes: Causes
 ) -> dict[tuple[str, bool], list[NodeView]]:
-    """Return the nodes that do not report devices that the pod needs.
+    """Return the nodes that advertise none of the devices that the pod needs.
 
     The nodes are grouped by what they lack. The key is (name, False) for an extended resource, and
     (name, True) for a Dynamic Resource Allocation driver.
@@ -130,11 +133,11 @@ def _drivers(device_class: str, cluster: ClusterView) -> Iterable[str]:
 def _daemon_set_remarks(
     name: str, nodes: list[NodeView], cluster: ClusterView, *, for_claims: bool
 ) -> Iterator[Remark]:
-    """Yield a remark if the DaemonSet of a device plugin or driver does not run on these nodes.
+    """Yield a remark if the DaemonSet that provides a device is not running on `nodes`.
 
-    `name` is an extended resource, or a driver if `for_claims` is set. The DaemonSet is guessed
-    from its name. For example, "nvidia-device-plugin" and "nvidia-dra-driver-gpu" belong to
-    nvidia.com.
+    `name` is an extended resource, such as "nvidia.com/gpu". If `for_claims` is set, it is the name
+    of a Dynamic Resource Allocation driver instead. The DaemonSet is found by looking for the
+    vendor in its name, as in "nvidia-device-plugin" or "nvidia-dra-driver-gpu".
     """
     domain = name if for_claims else name.partition("/")[0]
     vendor = domain.split(".")[-2] if "." in domain else domain

@@ -1,4 +1,7 @@
-"""The explanation of why a pod is pending or, if it has a node, of its state there."""
+"""The explanation of why a pod is pending.
+
+For a pod that is already assigned to a node, it describes the pod's state on that node.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +54,10 @@ from kschedx.fixes.fix import Fixes
 
 
 class Explanation(Record):
-    """The explanation of the scheduling state of one or more pods with the same causes."""
+    """The explanation of a pod's scheduling state, such as why it is pending.
+
+    Pods that are blocked by the same causes share one explanation.
+    """
 
     pods: tuple[PodReference, ...]
     situation: Situation
@@ -67,9 +73,12 @@ class Explanation(Record):
     feasible: NodeNames = ()
     """Names of the nodes that the pod fits."""
     winners: NodeNames = ()
-    """The node that the scheduler would choose; several if it may choose any of them."""
+    """Names of the nodes that the scheduler may choose for the pod.
+
+    There are several if the nodes tie.
+    """
     sought: int | None = None
-    """The number of fitting nodes that the real scheduler finds before it stops searching.
+    """The number of feasible nodes after which the real scheduler stops searching.
 
     It is null if the scheduler checks all nodes.
     """
@@ -84,7 +93,10 @@ class Explanation(Record):
     combinations: tuple[Combination, ...] = ()
     """Groups of nodes that are blocked by the same combination of several causes."""
     fragmentation: tuple[Fragmentation, ...] = ()
-    """Resources of which enough is free across all nodes, but not on any single node."""
+    """The resources that are free in sufficient total, but are spread over too many nodes.
+
+    No single node has enough of them for the pod.
+    """
     preemption: PreemptionSummary | None = None
     """The result of trying to fit the pod by evicting others; null if that was not tried."""
     scheduler_message: str = ""
@@ -92,7 +104,11 @@ class Explanation(Record):
     agreement: Agreement | None = None
     """The comparison of the cluster's recorded message with kschedx's; null if none was made."""
     agreements: Mapping[AgreementStatus, int] = field(default_factory=dict)
-    """Counts of the pods by how well the real scheduler's message agrees with kschedx's."""
+    """The number of pods for each result of comparing the scheduler messages.
+
+    The message that the real scheduler recorded for a pod is compared with the one kschedx
+    computes.
+    """
     recorded: RecordedMessage | None = None
     """The message that the cluster's scheduler recorded for the pod.
 
@@ -115,12 +131,15 @@ class Explanation(Record):
     It is null unless the pod is rejected before any node is checked.
     """
     what_if: WhatIf = NOTHING
-    """The results of scheduling the pod as if other pods, such as terminating ones, were gone.
+    """The results of scheduling the pod again with certain other pods removed.
 
-    They help to determine `situation`.
+    For example, the terminating pods are removed. The results help to determine `situation`.
     """
     scale_up: ScaleUp | None = None
-    """The autoscaler's expected reaction; null without an autoscaler or if no node is needed."""
+    """How the node autoscaler is expected to react to the pending pod.
+
+    It is null if the cluster has no autoscaler, or if the pod needs no new node.
+    """
     fixes: Fixes | None = None
     """The changes that would let the pod run; null if no search for fixes was made."""
     requests: tuple[ResourceRequest, ...] = ()
@@ -147,7 +166,10 @@ class Explanation(Record):
 
     @published
     def waiting(self) -> str:
-        """Advice on whether waiting helps, and for what to wait; empty if none applies."""
+        """Advice on whether the pod may be scheduled if the user just waits, and why.
+
+        An example is "Wait: Karpenter adds a node by itself". Empty if there is no such advice.
+        """
         if self.scale_up is not None and self.scale_up.adds:
             return f"Wait: {self.scale_up.autoscaler} adds a node by itself"
         if self.scale_up is not None and self.scale_up.retries:
@@ -158,7 +180,11 @@ class Explanation(Record):
 
     @property
     def resolves_itself(self) -> bool:
-        """Whether waiting is enough, because the autoscaler adds a node or the scheduler preempts."""
+        """Whether the pod will be scheduled without any action by the user.
+
+        This is the case if the autoscaler will add a node, or if the scheduler will preempt other
+        pods.
+        """
         scale_up = self.scale_up
         if scale_up is not None and (scale_up.adds or scale_up.retries or scale_up.undecided):
             return bool(scale_up.adds)
@@ -170,7 +196,10 @@ class Explanation(Record):
 
     @property
     def _waiting(self) -> str:
-        """Advice on whether waiting helps, ignoring any autoscaler."""
+        """Advice on whether the pod may be scheduled if the user just waits.
+
+        Nodes that an autoscaler may add are not considered.
+        """
         terminating = self.what_if.after_terminating
         if self.situation is Situation.WAITING_FOR_TERMINATING and terminating is not None:
             stuck = [
@@ -281,16 +310,19 @@ _WAITING: Final = {
 
 
 def _storage_is_full(blocker: Blocker) -> bool:
-    """Return whether the cause is exhausted storage, and the driver reports its capacity."""
+    """Return whether the pod is blocked because the storage for its volume is too full.
+
+    Return False if the CSI driver reports no capacity for the node at all.
+    """
     cause = blocker.cause
     return cause.code == StorageExhausted.code and cause.facts["capacities"] > 0
 
 
 def _waiting_for_devices(blockers: Iterable[Blocker]) -> str:
-    """Return advice to wait if the scheduler will pick other devices for a claim; else "".
+    """Return advice to wait if the scheduler will allocate other devices to a claim.
 
-    This happens if no pod uses the ResourceClaim and the nodes cannot access its devices. The
-    scheduler then frees those devices and tries again.
+    This happens if nodes cannot access the devices of a ResourceClaim that no pod uses. The
+    scheduler then frees those devices and tries again. In all other cases, return "".
     """
     causes = [b.cause for b in blockers if b.cause.code == DevicesElsewhere.code]
     freed = sorted({cause.facts["claim"] for cause in causes if not cause.facts["pods"]})
@@ -328,9 +360,10 @@ class FurtherReplays(Record):
 
 
 def explain_recorded(pod: Pod, scheduler: str, *, forbidden: bool) -> Explanation:
-    """Explain a pod from its recorded scheduler message, for a snapshot that has no nodes.
+    """Explain a pod using only the scheduler's message in the pod's status.
 
-    `forbidden` means that the nodes are missing because the user may not list them.
+    This is used if the snapshot has no nodes. `forbidden` means that the nodes are missing because
+    the user may not list them.
     """
     recorded = recorded_message(pod)
     lacks = "no nodes" if recorded is not None else "neither nodes nor a message of the scheduler"
@@ -357,7 +390,11 @@ def explain(
     *,
     with_nodes: bool = False,
 ) -> Explanation:
-    """Build the explanation of one scheduling attempt. Runs in O(nodes)."""
+    """Build the explanation of one scheduling attempt.
+
+    `further` holds the results of extra scheduler runs, such as the search for fixes. If
+    `with_nodes` is set, the result for each node is included. Runs in O(nodes).
+    """
     pod, nomination = attempt.pod.pod, further.nomination
     preemption = summarize(attempt, cluster)
     placement = further.placement

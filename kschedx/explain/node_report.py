@@ -121,7 +121,11 @@ def node_report(
 def _rules(
     verdicts: Iterable[Verdict], configured: Iterable[str], asked: Iterable[str]
 ) -> tuple[NodeRule, ...]:
-    """Return the result of every rule in order; `asked` are the rules that apply to the pod."""
+    """Return the result of each filter plugin in `configured`, in that order.
+
+    `asked` names the plugins that apply to the pod. Any other plugin is marked as not needed,
+    unless `verdicts` has a cause for it.
+    """
     causes: dict[str, tuple[Cause, ...]] = {}
     for verdict in verdicts:
         causes[verdict.plugin] = (*causes.get(verdict.plugin, ()), *verdict.causes)
@@ -142,7 +146,7 @@ _RESULTS: Final = {
 
 
 def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[Victim, ...]]:
-    """Return a description of preemption on this node, and the pods that it would evict."""
+    """Return a sentence on whether preemption helps on this node, and the pods to evict."""
     if preemption is None or not preemption.eligible:
         return "", ()
     candidate = preemption.candidates.get(node)

@@ -29,9 +29,9 @@ class Placement(Record):
     """Volumes that keep the pod from starting, because they are attached to other nodes."""
 
     def paragraphs(self, *, ended: bool) -> Iterator[TopicParagraph]:
-        """Yield paragraphs on the kubelet's status and on whether the pod still fits its node.
+        """Yield paragraphs on why the pod is not ready and on whether it still fits its node.
 
-        If the pod has `ended`, the note that it still fits is left out.
+        `ended` means that the pod has finished. The note that it still fits is then left out.
         """
         for wait in self.waits:
             yield Topic.KUBELET, wait
@@ -54,9 +54,15 @@ class Nomination(Record):
     victims: tuple[TerminatingPod, ...] = ()
     """The lower-priority pods that are terminating on the nominated node."""
     fits_after: bool | None = None
-    """Whether the pod fits the node once the terminating pods are gone; null if there are none."""
+    """Whether the pod will fit its nominated node once the terminating pods there are gone.
+
+    It is null if no pods are terminating there.
+    """
     then: tuple[ReportedCause, ...] = ()
-    """The causes that still reject the pod once the terminating pods are gone."""
+    """The causes that would still keep the pod off its nominated node.
+
+    They are the ones that remain after the terminating pods there are gone.
+    """
 
     def paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on the nominated node and the pods that must terminate first."""

@@ -88,9 +88,9 @@ def _labels(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Rema
 
 
 def invalid_comparisons(pod: Pod) -> Iterator[tuple[str, str, str]]:
-    """Yield the Gt and Lt comparisons in the pod's node affinity whose value is not an integer.
+    """Yield the invalid `Gt` and `Lt` comparisons in the pod's required node affinity.
 
-    Each is given as (key, operator, value). Only the required affinity is searched.
+    A comparison is invalid if its value is not an integer. Each is given as (key, operator, value).
     """
     affinity = pod.spec.affinity
     node_affinity = affinity.node_affinity if affinity is not None else None
@@ -103,7 +103,7 @@ def invalid_comparisons(pod: Pod) -> Iterator[tuple[str, str, str]]:
 
 
 def _similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark that names a similar label key, if no node has the required one."""
+    """Yield a remark that suggests a similar label key if no node has the label `key`."""
     keys = {label for node in cluster.nodes.values() for label in node.labels}
     if key in keys:
         return
@@ -121,7 +121,11 @@ def _similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _full_but_idle(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """Yield a remark for the first node that has free cpu and is blocked only by its pod limit."""
+    """Yield a remark if a node has free cpu but already runs its maximum number of pods.
+
+    That limit must be the node's only reason to reject the pod. Only the first such node is
+    reported.
+    """
     for name, full in causes.on_nodes(TooManyPods):
         if len(causes.by_node[name]) != 1:
             continue
@@ -170,9 +174,10 @@ def _taints(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Rema
 
 
 def _unready_daemon_pods(nodes: Sequence[NodeView]) -> str:
-    """Return a note that lists the nodes' unready DaemonSet pods; empty if there are none.
+    """Return a note that lists the DaemonSet pods on these nodes that are not Ready.
 
-    One of them may be the agent that has to remove a startup taint.
+    Return "" if there are none. Such a pod may be the one that has to remove a startup taint from
+    its node.
     """
     unready = [
         f"{pod.key} on {node.name}"
@@ -275,9 +280,10 @@ def _spreading(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[R
 def _emptiest_domain(
     pod: PodView, cluster: ClusterView, causes: Causes, skew: SkewTooLarge
 ) -> Iterator[Remark]:
-    """Yield a remark if the topology domain with the fewest matching pods cannot take the pod.
+    """Yield a remark if the emptiest topology domain, such as a zone, cannot take the pod.
 
-    Because of `maxSkew`, that domain then limits the number of pods in all other domains.
+    The emptiest domain is the one with the fewest matching pods. Because of `maxSkew`, it then
+    limits the number of pods in all other domains.
     """
     nodes = [
         node
@@ -333,7 +339,11 @@ def _is_cordon(cause: Cause) -> bool:
 
 
 def _pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Remark]:
-    """Yield a remark with the number of matching pods in each domain, split by revision."""
+    """Yield a remark that shows how the pods are spread over the topology key `key`.
+
+    It counts the pods in each domain that match the pod's topology spread constraint. Each count is
+    broken down by the `pod-template-hash` label.
+    """
     selector = next(
         (
             constraint.label_selector
@@ -382,9 +392,10 @@ def _matches(term: AffinityTerm, pod: PodView, cluster: ClusterView) -> bool:
 
 
 def _self_affinity(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark if the pod matches its own pod affinity, and a scheduled pod matches too.
+    """Yield a remark if the pod has affinity to pods like itself and is not the first.
 
-    The first pod of such a group may run anywhere. Later pods must run next to a matching pod.
+    The first such pod may run anywhere. Once a matching pod is scheduled, later pods must run next
+    to one.
     """
     terms = pod.affinity.required
     if not terms or not all(_matches(term, pod, cluster) for term in terms):
@@ -411,7 +422,10 @@ def _self_affinity(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _other_namespace(pod: PodView, cause: RepelledByPod, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark on why the anti-affinity of a pod in another namespace applies here."""
+    """Yield a remark if the anti-affinity of a pod in another namespace blocks this pod.
+
+    The remark says which namespaces that anti-affinity applies to.
+    """
     other = cluster.find(cause.pod)
     if other is None or other.namespace == pod.namespace:
         return

@@ -25,7 +25,10 @@ from kschedx.explain.topic import Topic, TopicParagraph
 _MAX_GROUPS_LISTED: Final = 8
 """The maximum number of lines in the list of pods that are protected from eviction."""
 _CONSEQUENCE_CODES: Final = (GroupIncomplete.code, GroupNotAdmitted.code, OtherMemberFailed.code)
-"""Codes of causes that are only a consequence of another cause that blocks the group."""
+"""Codes of causes that are only a side effect of a PodGroup's real problem.
+
+An example is a pod that is skipped because another pod of its group fits no node.
+"""
 _STARTED: Final = ("Running", "Bound", "Succeeded", "Failed", "Releasing")
 
 
@@ -87,7 +90,11 @@ class WaitingMember(Record):
 
     @property
     def shortage_text(self) -> str:
-        """The pod's shortage on the closest node, such as "lacks 1 nvidia.com/gpu on n4"."""
+        """A text on what the pod lacks on the node where it comes closest to fitting.
+
+        An example is "lacks 1 nvidia.com/gpu on n4". If the pod lacks no resource, this is
+        `message`.
+        """
         nearest = max(
             self.blockers, key=lambda blocker: (blocker.short_by is not None, len(blocker.alone))
         )
@@ -112,7 +119,10 @@ def _nodes(blocker: Blocker) -> str:
 
 
 class ProtectedPods(Record):
-    """Running pods that block the PodGroup and are protected from eviction for the same reason."""
+    """Running pods that hold resources that a pending PodGroup needs, but cannot be evicted.
+
+    All of these pods are protected for the same reason.
+    """
 
     reason: str
     pods: tuple[str, ...]
@@ -129,7 +139,7 @@ class GroupExplanation(Record):
     """The number of pods that must start together."""
     pod_count: int
     placed_count: int
-    """The number of the group's pods that run or were assigned a node."""
+    """The number of pods in the PodGroup that are running or have been assigned a node."""
     phase: str
     """The group's phase after the scheduling session, such as Pending, Inqueue or Running."""
     state: GroupState
@@ -138,7 +148,7 @@ class GroupExplanation(Record):
     waiting: tuple[WaitingMember, ...]
     """The group's pods that are not running yet; those without a node come first."""
     starts: tuple[str, ...]
-    """The node of each of the group's pods that starts in this session."""
+    """The nodes to which the PodGroup's pods are bound in this session, one entry per pod."""
     ahead: tuple[str, ...]
     """Other PodGroups of the same queue that start in this session, ahead of this group."""
     evicted: tuple[str, ...]
@@ -152,7 +162,10 @@ class GroupExplanation(Record):
     may_refuse: tuple[str, ...]
     """Features that kschedx does not model and that may keep the group from starting."""
     asked: Hidden[str] = ""
-    """The job or pod that the user asked about; empty if the user named the group itself."""
+    """The job or pod that the user asked about.
+
+    Empty if the user asked about the PodGroup directly.
+    """
 
     @published
     def reason(self) -> str:
@@ -177,7 +190,7 @@ class GroupExplanation(Record):
         return self._describe_members()
 
     def _describe_members(self) -> str:
-        """Describe how many of the group's pods fit, and what the next pod lacks."""
+        """Describe how many pods of the PodGroup fit, and why the first remaining one does not."""
         lacking = [member for member in self.waiting if not member.node]
         verb = "fits" if self.placed_count == 1 else "fit"
         fit = f"{self.placed_count} of {self.min_member} members {verb}, " * bool(self.placed_count)
@@ -247,7 +260,11 @@ def _describe_shortage(cause: ReportedCause) -> str:
 def explain_group(
     group: Group, batch: Batch, victims: Iterable[BatchVictim], asked: str = ""
 ) -> GroupExplanation:
-    """Build the explanation of one PodGroup from the result of a scheduling session."""
+    """Build the explanation of one PodGroup from `batch`, the result of a scheduling session.
+
+    `victims` are the running pods whose eviction could help the group. `asked` is the job or pod
+    that the user asked about, if any.
+    """
     members = {member.pod for member in group.members}
     starts = tuple(batch.binds[pod] for pod in batch.binds if pod in members)
     evicted = tuple(one.pod for one in batch.evictions if one.for_pod in members)

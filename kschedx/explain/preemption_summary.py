@@ -23,7 +23,10 @@ class PreemptionVerdict(enum.StrEnum):
     NOT_ELIGIBLE = "not-eligible"
     """The pod may not preempt other pods, or is already waiting for its victims to terminate."""
     NOT_CHECKED = "not-checked"
-    """Evictions would free enough capacity, but an unchecked rule may still reject the pod."""
+    """Evicting pods would free enough capacity, but the pod may still not fit.
+
+    kschedx could not check one of the filter rules.
+    """
     DISABLED = "disabled"
     """Preemption is disabled in the scheduler's profile."""
 
@@ -64,11 +67,20 @@ class PreemptionSummary(Record):
 
     verdict: PreemptionVerdict
     why_not: str = ""
-    """The scheduler's message on why the pod may not preempt, or a note on unchecked rules."""
+    """The reason why preemption is not possible, or why its result is unknown.
+
+    This is either the scheduler's message or a note on rules that kschedx could not check.
+    """
     nodes: NodeNames = ()
-    """The best node for preemption; several if they tie and the scheduler may choose any."""
+    """Names of the best nodes on which to evict pods.
+
+    There are several if the nodes tie. The scheduler may then choose any of them.
+    """
     victims: tuple[Victim, ...] = ()
-    """The pods that would be evicted from the first of `nodes`, most important first."""
+    """The pods that preemption would evict, most important first.
+
+    If `nodes` lists several nodes, these are the pods on the first one.
+    """
     equals: tuple[PodReference, ...] = ()
     """Other pods that the scheduler may evict instead of those in `victims`.
 
@@ -78,7 +90,10 @@ class PreemptionSummary(Record):
     """The criterion that makes the chosen node better than the other candidates."""
     candidate_count: int = 0
     budgets_read: bool = True
-    """Whether the snapshot includes PodDisruptionBudgets; if not, violations are unknown."""
+    """Whether the snapshot includes PodDisruptionBudgets.
+
+    If not, it is unknown whether the evictions would violate a budget.
+    """
     not_helpful_count: int = 0
     """The number of nodes where evicting pods cannot help."""
     nothing_to_evict_count: int = 0
@@ -104,9 +119,10 @@ class PreemptionSummary(Record):
 
     @property
     def or_equals(self) -> str:
-        """A phrase that says that the scheduler may evict equivalent pods instead; may be empty.
+        """A phrase to append to the list of pods that preemption would evict.
 
-        It is appended to the list of victims.
+        It says that the scheduler may evict other, equivalent pods instead. Empty if there are no
+        such pods.
         """
         return ", or others there that started at the same time" if self.equals else ""
 

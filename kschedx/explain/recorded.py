@@ -209,7 +209,10 @@ _MEANINGS: Final = (
         "kubectl get nodes",
     ),
 )
-"""Known scheduler reasons as (pattern, plain wording, what to inspect); the first match wins."""
+"""The known reasons in scheduler messages, each with its translation into plain words.
+
+Each entry is (pattern, plain wording, what to inspect). The first matching pattern is used.
+"""
 _NOT_ELIGIBLE: Final = {
     "not eligible due to preemptionPolicy=Never": "the pod may not evict others (preemptionPolicy)",
     "not eligible due to a terminating pod on the nominated node": (
@@ -235,7 +238,10 @@ class RecordedReason(Record):
 
 
 class RecordedMessage(Record):
-    """The message that the cluster's scheduler recorded for a pod, not verified by kschedx."""
+    """The message that the cluster's scheduler recorded for a pod.
+
+    kschedx has not verified it.
+    """
 
     text: str
     """The scheduler's original message."""
@@ -250,7 +256,7 @@ class RecordedMessage(Record):
 
     @property
     def summary(self) -> str:
-        """The message's first reason, followed by the number of further reasons."""
+        """The first reason in the scheduler's message, and the number of further reasons."""
         first, *others = self.reasons
         nodes = (
             f" for {first.nodes} of {format_count(self.node_count, 'node')}" if first.nodes else ""
@@ -265,7 +271,10 @@ class RecordedMessage(Record):
         return f"The scheduler's own message in plain words{since}:"
 
     def paragraphs(self) -> Iterator[Paragraph]:
-        """Yield a paragraph on preemption, if any, and one that quotes the scheduler."""
+        """Yield the paragraphs that quote the scheduler's recorded message.
+
+        The part about preemption comes first, if the message has one. The full text follows.
+        """
         if self.preemption:
             yield "Preemption", self.preemption
         yield "Scheduler", self.text

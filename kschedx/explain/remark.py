@@ -34,7 +34,10 @@ class Remark(Record):
     The key of an amount ends with its unit, as in "request_milli".
     """
     objects: tuple[ObjectIdentity, ...] = ()
-    """The objects that the message mentions, as far as the snapshot contains them."""
+    """The Kubernetes objects that the message mentions.
+
+    Objects that are not in the snapshot are left out.
+    """
 
 
 def remark(code: str, message: str, *objects: Object | None, **facts: Any) -> Remark:
@@ -66,7 +69,7 @@ def deduplicate(remarks: Iterable[Remark]) -> tuple[Remark, ...]:
 
 
 class Causes:
-    """An index of a scheduling attempt's causes, by node and by type."""
+    """The reasons why a scheduling attempt rejected the pod, indexed by node and by type."""
 
     def __init__(self, attempt: Attempt) -> None:
         self.by_node = {trace.node: trace.causes for trace in attempt.traces.values()}

@@ -107,7 +107,7 @@ def _unknown_fields(attempt: Attempt) -> Iterator[Remark]:
 
 
 def _partners(pod: PodView, cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """Yield a remark if the pod has affinity to pods that are pending themselves."""
+    """Yield a remark if the pod's affinity requires other pods that are also pending."""
     waiting = cluster.waiting_partners(pod) if causes.on_nodes(NoPodToBeNear) else ()
     if waiting:
         yield remark(
@@ -313,7 +313,10 @@ def _never_preempts(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _nomination(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark on the pending pods that cannot use the capacity reserved for this pod."""
+    """Yield a remark if a node is nominated for this pod, which reserves capacity there.
+
+    The remark names the other pending pods that cannot use this capacity.
+    """
     node = cluster.nodes.get(pod.pod.status.nominated_node_name)
     if node is None:
         return
@@ -336,7 +339,7 @@ def _nomination(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _recorded_message(attempt: Attempt, *, has_what_if_changes: bool) -> Iterator[Remark]:
-    """Yield a remark if the pod fits, but its recorded message says that it does not."""
+    """Yield a remark if kschedx finds a node, although the real scheduler reported none."""
     condition = attempt.pod.pod.condition("PodScheduled")
     recorded = parse_fit_error(condition.message) if condition is not None else None
     if recorded is None or recorded.reasons is None or not attempt.winners or has_what_if_changes:

@@ -1,4 +1,7 @@
-"""The origin of a container's request, if it differs from that in the workload's template."""
+"""Finds what changed a container's resource request, such as a LimitRange.
+
+This explains why a pod's request differs from the one in its workload's template.
+"""
 
 from __future__ import annotations
 

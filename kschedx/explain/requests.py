@@ -56,7 +56,7 @@ class ResourceRequest(Record):
     init_container: str = ""
     """The name of the init container that determines the pod's request; empty if none does.
 
-    An init container does so if the pod needs more while it runs than afterwards.
+    This happens if the pod needs more while that init container runs than it needs after startup.
     """
 
     @property
@@ -141,10 +141,10 @@ def _part(kind: PartKind, container: Container, resource: str) -> RequestPart:
 
 
 class Fragmentation(Record):
-    """A resource of which enough is free across all nodes, but not on any single node.
+    """A case where the nodes together have enough of a resource free, but no single node has.
 
-    Only nodes that are blocked by nothing but capacity are counted. Amounts of cpu are in
-    millicores, all others in whole units.
+    A node is counted only if lack of capacity is its only reason to reject the pod. Amounts of cpu
+    are in millicores, all others in whole units.
     """
 
     resource: str
@@ -170,7 +170,10 @@ class Fragmentation(Record):
 
 
 def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentation, ...]:
-    """Return the resources of which enough is free in total, but not on any single node."""
+    """Return the fragmented resources that the pod needs.
+
+    A resource is fragmented if the nodes together have enough of it free, but no single node has.
+    """
     nodes = [
         cluster.nodes[trace.node]
         for trace in attempt.traces.values()

@@ -1,4 +1,8 @@
-"""The resource usage of a node: which pods use it, and how much is never available to a pod."""
+"""The usage of a node's resources, such as cpu and memory.
+
+It shows which pods use them. It also shows how much is permanently taken by DaemonSet and static
+pods.
+"""
 
 from __future__ import annotations
 
@@ -14,14 +18,17 @@ from kschedx.cluster.views import ClusterView, NodeView, PodView
 from kschedx.engine.causes.room import InsufficientResource
 
 _MAX_HOLDERS: Final = 3
-"""The number of consumers of a resource to name if a node has many.
+"""The number of pods or workloads to name when listing who uses a node's resource.
 
-The largest are named, and the amounts of the others are summed.
+If there are many, the largest are named and the amounts of the others are summed.
 """
 
 
 class NodeRoom(Record):
-    """The pod's request for one resource and the node's usage of it; cpu is in millicores."""
+    """A pod's request for one resource, compared with how much of it is in use on a node.
+
+    Amounts of cpu are in millicores.
+    """
 
     resource: str
     need: int
@@ -118,9 +125,9 @@ def describe_consumers(
 ) -> str:
     """Describe who uses a resource on the node, such as "2500m DaemonSet log-agent + 1 web-7".
 
-    The text is empty if nothing is used. Pods of one workload are summed. Amounts reserved for
-    nominated pods are included if they count against `pod`. If `residents` is set, only DaemonSet
-    and static pods are listed.
+    The text is empty if nothing is used. Pods of one workload are summed. Nominated pods are
+    included unless their priority is lower than that of `pod`. If `residents` is set, only
+    DaemonSet and static pods are listed.
     """
     amounts: dict[Owner | str, int] = {}
     names: dict[Owner | str, list[PodView]] = {}

@@ -95,7 +95,7 @@ class ScaleUp(Record):
     def undecided(self) -> bool:
         """Whether too little is known to say if the autoscaler adds a node for the pod.
 
-        It is false if the doubt comes from a known problem, which `trouble` describes.
+        It is false whenever `trouble` names a known problem with the new node.
         """
         return self.adds is None and not self.trouble
 

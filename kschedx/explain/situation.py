@@ -31,7 +31,10 @@ class Situation(enum.StrEnum):
     """
 
     REJECTED_BEFORE_NODES = "rejected-before-nodes"
-    """The pod is rejected before any node is checked, mostly because of its claims."""
+    """The pod is rejected before any node is checked.
+
+    A typical reason is a missing or unbound PersistentVolumeClaim.
+    """
     NO_NODES = "no-nodes"
     PLACEMENT_EXCLUDES_ALL = "placement-excludes-all"
     """Placement rules exclude every node, regardless of free capacity."""
@@ -40,7 +43,7 @@ class Situation(enum.StrEnum):
     FULL_NOW = "full-now"
     """Some nodes would fit the pod, but other pods currently use their capacity."""
     ROLLOUT_DEADLOCK = "rollout-deadlock"
-    """The pod and the old pods of its workload wait for each other."""
+    """A rollout is stuck: this pod needs the old pods to go, but they stay until it runs."""
     VOLUME_ELSEWHERE = "volume-elsewhere"
     """The pod has a node, but cannot start because a volume is attached to another node."""
     PREEMPTION_BY_HAND = "preemption-by-hand"
@@ -61,7 +64,10 @@ class Situation(enum.StrEnum):
 
     @property
     def finding(self) -> bool:
-        """Whether the situation is a problem to report, as the pod cannot run now."""
+        """Whether the situation is a problem to report.
+
+        It is true unless the pod fits now, already has a node, or has finished.
+        """
         return self not in (Situation.FITS_NOW, Situation.ALREADY_PLACED, Situation.FINISHED)
 
     @property
@@ -135,10 +141,10 @@ def _classify_tried(evidence: Evidence) -> Situation:
 
 
 def _classify_unschedulable(evidence: Evidence) -> Situation:
-    """Classify a pod that fits no node.
+    """Return the Situation of a pod that fits no node.
 
-    If a remedy such as preemption is known to help, it determines the class. Otherwise the causes
-    on the nodes do.
+    Ways to free capacity are checked first, such as preemption or waiting for terminating pods. If
+    none helps, the result depends on why the nodes reject the pod.
     """
     preemption, what_if = evidence.preemption, evidence.what_if
     if preemption is not None and preemption.nodes:

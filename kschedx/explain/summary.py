@@ -205,7 +205,10 @@ def summary(situation: Situation, evidence: Evidence) -> str:
 
 
 def _data_at_risk(evidence: Evidence) -> Iterator[str]:
-    """Yield a warning for each claim being deleted whose data is lost when its last pod ends."""
+    """Yield a warning for each volume claim whose data is about to be lost.
+
+    Such a claim is being deleted. Its volume is deleted too, once the last pod stops using it.
+    """
     prefilter, cluster = evidence.attempt.prefilter, evidence.cluster
     for cause in prefilter.causes if prefilter is not None else ():
         users = [pod.key for pod in users_of_deleted(cause, cluster)]
@@ -222,7 +225,7 @@ _PROBLEMS: Final = {
 
 
 def _with_shortfall(cause: ReportedCause) -> str:
-    """Return the cause's message, with the shortfall if a resource is insufficient."""
+    """Return the cause's message. If a resource is insufficient, add the missing amount."""
     if cause.code != InsufficientResource.code:
         return cause.message
     facts = cause.facts
@@ -231,7 +234,10 @@ def _with_shortfall(cause: ReportedCause) -> str:
 
 
 def _missing_nodes(evidence: Evidence) -> str:
-    """Return a phrase if the pod is restricted to nodes that do not exist, else ""."""
+    """Return a phrase such as "it may only run on n9, which does not exist".
+
+    Return "" unless the pod is restricted to named nodes and none of them exists.
+    """
     allowed = sorted(evidence.attempt.narrowed_to or ())
     if allowed and not any(name in evidence.cluster.nodes for name in allowed):
         return f"it may only run on {join_names(allowed, 'or')}, which does not exist"
@@ -320,7 +326,7 @@ def _nodes(blocker: Blocker, one: str = "", several: str = "") -> str:
 
 
 def _on_nodes(blocker: Blocker, evidence: Evidence) -> Iterator[tuple[str, Cause]]:
-    """Yield each of the blocker's nodes with its cause on that node."""
+    """Yield (node name, cause) for each node that rejects the pod because of `blocker`."""
     for name in blocker.nodes:
         trace = evidence.attempt.traces.get(name)
         for cause in trace.causes if trace is not None else ():
@@ -380,10 +386,10 @@ def _resource(blocker: Blocker, evidence: Evidence) -> str:
 def _in_use_suffix(
     node: NodeView, blocker: Blocker, evidence: Evidence, *, residents: bool = False
 ) -> str:
-    """Return a text such as "; in use: 1 web-7" that names the users of the lacking resource.
+    """Return a text that names the pods using a resource, such as "; in use: 1 web-7".
 
-    It is empty if no pod on the node uses it. With `residents`, only DaemonSet and static pods
-    count.
+    The resource is the one that `blocker` reports as insufficient. The text is empty if no pod on
+    the node uses it. If `residents` is set, only DaemonSet and static pods are listed.
     """
     pod, resource = evidence.attempt.pod, blocker.cause.facts["resource"]
     held = describe_consumers(node, resource, pod, evidence.cluster, residents=residents)
@@ -544,7 +550,10 @@ def _describe_provisioning(blocker: Blocker, evidence: Evidence) -> str:
 
 
 def _devices(blocker: Blocker, evidence: Evidence) -> str:
-    """Return a phrase on the devices that the pod needs and those that the closest node has."""
+    """Return a phrase that compares the devices that the pod needs with those of a node.
+
+    It describes the node that comes closest to fitting, or all nodes if they have the same problem.
+    """
     causes = [(n, c) for n, c in _on_nodes(blocker, evidence) if isinstance(c, NoDevices)]
     node, cause = min(causes, key=lambda item: item[1].distance())
     if len({cause.detail() for _, cause in causes}) == 1:

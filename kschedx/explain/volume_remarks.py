@@ -134,9 +134,9 @@ def _unbound_claims(attempt: Attempt, causes: Causes, cluster: ClusterView) -> I
 
 
 def _reports_unbound_claim(attempt: Attempt) -> bool:
-    """Return whether the scheduler's message would mention an unbound claim.
+    """Return whether the scheduler's message would mention an unbound volume claim.
 
-    The message has only the first cause that the scheduler finds for the pod or for each node.
+    The scheduler stops at the first problem that it finds, so another problem can hide the claim.
     """
     verdicts = (attempt.prefilter, *(trace.first for trace in attempt.traces.values()))
     for verdict in filter(None, verdicts):
@@ -147,7 +147,10 @@ def _reports_unbound_claim(attempt: Attempt) -> bool:
 
 
 def _inaccessible_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield remarks on which nodes can access a volume, and why the pod does not fit them."""
+    """Yield remarks about volumes that only some nodes can access.
+
+    The remarks name these nodes, and say why the pod does not fit on them.
+    """
     volumes: dict[str, tuple[VolumeOutOfReach, set[str]]] = {}
     for name, cause in causes.on_nodes(VolumeOutOfReach):
         volumes.setdefault(cause.volume, (cause, set()))[1].add(name)
@@ -257,7 +260,7 @@ def _differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Iter
 
 
 def _deleted_claims(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark for each terminating claim that remains because pods still use it."""
+    """Yield a remark for each volume claim whose deletion waits for pods that still use it."""
     for cause in causes.all(ClaimBeingDeleted):
         users = users_of_deleted(cause, cluster)
         if users:

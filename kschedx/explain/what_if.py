@@ -1,4 +1,4 @@
-"""What-if checks of whether a pod that fits no node would fit without certain other pods."""
+"""What-if checks for a pod that fits no node: would it fit if certain pods were gone?"""
 
 from __future__ import annotations
 
@@ -31,12 +31,18 @@ class AfterTerminating(Record):
 
 
 class Deadlock(Record):
-    """A rollout deadlock: the new pod fits only without old pods, which stay until it is Ready."""
+    """A rollout deadlock, in which a new pod and the old pods wait for each other.
+
+    The new pod fits only if old pods are deleted. The old pods stay until the new pod is Ready.
+    """
 
     workload: ObjectName
     """The Deployment whose rollout is stuck."""
     max_unavailable: int
-    """The number of pods that may be unavailable in the rollout, rounded as the controller does."""
+    """The Deployment's `maxUnavailable` as a number of pods.
+
+    A percentage is rounded in the same way as by the Deployment controller.
+    """
     pods: tuple[PodReference, ...]
     """The Deployment's running pods of older revisions."""
     nodes: NodeNames
@@ -73,7 +79,10 @@ class Outdated(Record):
     rollout_completes: bool
     """Whether the whole rollout completes once the pod is recreated."""
     partition: int = 0
-    """The StatefulSet's partition if it keeps the pod at the old revision; otherwise 0."""
+    """The StatefulSet's `rollingUpdate.partition`.
+
+    It is 0 unless the partition is what keeps the pod at the old revision.
+    """
 
     @published
     def message(self) -> str:
@@ -113,9 +122,9 @@ class ByHand(Record):
     nodes: NodeNames
     """The node that the pod would get after the deletions; several if they tie."""
     near: tuple[str, ...] = ()
-    """Pods next to which the pending pod must run, because of its required pod affinity.
+    """The pods that satisfy the pending pod's required pod affinity on the node.
 
-    Preemption would evict them too, which is why it cannot help.
+    Preemption cannot help, because it would evict these pods too.
     """
 
 
@@ -181,7 +190,8 @@ def _unready(pod: Pod) -> bool:
 def by_hand(attempt: Attempt, cluster: ClusterView, fixes: Fixes | None) -> ByHand | None:
     """Return the lower-priority pods whose manual deletion would let the pod fit, or None.
 
-    They are taken from the first of `fixes` that does nothing but delete or move such pods.
+    The function looks through `fixes`. It uses the first fix that only deletes or moves
+    lower-priority pods.
     """
     pod = attempt.pod
     for fix in (*fixes.items, *fixes.avoid) if fixes is not None else ():
@@ -196,7 +206,10 @@ def by_hand(attempt: Attempt, cluster: ClusterView, fixes: Fixes | None) -> ByHa
 
 
 def _partners(attempt: Attempt, node: str, cluster: ClusterView) -> tuple[str, ...]:
-    """Return the pods that preemption would remove although the pod's affinity requires them."""
+    """Return the pods on `node` that the pending pod needs for its required pod affinity.
+
+    The result is empty unless preemption fails on this node because it would evict them.
+    """
     preemption = attempt.preemption
     if preemption is None or node not in nodes_without_partner(preemption):
         return ()

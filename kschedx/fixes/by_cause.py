@@ -1,4 +1,7 @@
-"""Candidate edits for each cause that makes a node reject a pod. A replay must confirm them."""
+"""Proposes edits for each reason why a node rejects a pod.
+
+The edits are only candidates. The caller must verify them in a simulation.
+"""
 
 from __future__ import annotations
 
@@ -74,11 +77,20 @@ from kschedx.fixes.edits.resources import (
 
 _MAX_DELETED_PODS: Final = 3
 _MAX_CONTAINERS: Final = 10
-"""Maximum number of containers for which a lower request is tried, the largest requests first."""
+"""Maximum number of containers for which the search tries a lower resource request.
+
+The containers with the largest requests are chosen.
+"""
 _MAX_YOUNGEST_PODS: Final = 2
-"""Maximum number of pods in an overfull topology domain whose deletion is tried, one at a time."""
+"""Maximum number of pods that the search tries to delete to satisfy `maxSkew`.
+
+The pods are tried one at a time. They come from a topology domain that has too many pods.
+"""
 _MAX_LABEL_VALUES: Final = 8
-"""Maximum number of distinct values in an edit that adds a missing label, to keep it readable."""
+"""Maximum number of distinct values in an edit that adds a missing label to nodes.
+
+The limit keeps the edit readable.
+"""
 _WIDER_KEYS: Final = {HOSTNAME: (ZONE, REGION), ZONE: (REGION,), REGION: ()}
 """For each topology key, the keys of larger domains, such as zone and region for hostname.
 
@@ -231,9 +243,9 @@ def _deletions_that_free(
 ) -> Iterator[Edit]:
     """Yield edits that delete pods to free the `needed` amount on the node.
 
-    `freed` returns the amount that deleting a list of pods frees. If single pods free enough, the
-    smallest of them are tried. Otherwise, the largest pods are deleted together, as few as
-    possible.
+    `freed` takes a list of pods and returns the amount that deleting them frees. If deleting one
+    pod is enough, each edit deletes one pod. Terminating pods are preferred, then small ones.
+    Otherwise, one edit deletes several pods, starting with the largest, until enough is free.
     """
     pods = sorted(_deletable(on), key=lambda pod: (freed([pod]), pod.key))
     alone = [pod for pod in pods if freed([pod]) >= needed]
@@ -303,9 +315,9 @@ def _delete_only_conflict(
 
 
 def _unreachable_volume_edits(cause: VolumeOutOfReach, on: PodAndRejectingNode) -> Iterator[Edit]:
-    """Yield the edit that recreates a claim whose volume the node cannot reach.
+    """Yield an edit that recreates a claim, because the node cannot reach its volume.
 
-    The claim's data may be lost, so no other pod may be using it.
+    Recreating the claim may lose its data. Nothing is yielded if another pod uses the claim.
     """
     claim = on.cluster.snapshot.get(PersistentVolumeClaim, cause.claim)
     used = any(
@@ -328,7 +340,10 @@ def _selected_node_edits(cause: ProvisionedElsewhere, on: PodAndRejectingNode) -
 
 
 def _device_edits(cause: NoDevices, on: PodAndRejectingNode) -> Iterator[Edit]:
-    """Yield edits for a node that lacks devices, if exactly one request is not satisfied."""
+    """Yield edits for a node that lacks the devices, such as GPUs, that the pod requests.
+
+    Nothing is yielded unless exactly one of the pod's device requests is unsatisfied.
+    """
     if cause.stopped_at is not None or len(cause.lacking) != 1:
         return
     request = cause.lacking[0]

@@ -1,4 +1,7 @@
-"""Candidate sets of edits that could get a pending pod a node. A replay must confirm them."""
+"""Proposes sets of edits that could let a pending pod be scheduled.
+
+The sets are only candidates. The caller must verify them in a simulation.
+"""
 
 from __future__ import annotations
 
@@ -38,9 +41,15 @@ from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
 MAX_USER_PRIORITY: Final = 1_000_000_000
 """Maximum value of a user-defined PriorityClass. Higher values are reserved for the system."""
 _MAX_CAUSES: Final = 3
-"""Maximum number of causes that a node may have for fixes to be tried on it."""
+"""Maximum number of reasons for which a node may reject the pod and still be considered.
+
+The search tries no fixes on a node with more reasons.
+"""
 _MAX_GROUPS: Final = 12
-"""Maximum number of groups of nodes that are tried. The nodes of a group have the same causes."""
+"""Maximum number of node sets on which the search tries fixes.
+
+Each set holds the nodes that reject the pod for the same reasons.
+"""
 _MAX_NODES_PER_GROUP: Final = 3
 _MAX_SETS_PER_NODE: Final = 8
 _MAX_SIZES: Final = 4
@@ -147,7 +156,10 @@ def _causes(trace: NodeTrace) -> list[Cause]:
 
 
 def _groups(attempt: Attempt) -> list[list[NodeTrace]]:
-    """Group the nodes by their causes. Groups with fewer causes come first, then larger groups."""
+    """Group the nodes by the reasons why they reject the pod.
+
+    Groups with fewer reasons come first. If that ties, the larger group comes first.
+    """
     groups: dict[tuple[tuple[str, str], ...], list[NodeTrace]] = {}
     for trace in attempt.traces.values():
         causes = tuple((cause.code, cause.subject()) for cause in _causes(trace))
@@ -188,9 +200,10 @@ def _new_nodes(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
 
 
 def _devices_by_node(cluster: ClusterView) -> Mapping[str, list[str]]:
-    """Return, for each node, a text for each of its devices with the driver and capacities.
+    """Return descriptions of each node's devices, by node name.
 
-    Names and serial numbers are left out, so that nodes with equal hardware compare equal.
+    A description gives the device's driver and capacities. It omits names and serial numbers, so
+    that nodes with the same hardware compare equal.
     """
     by_node: dict[str, list[str]] = defaultdict(list)
     for item in cluster.snapshot.all(ResourceSlice).values():
@@ -253,7 +266,10 @@ def _new_domains(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
 
 
 def _claim_edits(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
-    """Yield edits that give a missing or unbindable claim a WaitForFirstConsumer StorageClass."""
+    """Yield edits for a volume claim that is missing or has no existing StorageClass.
+
+    Each edit provides the claim with a StorageClass that uses WaitForFirstConsumer.
+    """
     late = sorted(
         item.name
         for item in cluster.snapshot.all(StorageClass).values()
@@ -275,7 +291,11 @@ def _claim_edits(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
 
 
 def _device_edits(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
-    """Yield edits for a device request with an unknown DeviceClass or a selector that fails."""
+    """Yield edits that repair a broken device request.
+
+    They replace a DeviceClass that does not exist, or guard a CEL selector that reads a missing
+    attribute.
+    """
     for cause in attempt.prefilter.causes if attempt.prefilter is not None else ():
         if isinstance(cause, DeviceClassNotFound):
             classes = sorted(cluster.snapshot.all(DeviceClass))
@@ -325,7 +345,10 @@ def _priority_edits(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
 
 
 def affinity_partners(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[PodView, ...]:
-    """Return the node's pods of lower priority that satisfy all of the pod's required affinity."""
+    """Return the pods on the node that satisfy the required pod affinity of `pod`.
+
+    A pod must match all terms, and must have a lower priority than `pod`.
+    """
     terms = pod.affinity.required
     return tuple(
         other

@@ -47,7 +47,10 @@ def with_options(command: str, options: Sequence[str]) -> str:
 
 
 def kschedx(command: str, *arguments: str) -> str:
-    """Return a quoted kschedx command. No argument is read as an option."""
+    """Return a kschedx command line, quoted for the shell.
+
+    If an argument begins with "-", "--" is inserted so that it is not read as an option.
+    """
     end = ("--",) if any(argument.startswith("-") for argument in arguments) else ()
     return shlex.join(("kschedx", command, *end, *arguments))
 

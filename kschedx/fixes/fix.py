@@ -1,4 +1,7 @@
-"""A fix, which is a set of edits that worked in a replay, and the steps to make it."""
+"""The Fix type, and the steps to make a fix.
+
+A fix is a set of edits that solved the problem in a simulation.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step
 
 
 class Fix(Record):
-    """A set of edits that work together, and the result of their replay."""
+    """A set of edits that together solve a problem, and the result of simulating them."""
 
     edits: Hidden[tuple[Edit, ...]]
     result: str = ""
@@ -26,9 +29,9 @@ class Fix(Record):
     evicts: tuple[str, ...] = ()
     """Pods that are evicted as a result of the fix, as "namespace/name"."""
     waiting_count: int | None = None
-    """Number of pending pods of the same controller, including this one.
+    """Number of pending pods that have the same controller, including the pod being fixed.
 
-    Null if they were not replayed.
+    Null if the fix was not simulated for these pods.
     """
     placed_count: int | None = None
     """Number of the controller's pending pods that get a node with this fix."""

@@ -195,7 +195,7 @@ def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterVie
 
 
 def _reserves(edit: RemoveTaint, cluster: ClusterView) -> bool:
-    """Return whether the taint that the edit removes reserves its node for certain pods.
+    """Return whether the edit removes a taint that reserves a node for certain pods.
 
     Examples are the taints of spot nodes and GPU nodes.
     """
@@ -213,9 +213,10 @@ def _meant_for_control_plane(pod: Pod, cluster: ClusterView) -> bool:
 
 
 def _device_taint_harm(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    """Yield the harm of tolerating a device's taint, unless the pod's spec tolerates it already.
+    """Yield the reason not to add a toleration for a device's taint.
 
-    A toleration in the pod has no effect on devices, but it shows the owner's intent.
+    Nothing is yielded if the pod's spec already tolerates that taint. Such a toleration has no
+    effect on devices, but it shows that the pod's owner accepts the taint.
     """
     taint = Taint(edit.key, edit.value, edit.effect)
     if untolerated_taints([taint], pod.spec.tolerations):

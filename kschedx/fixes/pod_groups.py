@@ -52,20 +52,21 @@ from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 _MAX_SESSIONS: Final = 24
 _MIN_SESSIONS: Final = 4
 _MAX_POD_NODE_PAIRS: Final = 100_000_000
-"""The limit on the work of one search: pending pods times nodes times replayed sessions.
+"""The maximum amount of work in one search for fixes for a pod group.
 
-A large cluster therefore gets fewer scheduling sessions.
+Work is counted as pending pods * nodes * simulated scheduling sessions. A large cluster therefore
+gets fewer sessions.
 """
 MAX_QUEUE_WEIGHT: Final = 1024
 _CAPACITY_CAUSES: Final = (BeyondDeserved, ClusterFull, ClusterOvercommitted, QueueFull)
-"""Causes that a larger cluster may remove."""
+"""The reasons for a pod group to wait that adding nodes may remove, such as a full queue."""
 _MAX_NODES: Final = 8
 _MAX_OTHER_GROUPS: Final = 3
-"""Maximum number of other groups whose suspension is tried, one at a time."""
+"""Maximum number of other pod groups that the search tries to suspend, one at a time."""
 
 
 class _Outcome(Record):
-    """The result of a replay in which the group starts."""
+    """The result of a simulated scheduling session in which the pod group starts."""
 
     pods: int
     """Number of the group's pods that start, or that will start after evictions."""
@@ -173,9 +174,9 @@ class _GroupProblem(FixProblem[Trial]):
                     yield weight
 
     def _scale_to_all_members(self, shortages: tuple[Shortage, ...]) -> tuple[Shortage, ...]:
-        """Turn the shortages of one pod into those of all pods of the group that have no node.
+        """Scale the resource shortages of one pod up to the whole pod group.
 
-        The requested amounts are multiplied by the number of these pods.
+        Each requested amount is multiplied by the number of the group's pods that have no node.
         """
         waiting = [m for m in self.group.members if not m.has_node]
         return tuple(replace(each, asked=each.asked * max(1, len(waiting))) for each in shortages)
@@ -197,7 +198,10 @@ class _GroupProblem(FixProblem[Trial]):
         return RaiseWeight(queue.name, before, high)
 
     def _placement_edits(self) -> Iterator[Edit]:
-        """Yield edits of nodes or of the pod spec that get the first unplaced member a node."""
+        """Yield edits that could get a node for the group's first unscheduled pod.
+
+        The edits change nodes or the pod spec.
+        """
         member = next((m for m in self.group.members if m.traces and not m.has_node), None)
         pod = self.cluster.waiting.get(member.pod) if member is not None else None
         if member is None or pod is None:
@@ -228,9 +232,10 @@ class _GroupProblem(FixProblem[Trial]):
             yield AddNode.of(self.cluster.nodes[name])
 
     def _node_with_scarce_resources(self) -> Iterator[str]:
-        """Yield the name of the node that is largest in the resources that the group lacks.
+        """Yield the name of the node that has the most of the resources that the pod group lacks.
 
-        Nothing is yielded unless the cluster or the queue is short of a resource.
+        Nodes are compared by their allocatable amounts. Nothing is yielded unless the cluster or
+        the queue is short of a resource.
         """
         causes = (*self.group.not_admitted, *(c for m in self.group.members for c in m.causes))
         full = (c.shortages for c in causes if isinstance(c, _CAPACITY_CAUSES))
@@ -242,7 +247,10 @@ class _GroupProblem(FixProblem[Trial]):
             ).name
 
     def _min_member_edits(self, causes: Iterable[Cause]) -> Iterator[Edit]:
-        """Yield edits that lower minMember to the number of members that fit or exist."""
+        """Yield edits that lower the PodGroup's `minMember`.
+
+        The new value is the number of its pods that fit, or the number of its pods that exist.
+        """
         group = self.group
         if group.min_member <= 1:
             return
@@ -265,7 +273,10 @@ class _GroupProblem(FixProblem[Trial]):
             yield LowerMinMember(self.group.key, least, fits)
 
     def _suspension_edits(self) -> Iterator[Edit]:
-        """Yield edits that suspend other admitted jobs of the queue that have not started."""
+        """Yield edits that each suspend another job in the same queue.
+
+        Only jobs that are admitted but have not started are considered.
+        """
         found = 0
         for key, other in self.batch.groups.items():
             item = self.cluster.snapshot.get(PodGroup, key)
@@ -278,9 +289,10 @@ class _GroupProblem(FixProblem[Trial]):
                 yield SuspendJob(key, f"{job.namespace}/{job.name}")
 
     def _priority_edits(self) -> Iterator[Edit]:
-        """Yield edits that give the group one of the next two higher PriorityClasses.
+        """Yield edits that give the pod group a higher PriorityClass.
 
-        Nothing is yielded if its priority is already the highest in its queue.
+        The two classes just above its current priority are tried. Nothing is yielded if the group
+        already has the highest priority in its queue.
         """
         rivals = [
             other.priority

@@ -33,12 +33,16 @@ _MAX_FIXES: Final = 3
 _MAX_HARMFUL: Final = 2
 _MAX_FIXES_IF_THOROUGH: Final = 15
 _LARGE_CLUSTER_NODES: Final = 1000
-"""Number of nodes above which a replay is slow, so that fewer fixes are searched."""
+"""Number of nodes above which a cluster counts as large.
+
+Simulations are slow in a large cluster, so the search looks for fewer fixes.
+"""
 _MAX_FIXES_IN_LARGE_CLUSTER: Final = 2
 _MAX_SIBLINGS: Final = 12
-"""Maximum number of other pending pods of the same controller on which a fix is tested.
+"""Maximum number of sibling pods on which a fix is also tested.
 
-If the controller has more, the fix is tested on none of them.
+Siblings are the other pending pods of the same controller. If there are more, the fix is tested on
+none of them.
 """
 
 
@@ -135,7 +139,11 @@ class _PodProblem(FixProblem[Trial]):
         return fix if works else None
 
     def _schedule(self, edits: Edits) -> Fix | None:
-        """Schedule the pod after the edits. Return None if it or a replacement pod gets no node."""
+        """Apply the edits and schedule the pod.
+
+        Return None if the pod gets no node. Also return None if the edits delete a pod whose
+        replacement gets no node.
+        """
         pod, cluster = self.pod, self.cluster
         for edit in edits:
             pod, cluster = edit.apply(pod, cluster)
@@ -174,8 +182,8 @@ class _PodProblem(FixProblem[Trial]):
     def _evicts_sibling(self, victims: Sequence[PodView]) -> bool:
         """Return whether a preemption victim has the same controller as the pending pod.
 
-        Raising the priority in their template would raise the victim's too, so it could not be
-        evicted.
+        A higher priority cannot help in that case. It is set in their shared template, so the
+        victim would get it too.
         """
         owner = self.pod.metadata.controller
         return owner is not None and any(
@@ -184,7 +192,7 @@ class _PodProblem(FixProblem[Trial]):
         )
 
     def _resolve_deletion(self, edit: Edit, placed: ClusterView) -> Edit | None:
-        """Refine an edit that deletes pods to show what happens to them, such as a move.
+        """Turn an edit that deletes pods into a more specific edit, such as MovePods.
 
         A controller recreates its deleted pods, and the replacements need other nodes. Return None
         if they get none. `placed` is the cluster in which the pending pod already has its node.
@@ -228,10 +236,10 @@ class _PodProblem(FixProblem[Trial]):
         return tuple(places)
 
     def _loses_to_replacements(self, pods: Sequence[Pod], node: str, placed: ClusterView) -> bool:
-        """Return whether the replacements of deleted pods could take the pending pod's place.
+        """Return whether the replacements of deleted pods could leave the pending pod no node.
 
-        The replacements are scheduled first. If several nodes tie for a replacement, it is assumed
-        to return to `node`.
+        The check assumes the worst case. The replacements are scheduled first, and each returns to
+        `node` if that is one of its best nodes.
         """
         cluster = placed.without_pods([self.pod.key])
         for pod in pods:

@@ -18,18 +18,27 @@ from kschedx.fixes.fix import Fix, Fixes
 
 
 class Trial(Record):
-    """A set of edits to replay. A subclass can add what its replay needs."""
+    """A set of edits that the search for fixes tries out in a simulation.
+
+    A subclass can add fields that its simulation needs.
+    """
 
     edits: Edits
     depth: int = 0
-    """Number of earlier trials that were extended to build this one. `search` sets it."""
+    """Number of times that an initial trial was extended with more edits to build this one.
+
+    `search` sets it.
+    """
 
 
 T = TypeVar("T", bound=Trial)
 
 
 class FixProblem(Generic[T]):
-    """Base class of a situation to fix, such as a pending pod. An instance serves one search."""
+    """Base class of a problem to find fixes for, such as a pending pod.
+
+    Each instance is used for only one search.
+    """
 
     work: int = 0
     """Cost of the replays so far, in the unit of `SearchLimits.max_work`."""
@@ -37,7 +46,7 @@ class FixProblem(Generic[T]):
     def trials(self) -> Iterable[T]:
         """Yield the sets of edits to try, in order.
 
-        The search finishes with each one before it requests the next.
+        The search evaluates each set completely before it asks for the next one.
         """
         raise NotImplementedError
 
@@ -178,8 +187,9 @@ def _lowers_more(edit: Edit, other: Edit) -> bool:
 def _covers(other: Fix, fix: Fix) -> bool:
     """Return whether the earlier fix `other` makes `fix` unnecessary.
 
-    Two conditions must hold. Every node in `fix.nodes` is also in `other.nodes`. And both fixes
-    loosen the same placement rules, or evict the same pods with the same kinds of edits.
+    This requires that every node in `fix.nodes` is also in `other.nodes`. The two fixes must also
+    be alike in one of two ways. Either they loosen the same placement rules, or they evict the same
+    pods with the same kinds of edits.
     """
     rules = [frozenset(edit.rule or edit for edit in each.edits) for each in (other, fix)]
     same_victims = bool(fix.evicts) and other.evicts == fix.evicts and other.codes == fix.codes

@@ -45,11 +45,14 @@ from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
-"""The kinds that are created during the simulation, because controllers react to them."""
+"""The kinds of objects that the simulation creates itself, so that controllers react."""
 
 
 class _AppliedWorld(World):
-    """A simulated cluster that does not sync a DaemonSet again when one of its pods gets Ready."""
+    """A simulated cluster that skips one step of the DaemonSet controller.
+
+    When a DaemonSet's pod becomes Ready, the DaemonSet is not reconciled again.
+    """
 
     def make_ready(self, live: LivePod) -> None:
         super().make_ready(live)
@@ -62,7 +65,7 @@ class Applied(Record, dict=True):
 
     delivery: Delivery
     with_non_workloads: Snapshot
-    """The cluster with the change applied, except for the new workloads and volume claims.
+    """The cluster with the manifests applied, except for their workloads and volume claims.
 
     The objects that the change deletes are already gone.
     """
@@ -76,7 +79,8 @@ class Applied(Record, dict=True):
     with_fixes: bool
     """Whether to search for fixes.
 
-    Fixes are not needed if the findings only serve as the base of a comparison.
+    Fixes are not needed when checking the manifests of --base, whose findings are only used for
+    comparison.
     """
 
     @property
@@ -100,7 +104,7 @@ class Applied(Record, dict=True):
 
     @cached_property
     def by_pod(self) -> Mapping[str, CheckTarget]:
-        """The workload of the manifests that each pod belongs to, by the pod's key."""
+        """A map from each pod's "namespace/name" to its workload in the manifests."""
         return {live.key: target for target in self.targets for live in self.pods(target)}
 
     @property
@@ -144,10 +148,11 @@ class Applied(Record, dict=True):
 
     @cached_property
     def for_new_pods(self) -> Applied:
-        """The simulation in which the pods of new and scaled-up workloads are checked.
+        """The simulation in which to check the pods of new and scaled-up workloads.
 
-        Normally it is this one. If some new pods do not run here, rollouts may free capacity for
-        them. `rolled_out` is then used, provided that all pods of the changed workloads run in it.
+        Normally this is `self`. It is `rolled_out` if some new pods do not run in `self`, because
+        rollouts may free capacity for them. For that, all pods of the changed workloads must run in
+        `rolled_out`.
         """
         if self._all_run(self.new_or_scaled) or all(map(only_grows, self.changed)):
             return self
@@ -244,7 +249,8 @@ def _apply_over(before: Object | None, item: Object) -> Object:
     """Return the object that the cluster stores after `item` is applied.
 
     `before` is the existing object, or None. An existing disruption budget or quota gets the new
-    spec. Other existing objects stay unchanged if their kind has a status.
+    spec. Any other existing object is kept unchanged if it has a `status` field, and is replaced if
+    it has none.
     """
     if before is None:
         if isinstance(item, PersistentVolume) and not item.status.phase:

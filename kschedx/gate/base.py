@@ -26,8 +26,8 @@ def compare_with_base(
 ) -> tuple[list[Finding], list[Finding]]:
     """Split the findings into (new or worse, already known).
 
-    A finding is already known if the previously applied manifests, `change.base`, have it to at
-    least the same extent.
+    `change.base` holds the manifests that were applied last. A finding is already known if checking
+    them gives the same finding, with at least the same `amount`.
     """
     if change.base is None:
         return list(findings), []
@@ -41,11 +41,12 @@ def compare_with_base(
 def _hiding_findings(
     findings: Sequence[Finding], base: Delivery, manifests: Manifests
 ) -> list[Finding]:
-    """Return those findings of the base manifests that may excuse the same findings in new ones.
+    """Return the findings of the base manifests that can count as already known.
 
-    Errors that occur again with every change excuse nothing. These are the errors of hooks, and of
-    workloads that overwrite fields of another field manager. A "not checked" finding excuses
-    nothing if the object's manifest has changed.
+    A known finding hides the same finding in the new manifests. Two kinds of findings are left out.
+    The first are errors that recur with every change: those of hooks, and of workloads that
+    overwrite another field manager's fields. The second are "not-checked" findings about an object
+    whose manifest has changed.
     """
     recurring = {ObjectName.of(hook.item) for hook in manifests.hooks}
     recurring |= {target.shown for target in base.targets if target.overwrites}
@@ -69,9 +70,10 @@ def _on_top_of_base(
     findings: Sequence[Finding],
     find: Find,
 ) -> list[Finding]:
-    """Return the errors in updating workloads that the base manifests have but the cluster lacks.
+    """Check updates of workloads that are in the base manifests but not in the cluster.
 
     These workloads are first created from the base manifests. The change is then applied on top.
+    Return the errors that are not already in `findings`.
     """
     stuck = {finding.object for finding in findings if RULE[finding.rule].stops_pods}
     only_in_base = {

@@ -1,4 +1,7 @@
-"""Baseline files, which list accepted findings. These are reported only if they get worse."""
+"""Baseline files, which list the findings that the user has accepted.
+
+An accepted finding is reported again only if it gets worse.
+"""
 
 from __future__ import annotations
 

@@ -51,11 +51,12 @@ def run_rules(
 def merge_both_cases(
     keeping: Sequence[Finding], removing: Sequence[Finding], removals: UnknownRemovals
 ) -> list[Finding]:
-    """Merge the findings of two checks, made because it is unknown what a change removes.
+    """Merge the findings of two checks that make opposite assumptions about removals.
 
-    `keeping` assumes that fields and objects missing from the manifests stay in the cluster.
-    `removing` assumes that they are removed. An error that only one check finds is reported as
-    not-checked. It remains an error if the other check finds a different error for the same object.
+    It can be unknown what happens to fields and objects that the manifests lack. `keeping` has the
+    findings if they stay in the cluster, and `removing` if they are removed. An error that only one
+    check finds is reported as "not-checked". It remains an error if the other check finds a
+    different error for the same object.
     """
     merged = {f.key: f for f in removing if f.rule == NotChecked.code}
     merged |= {f.key: f for f in keeping if not is_error(f)}

@@ -15,9 +15,10 @@ from kschedx.snapshot.snapshot import Snapshot, key_of
 
 
 def delete_objects(cluster: Snapshot, items: Sequence[Object]) -> Snapshot:
-    """Return the cluster without these objects and what they own, with their pods terminating.
+    """Return the cluster after deleting these objects and the objects that they own.
 
-    A bare pod is removed at once, so that a new pod can take its name.
+    Their pods remain as terminating pods. A pod without a controller is removed at once, so that a
+    new pod can take its name.
     """
     if not items:
         return cluster

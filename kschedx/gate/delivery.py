@@ -34,9 +34,9 @@ _IN_RELEASES: Final[tuple[type[Object], ...]] = (
     PodDisruptionBudget,
     ResourceQuota,
 )
-"""The kinds that are searched to find the objects of a Helm release.
+"""The kinds of objects to search when looking for the objects of a Helm release.
 
-Objects of other kinds may carry the release's name only because a controller copied it there.
+Other kinds are skipped, because a controller may have copied the release's name onto them.
 """
 
 
@@ -47,9 +47,9 @@ class ManifestChange(Record):
     base: Manifests | None = None
     """The manifests that were applied last."""
     prune: bool | None = None
-    """Whether objects missing from the manifests are deleted.
+    """Whether objects are deleted from the cluster if the manifests no longer have them.
 
-    With None, that depends on the tool that applies them, such as Helm or Argo CD.
+    None means that it depends on the deployment tool, such as Helm or Argo CD.
     """
 
 
@@ -89,7 +89,10 @@ class Delivery(Record, dict=True):
         )
 
     def earlier_run(self, hook: Hook) -> Job | None:
-        """Return the finished Job of the hook's earlier run, if the delete policy keeps it."""
+        """Return the finished Job that is left from an earlier run of the hook.
+
+        Return None if there is no such Job, or if the hook's delete policy removes it.
+        """
         job = self.before.get(type(hook.item), key_of(hook.item))
         if not hook.keeps_earlier_run or not isinstance(job, Job) or job.status.active:
             return None
@@ -116,8 +119,8 @@ def plan_delivery(
 ) -> Delivery:
     """Work out which objects the change writes to the cluster, and which it deletes.
 
-    It may be unknown whether a field or object that the manifests lack is removed. It is then
-    treated as removed only if `assume_removal` is set.
+    Sometimes it is unknown what happens to a field or object that the manifests lack. Set
+    `assume_removal` to treat it as removed. Otherwise it is assumed to stay.
     """
     last = _applied_last(change, cluster)
     stored = [
@@ -144,7 +147,8 @@ def plan_delivery(
 def _applied_last(change: ManifestChange, cluster: Snapshot) -> list[Object]:
     """Return the objects that were applied last.
 
-    These are the base manifests or, without a base, the cluster's objects of the same Helm release.
+    These are the base manifests, if the user gave any. Otherwise they are the objects in the
+    cluster that belong to the same Helm release.
     """
     if change.base is not None:
         return list(change.base.items)
@@ -184,16 +188,15 @@ class UnknownRemovals(Record):
     """A change for which it is unknown whether fields or objects are removed from the cluster."""
 
     removing: Delivery
-    """The change as it is applied if all of these fields and objects are removed."""
+    """The planned writes and deletions, assuming that every uncertain removal happens."""
     reasons: Sequence[str]
     """Sentences that say what is unknown, and how the user can provide it."""
 
 
 def find_unknown_removals(keeping: Delivery, change: ManifestChange) -> UnknownRemovals | None:
-    """Return the fields and objects for which it is unknown whether the change removes them.
+    """Find the fields and objects that the change may or may not remove from the cluster.
 
-    `keeping` is the change as planned on the assumption that they stay. Return None if there are
-    none.
+    `keeping` is the plan that assumes they all stay. Return None if no removal is uncertain.
     """
     removing = plan_delivery(change, keeping.before, keeping.applier.server, assume_removal=True)
     pairs = zip(keeping.targets, removing.targets, strict=False)

@@ -50,7 +50,10 @@ class Diagnosis(Record):
 
     @property
     def shared_reason(self) -> str:
-        """The reason why the pod has no node, worded so that it is equal for similar pods."""
+        """The reason why the pod has no node.
+
+        It is worded so that similar pods get identical text.
+        """
         if self.attempt.prefilter is not None and not self.attempt.error:
             return "; ".join(cause.shared_sentence() for cause in self.attempt.prefilter.causes)
         return self.explanation.predicate or self.attempt.error
@@ -83,7 +86,10 @@ def diagnose(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Diagno
 
 
 def find_fix(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Fix | None:
-    """Return the cheapest fix that gets the pod a node, or None if none was found."""
+    """Return the first fix found that gets the pod a node, or None if there is none.
+
+    A fix that needs nobody else's agreement is preferred. Otherwise, cheaper fixes come first.
+    """
     if not is_fixable(attempt):
         return None
     fixes = fixes_for_pod(attempt, cluster, scheduler).items

@@ -56,11 +56,14 @@ class Finding(Record):
     """The position in the manifests at which the object begins."""
     severity: Severity = Severity.ERROR
     command: str = ""
-    """The command that renders and checks the object, if it must be rendered first."""
+    """A command that renders the object into plain manifests and checks the result.
+
+    It is set only for input that must be rendered first, such as a Helm chart.
+    """
     effect: str = ""
     """The effect of the problem on this object, such as "2 of 3 pods get no node"."""
     cause: tuple[str, ...] = ()
-    """A description of the cause that does not depend on the object.
+    """A description of the cause, without details that are specific to the object.
 
     Findings with the same cause have equal values. It is empty if the cause concerns only this
     object.

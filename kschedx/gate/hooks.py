@@ -81,7 +81,8 @@ def _check_group(context: CheckContext, start: Snapshot, hooks: Sequence[Hook]) 
 def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifests:
     """Return manifests that contain only the given hooks and the objects that they may need.
 
-    Those objects are all hooks that create no pods, such as volume claims.
+    Every hook that creates no pods counts as such an object. An example is a PersistentVolumeClaim
+    that is marked as a hook.
     """
     objects: dict[type[Object], dict[str, Object]] = {
         kind: {key: item for key, item in items.items() if manifests.hook_rules.events(item)}

@@ -27,9 +27,9 @@ class PendingPods(Record):
     pods: Sequence[LivePod]
     scheduler: Scheduler
     diagnosis: Diagnosis
-    """The reason why the first of the pods has no node."""
+    """The explanation of why the first pod in `pods` has no node."""
     unknown_reason: str
-    """The reason why it is unknown whether the pods get a node. Empty if that is known."""
+    """The reason why kschedx cannot tell whether the pods get a node; empty if it can tell."""
 
     @property
     def held_reason(self) -> str:
@@ -59,7 +59,7 @@ class PartlySimulated(Record):
 
 
 class BlockedVolume(Record):
-    """A volume that keeps pods of a workload from starting, because another node uses it."""
+    """A volume that is in use on one node, so that pods on other nodes cannot start."""
 
     target: CheckTarget
     volume: AttachedElsewhere
@@ -68,7 +68,7 @@ class BlockedVolume(Record):
     wanted: int
 
     def finding(self, code: str) -> Finding:
-        """Return the finding about this volume for the rule with this code."""
+        """Return the finding about this volume. `code` is the code of the rule that reports it."""
         name, pods = self.target.shown, part_of(self.blocked, self.wanted, "pod")
         message = f"{pods} cannot start: {self.volume.sentence(name.namespace)}"
         about = f"volume of {self.volume.claim}"
@@ -124,7 +124,10 @@ class NewPods(Record, dict=True):
         return blocked
 
     def no_node_finding(self, code: str, pending: PendingPods, fix: Fix | None = None) -> Finding:
-        """Return the finding that pods get no node, for the rule with this code."""
+        """Return the finding that the pods in `pending` get no node.
+
+        `code` is the code of the rule that reports it. `fix` is the fix to suggest, if any.
+        """
         target, diagnosis = pending.target, pending.diagnosis
         wanted, missing = wanted_pods(self.applied, target), len(pending.pods)
         workload = target.workload

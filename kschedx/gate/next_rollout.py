@@ -1,7 +1,7 @@
-"""Finds workloads whose pods run after this change, but whose next rollout would stop.
+"""Finds workloads that run after this change, but whose next rollout would get stuck.
 
-A rollout that stops even if the workload has the nodes to itself can never complete. A rollout that
-lacks capacity only because of other workloads is at risk.
+If the rollout gets stuck even with no other workloads on the nodes, it can never complete. If it
+lacks capacity only because of other workloads, it is reported as at risk.
 """
 
 from __future__ import annotations
@@ -36,12 +36,19 @@ class NextRolloutProblem(Record):
 
     target: CheckTarget
     outcome: RolloutOutcome
-    """DEADLOCK if the rollout stops even without other workloads, else AT_RISK or NOT_CHECKED."""
+    """The predicted outcome of the workload's next rollout.
+
+    DEADLOCK means that it gets stuck even without other workloads. AT_RISK means that it lacks
+    capacity because of them. NOT_CHECKED means that kschedx cannot tell.
+    """
     reason: str
     fix: Fix | None = None
 
     def finding(self, code: str, headline: str) -> Finding:
-        """Return the finding about the next rollout, for the rule with this code."""
+        """Return the finding about the workload's next rollout.
+
+        `code` is the code of the rule that reports it. `headline` is the start of the message.
+        """
         message = f"{headline}: {self.reason}"
         return Finding(code, self.target.shown, message, fix=self.fix, about=NEXT_ROLLOUT)
 
@@ -105,7 +112,10 @@ def _extra_pod(applied: Applied, target: CheckTarget) -> Iterator[PodView]:
 
 
 def _why_new_node_is_unknown(applied: Applied, target: CheckTarget) -> str:
-    """Return why it is unknown whether an autoscaler adds a node for an extra pod, or ""."""
+    """Return why kschedx cannot tell if an autoscaler would add a node for one more pod.
+
+    Return "" if there is no such doubt.
+    """
     world = applied.world
     created = (
         view for view in _extra_pod(applied, target) if world.admission.quota_refusal(view) is None
@@ -114,7 +124,10 @@ def _why_new_node_is_unknown(applied: Applied, target: CheckTarget) -> str:
 
 
 def _why_no_extra_pod(applied: Applied, target: CheckTarget) -> str:
-    """Return why an extra pod of the workload is not created or gets no node, or "" if it runs."""
+    """Return why one more pod of the workload would not run, or "" if it would run.
+
+    Either the pod cannot be created, or it gets no node.
+    """
     world, scheduler = applied.world, applied.control_plane.scheduler
     for view in _extra_pod(applied, target):
         refusal = world.admission.quota_refusal(view)

@@ -19,7 +19,10 @@ from kschedx.snapshot.admission.apply import CHANGED_FIELDS
 from kschedx.snapshot.snapshot import Snapshot
 
 MAX_ROLLOUTS_TOGETHER: Final = 6
-"""Maximum number of rollouts that are simulated together. More are simulated one by one."""
+"""Maximum number of rollouts that are simulated together.
+
+If there are more, each is simulated on its own.
+"""
 
 
 class RolloutResult(Protocol):
@@ -57,7 +60,10 @@ class RolloutProblem(Record):
     result: RolloutResult
 
     def finding(self, code: str, headline: str) -> Finding:
-        """Return the finding that says where the rollout stops, for the rule with this code."""
+        """Return the finding that says where the rollout gets stuck.
+
+        `code` is the code of the rule that reports it. `headline` is the start of the message.
+        """
         target, run = self.target, self.result.worst
         if waits_for_deletion(target.item, target.before):
             headline = f"once its pods are deleted (OnDelete), {headline}"
@@ -67,7 +73,10 @@ class RolloutProblem(Record):
 
 
 def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutProblem]:
-    """Simulate the changed workloads that may not roll out, and yield those with a problem."""
+    """Yield the changed workloads whose simulated rollout has a problem.
+
+    A rollout that is certain to complete is not simulated.
+    """
     changed = list(applied.changed)
     uncertain = [t for t in changed if not is_certain_to_roll(applied.room_to_spare, t)]
     if uncertain and len(changed) <= MAX_ROLLOUTS_TOGETHER:
@@ -101,7 +110,10 @@ def _completes_in_manifest_order(applied: Applied, target: CheckTarget, simulate
 
 
 def is_certain_to_roll(spare: CapacityProof, target: CheckTarget) -> bool:
-    """Return whether a changed workload is certain to complete this and later rollouts."""
+    """Return whether the workload's current and later rollouts are certain to complete.
+
+    `spare` describes the cluster's spare capacity.
+    """
     item = target.rollable
     return item is not None and changes_only_images(target) and spare.proves(item)
 
@@ -119,9 +131,10 @@ def _lines(run: RolloutRun) -> Iterator[str]:
 
 
 def _trigger(target: CheckTarget) -> Iterator[str]:
-    """Yield a line that names the template fields whose change starts the rollout.
+    """Yield a line that names the pod template fields whose change starts the rollout.
 
-    It is yielded only if the user may not expect a rollout.
+    The line is meant for rollouts that may surprise the user. Nothing is yielded unless the
+    template has the CHANGED_FIELDS annotation.
     """
     if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
         yield f"it rolls out only because these fields of its template change: {fields}"

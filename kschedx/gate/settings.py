@@ -17,14 +17,17 @@ _HINT: Final = f"{FILE} holds check: with {', '.join(_FIELDS)}"
 
 
 class CheckSettings(Record):
-    """The settings that say which findings are reported, and which make the check fail."""
+    """The settings of `kschedx check`.
+
+    They say which findings are reported, and which findings make the check fail.
+    """
 
     severities: Mapping[str, Severity] = field(default_factory=dict)
     """The severities that override the rules' defaults, by rule code."""
     disabled: frozenset[str] = frozenset()
     fail_on: FailOn = FailOn.ERROR
     baseline: str | None = None
-    """The path of the file with the accepted findings."""
+    """The path of the baseline file, which lists the findings that the user has accepted."""
     node_loss: bool = False
 
     def apply_to(self, findings: Iterable[Finding]) -> list[Finding]:

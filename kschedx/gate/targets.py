@@ -53,14 +53,14 @@ class CheckTarget(Record):
     shown: ObjectName
     """The object's kind and name as written in the manifest.
 
-    They differ from those of `item` for a CronJob, where `item` is the Job of its next run.
+    For a CronJob, this names the CronJob itself, while `item` is the Job of its next run.
     """
     place: Source | None
     change: Change
     refused: tuple[InvalidField, ...] = ()
     """The fields whose values the API server rejects."""
     overwrites: tuple[str, ...] = ()
-    """The fields that the manifest changes although another field manager has set them."""
+    """The fields that another field manager has set and that the manifest changes."""
     conflicts: bool = False
     """Whether server-side apply fails because of the fields in `overwrites`."""
     replaces: Object | None = None
@@ -143,7 +143,11 @@ def _target(manifest: Object, manifests: Manifests, applier: Applier) -> CheckTa
 
 
 def _scale_to_range(target: CheckTarget, limits: ReplicaRange | None) -> CheckTarget:
-    """Return the target with its replicas limited to the range of its autoscaler, if it has one."""
+    """Return the workload with its replica count kept within its autoscaler's range.
+
+    `limits` has the autoscaler's minimum and maximum. If it is None, `target` is returned
+    unchanged.
+    """
     item, before = target.item, target.before
     if limits is None or not isinstance(item, Scalable):
         return target
@@ -199,7 +203,10 @@ def changes_only_images(target: CheckTarget) -> bool:
 
 
 def only_grows(target: CheckTarget) -> bool:
-    """Return whether the manifest changes only images and resources, and lowers no request."""
+    """Return whether the manifest changes nothing but container images and resources.
+
+    Returns False if the manifest lowers a resource request.
+    """
     if target.before is None or not _differs_at_most_in(target, "image", "resources"):
         return False
     containers = template_of(target.before).spec.containers, target.template.spec.containers
@@ -211,9 +218,10 @@ def only_grows(target: CheckTarget) -> bool:
 
 
 def _differs_at_most_in(target: CheckTarget, *fields: str) -> bool:
-    """Return whether the pod template changes only in the given container fields.
+    """Return whether the pod template is unchanged apart from some container fields.
 
-    Returns False if the workload is new, is already rolling out, or changes its number of replicas.
+    `fields` names the fields that may change, such as "image". Returns False if the workload is
+    new, is already rolling out, or changes its number of replicas.
     """
     before = target.before
     if before is None or _is_rolling(before) or replicas_of(before) != replicas_of(target.item):

@@ -22,7 +22,10 @@ class UncheckedInput(Record):
     skipped: Sequence[Unread] = ()
     """The patches and templates that --skip-other-files has skipped."""
     custom_resources: Sequence[CustomResource] = ()
-    """The custom resources that create pods, unless the --base manifests have them unchanged."""
+    """The custom resources that create pods.
+
+    Those that are identical in the --base manifests are left out.
+    """
 
     @classmethod
     def of(cls, change: ManifestChange) -> UncheckedInput:

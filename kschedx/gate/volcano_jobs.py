@@ -1,7 +1,7 @@
 """Simulates the scheduling of the new Volcano jobs in the manifests.
 
-The pods of all other workloads are scheduled first. Then all jobs are scheduled in one Volcano
-session.
+The pods of all other workloads are scheduled first. Then all jobs are scheduled together in one
+session, which is one scheduling cycle of Volcano.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class JobOutcome(Record):
 
     name: ObjectName
     group: GroupExplanation | None
-    """The decision about the job's pod group, or None if it is unknown."""
+    """Volcano's decision about the job's PodGroup, or None if the decision is unknown."""
     unknown_reason: str = ""
     """The reason why `group` is None."""
 
@@ -40,7 +40,7 @@ def new_jobs(manifests: Manifests, cluster: Snapshot) -> Sequence[VolcanoJob]:
 
 
 def schedule_new_jobs(applied: Applied) -> list[JobOutcome]:
-    """Run one Volcano session for all new jobs, and return the outcome of each."""
+    """Simulate one Volcano scheduling cycle for all new jobs, and return each job's outcome."""
     jobs = new_jobs(applied.delivery.manifests, applied.before)
     if not jobs:
         return []

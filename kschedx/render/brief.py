@@ -1,6 +1,7 @@
-"""A short form of reports for AI agents, as statements that each have a code and a proof.
+"""A short form of reports for AI agents, written as a list of statements.
 
-A proof is a JSON Pointer (RFC 6901) into the report as `-o json` prints it.
+Each statement has a code that gives its kind, such as "fix". Its `proof` is a JSON Pointer (RFC
+6901) to the supporting part of the `-o json` output.
 """
 
 from __future__ import annotations
@@ -29,20 +30,22 @@ from kschedx.reports.why import WhyReport
 MAX_ANSWER_LENGTH: Final = 6000
 """Maximum length of an answer for an AI agent, in characters.
 
-This keeps the answer below 2,000 tokens, even if it has names that take many tokens.
+This keeps the answer below 2,000 tokens, even if it contains object names that take many tokens.
 """
 _MAX_TEXT_LENGTH: Final = 600
 _MAX_COMMAND_LENGTH: Final = 1200
-"""Maximum total length of the commands in one statement, in characters.
+"""Maximum total length of the shell commands of one fix in an answer for an AI agent.
 
-Longer commands are omitted, because a truncated command is unsafe to run.
+The length is in characters. Longer commands are omitted, because a truncated command is unsafe to
+run.
 """
 _MAX_CAUSES: Final = 6
 _MAX_FIXES: Final = 3
 _LENGTHS: Final = (20, 10, 5, 3, 1)
-"""The list lengths to try when an excerpt of a report is too long for an AI agent.
+"""The maximum list lengths to try when shortening part of a report for an AI agent.
 
-All lists in the excerpt are cut to each length in turn, until the excerpt is short enough.
+All lists in that part are cut to the first length. If the result is still too long, the next length
+is tried.
 """
 
 BriefReport = (
@@ -61,7 +64,7 @@ class BriefStatement(Record):
     """One fact in the short answer for an AI agent, such as a cause or a fix."""
 
     code: str
-    """The kind of statement. Codes never change."""
+    """The kind of statement, such as "fix" or "avoid". These codes are stable across releases."""
     text: str
     proof: str
     """A JSON Pointer to the part of the report that supports the statement."""
@@ -71,8 +74,8 @@ class BriefStatement(Record):
 def render_brief(report: BriefReport, cluster: str = "") -> str:
     """Render a report for an AI agent, as one line of JSON.
 
-    It has the answer and a list of statements, with the most important statement first. `cluster`
-    is the name of the live cluster, such as "context prod".
+    The JSON has a one-sentence answer and a list of facts, the most important first. `cluster` is
+    the name of the live cluster, such as "context prod".
     """
     report = printable_report(report)
     answer: dict[str, Any] = {
@@ -95,7 +98,7 @@ def render_brief(report: BriefReport, cluster: str = "") -> str:
 
 
 def render_proof(report: BriefReport, pointer: str) -> str:
-    """Render the part of the report at a JSON Pointer, with long lists cut.
+    """Render the part of the report that a JSON Pointer selects. Long lists are shortened.
 
     Raises KschedxError if the report has no such part.
     """
@@ -258,8 +261,8 @@ def _of_fixes(
 ) -> Iterator[BriefStatement]:
     """Yield statements for the first few of `fixes`, and for the harmful fixes in `avoid`.
 
-    Each statement has a JSON Pointer to its fix in the report. That is "<parent>/<key>/<index>", or
-    "<parent>/avoid/<index>" for a harmful fix.
+    Each statement has a JSON Pointer to its fix in the report. For one of `fixes`, the pointer is
+    "<parent>/<key>/<index>". For a harmful fix, it is "<parent>/avoid/<index>".
     """
     for index, fix in enumerate(fixes[:_MAX_FIXES]):
         by_hand = dict.fromkeys(step.by_hand for step in fix.steps if step.by_hand)

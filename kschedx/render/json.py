@@ -32,7 +32,10 @@ def document(report: object) -> dict[str, Any]:
 
 
 class PublishedField(NamedTuple):
-    """A field or computed property of a record that appears in JSON."""
+    """A member of a record class that appears in the JSON output.
+
+    It is either a field or a computed property.
+    """
 
     name: str
     key: str
@@ -46,9 +49,9 @@ class PublishedField(NamedTuple):
 
 @cache
 def members(kind: type[Record]) -> tuple[PublishedField, ...]:
-    """Return the fields of a record class that appear in JSON, then its properties that do.
+    """Return the fields and properties of a record class that appear in the JSON output.
 
-    Those of base classes come first.
+    Fields come before properties. Members of base classes come before those of subclasses.
     """
     hints = get_type_hints(kind, include_extras=True)
     names = list(kind.__struct_fields__)

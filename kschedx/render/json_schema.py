@@ -63,7 +63,10 @@ def _reference(kind: type) -> Schema:
 
 
 def _add(kind: type, parts: dict[str, Schema]) -> None:
-    """Add the schema of a record, and of all records that it refers to, to `parts`."""
+    """Add the JSON schema of the record class `kind` to the collection `parts`.
+
+    The schemas of all record classes that it refers to are added too.
+    """
     if kind.__name__ in parts:
         return
     parts[kind.__name__] = {}  # a type may refer to itself
@@ -85,7 +88,7 @@ def _add(kind: type, parts: dict[str, Schema]) -> None:
 
 
 def _hints(kind: type) -> dict[str, Any]:
-    """Return the types of a record's fields and published properties."""
+    """Return the types of a record's fields, and of the properties that it writes to JSON."""
     hints = get_type_hints(kind)
     for base in kind.__mro__:
         for name, value in vars(base).items():
@@ -95,7 +98,10 @@ def _hints(kind: type) -> dict[str, Any]:
 
 
 def _schema(hint: Any, parts: dict[str, Schema]) -> Schema:
-    """Return the schema of a type, and add the records that it mentions to `parts`."""
+    """Return the JSON schema of the type `hint`.
+
+    The schemas of the record classes that the type refers to are added to `parts`.
+    """
     if hint in _PLAIN:
         return dict(_PLAIN[hint])
     origin, arguments = get_origin(hint), get_args(hint)
@@ -122,7 +128,10 @@ def _text(docstring: str) -> str:
 
 
 def _docstrings(kind: type) -> dict[str, str]:
-    """Return the docstrings of a record's fields and published properties, by name."""
+    """Return the docstrings of a record's fields and properties, by name.
+
+    Only properties that appear in the JSON output are included.
+    """
     texts: dict[str, str] = {}
     for base in reversed(kind.__mro__[: kind.__mro__.index(Record)]):
         texts |= _field_docstrings(base.__module__).get(base.__name__, {})

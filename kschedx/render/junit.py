@@ -20,7 +20,10 @@ _NOT_XML: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010f
 
 
 def render_junit(report: CheckReport) -> str:
-    """Render one test case per object, with a failure for each finding that fails the check."""
+    """Render the report as JUnit XML, with one test case per Kubernetes object.
+
+    Each finding that fails the check becomes a test failure.
+    """
     by_object: dict[ObjectName, list[Finding]] = {c.object: [] for c in report.checked}
     places: dict[ObjectName, Source | None] = {c.object: c.place for c in report.checked}
     for finding in report.findings:

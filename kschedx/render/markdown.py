@@ -85,6 +85,9 @@ def _text(text: str) -> str:
 
 
 def _code(text: str) -> str:
-    """Format text as a code span, replacing characters that would end the span or table cell."""
+    """Format text as Markdown inline code.
+
+    Characters that would end the inline code or the surrounding table cell are replaced.
+    """
     plain = " ".join(text.split()).replace("`", "'").replace("|", "\\|")
     return f"`{plain}`"

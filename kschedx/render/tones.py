@@ -1,6 +1,7 @@
-"""Tones, which say how good or bad a result is, so that text and HTML use the same colours.
+"""Tones, which classify how good or bad a result is and so determine its colour.
 
-A tone is "wrong", "waits", "right", "headline" (neither) or "quiet" (less important).
+Text and HTML output use the same tones. They are "wrong" (bad), "waits" (waiting), "right" (good),
+"headline" (neutral) and "quiet" (less important).
 """
 
 from __future__ import annotations
@@ -60,12 +61,12 @@ SEVERITIES: Final = {Severity.ERROR: "wrong", Severity.WARNING: "waits", Severit
 
 
 def of_situation(situation: Situation) -> str:
-    """Return the tone for a pod's situation."""
+    """Return the tone (colour category) in which a pod's scheduling status is shown."""
     return _SITUATIONS.get(situation, "wrong")
 
 
 def of_report(report: Report) -> str:
-    """Return the tone for a report's headline."""
+    """Return the tone (colour category) in which a report's headline is shown."""
     match report:
         case WhyReport(asked=""):
             return of_situation(report.explanations[0].situation)

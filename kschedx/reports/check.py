@@ -30,12 +30,15 @@ class Affected(Record):
     amount: int
     """The size of the problem for this object, such as the number of affected pods."""
     command: str
-    """A command that renders the object and then checks it, such as for a Helm chart.
+    """A shell command that renders the input, such as a Helm chart, and checks the result.
 
-    Empty if the object needs no rendering.
+    Empty if the input needs no rendering.
     """
     fingerprint: str
-    """A hash that identifies the finding, even if lines move or the cluster changes."""
+    """A hash that identifies the finding.
+
+    It stays the same when lines move in the manifest, or when the cluster changes.
+    """
 
     @property
     def position(self) -> str:
@@ -47,13 +50,16 @@ class Problem(Record):
     """A problem with one cause, and all objects that it affects."""
 
     rule: str
-    """The code of the rule, such as "unschedulable". Codes never change."""
+    """The code of the rule, such as "unschedulable". These codes are stable across releases."""
     severity: Severity
     message: str
     details: tuple[str, ...]
     """The lines of the explanation."""
     fix: Fix | None
-    """A fix for the first affected object that has a fix. It may help the other objects too."""
+    """A fix for one of the affected objects. It may help the other objects too.
+
+    If several objects have a fix, this is the fix of the first one.
+    """
     objects: tuple[Affected, ...]
 
     @property
@@ -93,9 +99,9 @@ class CheckReport(Report, kw_only=True):
     fail_on: FailOn = FailOn.ERROR
     """The lowest severity that makes the check fail."""
     accepted: int = 0
-    """The number of findings that are left out because the baseline accepts them."""
+    """The number of findings that are left out because the baseline file lists them."""
     in_base: int = 0
-    """The number of findings that are left out because the base manifests have them too."""
+    """The number of findings that are left out because the --base manifests have them too."""
     compared_to_base: bool = False
     not_checked: tuple[ObjectName, ...] = ()
     """The objects that create pods but could not be checked.

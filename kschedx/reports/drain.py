@@ -18,14 +18,18 @@ class DrainReport(Report, kw_only=True):
     nodes: tuple[str, ...]
     """The nodes, in the order in which they are drained."""
     upgrade: str
-    """The strategy for replacing nodes, such as "1 new node first"; empty for a plain drain."""
+    """The strategy for replacing nodes, such as "1 new node first".
+
+    Empty if the nodes are only drained and not replaced.
+    """
     outcome: DrainOutcome
     worst: DrainRun
     """The simulation of the drain in which events happen in the least favourable order."""
     best: DrainRun | None = None
-    """A simulation in which the drain completes, if that depends on the order of events.
+    """A simulation with an order of events in which the drain completes.
 
-    Null if the drain always completes or never does.
+    Set only if the outcome depends on the order of events. Null if the drain always completes or
+    never does.
     """
     search: Search
     fixes: tuple[Fix, ...] = ()

@@ -28,7 +28,7 @@ class PodGroupReport(Report, kw_only=True):
 
     @published
     def finding(self) -> bool:
-        """Whether something blocks the PodGroup."""
+        """Whether there is a problem to report, which is the case if the PodGroup is blocked."""
         return self.group.state.finding
 
     def fix(self, number: int) -> Fix:
@@ -37,7 +37,11 @@ class PodGroupReport(Report, kw_only=True):
 
 
 class QueueReport(Report, kw_only=True):
-    """A queue's share and usage, and the PodGroups that wait in it."""
+    """A report on one Volcano queue.
+
+    It has the queue's share of the cluster's resources, its usage, and the PodGroups that wait in
+    it.
+    """
 
     queue: QueueRow
     groups: tuple[GroupExplanation, ...]
@@ -67,7 +71,7 @@ class QueueReport(Report, kw_only=True):
 
     @published
     def finding(self) -> bool:
-        """Whether something blocks a PodGroup in the queue."""
+        """Whether there is a problem to report, meaning that a PodGroup in the queue is blocked."""
         return any(group.state.finding for group in self.groups)
 
     def fix(self, number: int) -> Fix:

@@ -36,9 +36,9 @@ class RankedCandidate(Record):
     victims: tuple[Victim, ...]
     """The pods that would be evicted, the most important first."""
     spared: tuple[PodReference, ...]
-    """Pods of lower priority that can stay."""
+    """The pods of lower priority on this node that would not have to be evicted."""
     equals: tuple[PodReference, ...]
-    """Pods that are not evicted here but are as important as one of the victims.
+    """Pods that are as important as one of the victims, but were not chosen for eviction.
 
     The real scheduler may evict one of them instead of that victim.
     """
@@ -51,7 +51,11 @@ class RankedCandidate(Record):
     started: str
     """The earliest start time among the victims with the highest priority; empty if unknown."""
     rank: Hidden[tuple[float, ...]]
-    """The values of the scheduler's ranking criteria, in order. Higher is better."""
+    """The values by which the scheduler ranks this node for preemption.
+
+    There is one value per criterion, in the order in which the criteria are compared. Higher is
+    better.
+    """
 
     @classmethod
     def of(cls, candidate: Candidate, *, chosen: bool) -> RankedCandidate:
@@ -77,7 +81,10 @@ class RejectedNodes(Record):
 
     nodes: NodeNames
     causes: tuple[ReportedCause, ...]
-    """The causes that reject these nodes. Details such as amounts are those of the first node."""
+    """The reasons why these nodes reject the pod.
+
+    Details, such as the free amount of a resource, describe only the first of the nodes.
+    """
 
     @property
     def text(self) -> str:
@@ -93,7 +100,10 @@ class EvictedPod(Record):
     recreated: bool
     """Whether a controller recreates the pod."""
     nodes: NodeNames = ()
-    """The node that the replacement pod would get; several if they tie."""
+    """The node on which the replacement pod would be scheduled.
+
+    Several nodes are listed if they tie for the best score.
+    """
     scheduler_message: str = ""
     """The scheduler's own message if the replacement fits no node."""
 
@@ -126,7 +136,10 @@ class PreemptReport(PodReport, kw_only=True):
     """A report on whether evicting pods of lower priority lets a pod be scheduled."""
 
     not_checked: bool = False
-    """Whether the need for evictions is unknown, because a rule could not be checked."""
+    """True if it is unknown whether evictions are needed.
+
+    That happens when kschedx could not check one of the scheduling rules.
+    """
     enabled: bool = True
     """Whether the scheduler's profile has preemption enabled."""
     eligible: bool = True
@@ -136,19 +149,25 @@ class PreemptReport(PodReport, kw_only=True):
     tried: NodeNames = ()
     """Nodes on which evictions were tried."""
     not_helpful: tuple[RejectedNodes, ...] = ()
-    """Nodes where no eviction can help; the largest group first."""
+    """The nodes where no eviction can help, grouped by cause. The largest group comes first."""
     nothing_to_evict: NodeNames = ()
     """Nodes without any pod of lower priority."""
     still_rejected: tuple[RejectedNodes, ...] = ()
-    """Nodes that reject the pod even without the pods of lower priority."""
+    """Nodes that would reject the pod even after all pods of lower priority were evicted."""
     candidates: tuple[RankedCandidate, ...] = ()
     """The nodes where the pod would fit after evictions, the best first."""
     nominated: NodeNames = ()
-    """The node that the scheduler would nominate; several if they tie."""
+    """The node that the scheduler would nominate for the pod.
+
+    Several nodes are listed if they are equally good candidates.
+    """
     decided_by: str = ""
     """The criterion that selected the best candidate; empty if there was no choice."""
     evicted: tuple[EvictedPod, ...] = ()
-    """The victims on the first nominated node, and what happens to each."""
+    """The pods that would be evicted, and what happens to each afterwards.
+
+    If `nominated` lists several nodes, these are the pods on the first of them.
+    """
     shortlist: Shortlist | None = None
     """The limit on how many candidate nodes the real scheduler compares; null without a limit."""
     budgets_read: bool = True
@@ -194,7 +213,10 @@ class PreemptReport(PodReport, kw_only=True):
         return evicts
 
     def dry_run(self) -> Iterator[TopicParagraph]:
-        """Yield paragraphs on the nodes that were tried, and those where evictions do not help."""
+        """Yield paragraphs that describe the dry run of preemption.
+
+        They say on which nodes evictions were tried, and on which nodes evictions do not help.
+        """
         if self.unchecked:
             yield Topic.NOT_CHECKED, "; ".join(cause.message for cause in self.unchecked)
         if self.winners or self.held or self.not_checked or not (self.eligible and self.node_count):
@@ -356,10 +378,10 @@ def may_nominate(
 
 
 def _grouping_text(cause: ReportedCause) -> str:
-    """Return the cause's message if the cause is about missing devices, otherwise "".
+    """Return the text by which nodes with the same kind of cause are split into groups.
 
-    This is part of the key that groups nodes, so that nodes with different device problems stay
-    apart.
+    For a cause about missing devices, this is its message, so that different device problems are
+    listed separately. For any other cause, it is "".
     """
     return cause.message if cause.code == NoDevices.code else ""
 

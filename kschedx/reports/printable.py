@@ -19,7 +19,8 @@ Part = TypeVar("Part")
 def printable_report(report: Value) -> Value:
     """Return the report with every control character in its texts made visible.
 
-    Names, labels and messages come from whoever may create objects in the cluster.
+    Names, labels and messages are untrusted, because anyone who can create objects in the cluster
+    can set them.
     """
     return replace_parts(report, str, printable)
 

@@ -22,7 +22,7 @@ class QueueResource(Record):
     allocated: int
     """The amount requested by the queue's pods that have a node."""
     requested: int
-    """The amount requested by the queue's scheduled and pending pods together."""
+    """The total amount that the queue's pods request, counting both scheduled and pending pods."""
     deserved: int | None = None
     """The amount that the queue is entitled to; null if the scheduler does not compute one."""
     capability: int | None = None
@@ -30,8 +30,8 @@ class QueueResource(Record):
     at_most: int | None = None
     """The largest amount that the queue can ever get.
 
-    This is the cluster's total minus the amounts guaranteed to other queues, or the queue's
-    `capability` if that is lower.
+    This is the cluster's total minus the amounts guaranteed to other queues. It is never more than
+    the queue's `capability`.
     """
     may_take: int | None = None
     """The additional amount that the queue's pods may get now; null if there is no limit."""
@@ -52,7 +52,7 @@ class QueueRow(Record):
     running: int
     """Number of PodGroups that have started."""
     waiting: int
-    """Number of PodGroups that were admitted to the queue and have not started (Inqueue)."""
+    """Number of PodGroups in the phase `Inqueue`: admitted to the queue, but not started yet."""
     pending: int
     """Number of PodGroups that have not been admitted yet."""
     phases: Mapping[str, int]

@@ -14,12 +14,15 @@ from kschedx.explain.topic import Topic, TopicParagraph
 
 
 class Report(Record, kw_only=True):
-    """An answer that was found by replaying a scheduler."""
+    """The base class of reports whose answer comes from replaying a scheduler."""
 
     scheduler: str
     """The replayed scheduler, such as "kube-scheduler 1.35.4"."""
     version_assumed: bool = False
-    """Whether the version is a default, because neither the user nor the snapshot named one."""
+    """Whether kschedx assumed a default scheduler version.
+
+    It does so if neither the user nor the snapshot gives a version.
+    """
 
     @property
     def scheduler_name(self) -> str:
@@ -38,7 +41,10 @@ def not_replayed(plugins: Sequence[str]) -> str:
 
 
 class PodReport(Report, kw_only=True):
-    """An answer about one pod that has no node, or that is treated as if it had none."""
+    """The base class of reports about the scheduling of one pod.
+
+    If the pod is already on a node, it is treated as if it still had to be scheduled.
+    """
 
     pod: PodReference
     on_node: str = ""
@@ -48,13 +54,19 @@ class PodReport(Report, kw_only=True):
     """
     node_count: int
     winners: NodeNames = ()
-    """The nodes with the highest score, one of which is chosen; empty if no node fits."""
+    """The nodes with the highest score. The scheduler picks one of them.
+
+    Empty if no node fits the pod.
+    """
     held: tuple[ReportedCause, ...] = ()
-    """The reasons why the scheduler does not even try to schedule the pod, such as a gate."""
+    """The reasons why the scheduler does not even try to schedule the pod.
+
+    An example is a scheduling gate.
+    """
     unchecked: tuple[ReportedCause, ...] = ()
-    """The rules that could not be checked, each with its reason."""
+    """The scheduling rules that kschedx could not check, each with the reason why not."""
     not_modelled: tuple[str, ...] = ()
-    """Plugins and features that affect the pod and are not replayed."""
+    """Scheduler plugins and features that affect the pod but are not simulated by kschedx."""
     unknown_fields: tuple[str, ...] = ()
     """Fields of the pod that this scheduler does not know and therefore ignores."""
     scheduler_message: str = ""

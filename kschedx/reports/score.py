@@ -26,9 +26,12 @@ class ScoreReport(PodReport, kw_only=True):
     weights: Mapping[str, int] = field(default_factory=dict)
     """The weight of each plugin that scored the nodes, by plugin name."""
     same: Mapping[str, int] = field(default_factory=dict)
-    """The weighted score of each plugin that gives all nodes the same score, by plugin name."""
+    """The scores of the plugins that rate all nodes equally, by plugin name.
+
+    Each score is already multiplied by the plugin's weight.
+    """
     runner_up: str = ""
-    """The best node that does not win; empty if all nodes tie."""
+    """The node with the next best score after the winners. Empty if all nodes tie."""
     margins: Mapping[str, int] = field(default_factory=dict)
     """The points by which the winning node leads the runner-up, by plugin name.
 
@@ -36,7 +39,10 @@ class ScoreReport(PodReport, kw_only=True):
     `winners` is compared.
     """
     by_nomination: Hidden[bool] = False
-    """Whether the winner is the pod's nominated node, regardless of scores."""
+    """Whether the winning node was chosen because it is the pod's nominated node.
+
+    In that case, the scores do not matter.
+    """
     takes_turns: Hidden[bool] = False
     """Whether the scheduler breaks ties round-robin instead of at random."""
     sought: int | None = None
@@ -44,13 +50,19 @@ class ScoreReport(PodReport, kw_only=True):
     sought_by: str = ""
     """The scheduler's setting that limits the number of scored nodes."""
     rejection: tuple[ReportedCause, ...] = ()
-    """The causes that reject the pod before any node is checked."""
+    """The reasons why the scheduler rejects the pod before it checks any node."""
     unchecked_nodes: NodeNames = ()
-    """Nodes that may or may not fit, because a rule could not be checked."""
+    """The nodes for which it is unknown whether the pod fits.
+
+    kschedx could not check one of the scheduling rules on them.
+    """
 
     @property
     def decided(self) -> bool:
-        """Whether a node wins and no unmodelled plugin could change that."""
+        """Whether there is a winning node and the result is certain.
+
+        It is uncertain if a plugin that kschedx does not simulate could change it.
+        """
         return bool(self.winners) and not self.not_modelled
 
     @published

@@ -26,9 +26,9 @@ class SnapshotReport(Record):
     counts: Mapping[str, int]
     """Number of objects of each kind. Kinds without objects are omitted."""
     complete: bool
-    """Whether a kind with no objects in the file is known to have none in the cluster.
+    """Whether the absence of a kind from the file means that the cluster has no such objects.
 
-    If false, such a kind may not have been read.
+    If false, an absent kind may simply not have been read.
     """
     unread: tuple[str, ...] = ()
     """Kinds that could not be read."""
@@ -36,7 +36,10 @@ class SnapshotReport(Record):
     tables: bool = False
     """Whether pods and nodes are saved as compact tables, which only kschedx can read."""
     replayed: int = 0
-    """Number of Pending pods that were replayed before and after redaction, with equal results."""
+    """Number of Pending pods that were used to verify the redaction of the snapshot.
+
+    Their scheduling was replayed before and after redaction, and the results were equal.
+    """
     dropped_messages: int = 0
     """Number of scheduler messages left out of the file because they could not be redacted."""
     notes: tuple[str, ...] = ()

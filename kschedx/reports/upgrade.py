@@ -35,36 +35,44 @@ class RolloutReport(Report, kw_only=True):
     worst: RolloutRun
     """The simulation of the rollout in which events happen in the least favourable order."""
     best: RolloutRun | None
-    """A simulation in which the rollout is not blocked, if that depends on the order of events.
+    """A simulation with an order of events in which the rollout is not blocked.
 
-    Null if the rollout is always blocked or never is.
+    Set only if the outcome depends on the order of events. Null if the rollout is always blocked or
+    never is.
     """
     search: Search
     new_pod: NewPod | None = None
-    """A pod that would block the rollout if it were created while the rollout runs.
+    """A hypothetical pod that would block the rollout if someone created it mid-rollout.
 
     Null if the outcome does not depend on such a pod.
     """
     new_pods: ArrivalSearch | None = None
-    """The result of searching for pods that could arrive during the rollout and block it.
+    """The result of a search for pods that could block the rollout by being created during it.
 
     Null if no such search was run.
     """
     policies: tuple[PolicyOutcome, ...] = ()
-    """The rollout's outcome with the real scheduler, and with two hypothetical queue policies.
+    """The rollout's outcome with the real scheduler, and with two hypothetical variants of it.
 
-    Those policies are named "hold" and "reserve".
+    The variant "hold" schedules upgraded pods first. The variant "reserve" keeps an old pod's
+    capacity free for its replacement.
     """
     fixes: tuple[Fix, ...] = ()
     """Fixes that let the rollout complete, the least effort first."""
     with_fixes: tuple[RolloutRun, ...] = ()
-    """The simulated rollout with each of the fixes, in the same order."""
+    """One simulated rollout for each entry of `fixes`, with that fix applied.
+
+    The order is the same as in `fixes`.
+    """
     avoid: tuple[Fix, ...] = ()
     """Fixes that would let the rollout complete, but are harmful."""
     failed_edits: tuple[FailedEdits, ...] = ()
     assumptions: tuple[str, ...] = ()
     not_checked: tuple[ObjectName, ...] = ()
-    """The objects in the manifests that are not simulated: hooks, new Jobs and custom resources."""
+    """The objects in the manifests that are not simulated.
+
+    These are hooks (such as Helm hooks), new Jobs and custom resources.
+    """
 
     @property
     def title(self) -> str:
@@ -98,7 +106,10 @@ class RolloutReport(Report, kw_only=True):
 
     @property
     def condition(self) -> str:
-        """The condition under which an at-risk rollout gets stuck, as a phrase."""
+        """A phrase that says when the rollout gets stuck, such as "in some orders of events".
+
+        It is used for rollouts that may or may not complete.
+        """
         if self.new_pod is None:
             return "in some orders of events"
         return self.new_pod.condition(self.workload.namespace)
@@ -124,9 +135,9 @@ class RolloutReport(Report, kw_only=True):
         return "Another order of events does not stop it:"
 
     def difference(self) -> Sequence[TimelineEntry]:
-        """Return the events of the best-case simulation, from where it differs from the worst case.
+        """Return the part of the best-case timeline that differs from the worst-case timeline.
 
-        The list starts just before the first difference.
+        The list of events starts just before the first difference.
         """
         if self.best is None:
             return ()
@@ -148,16 +159,16 @@ class RolloutSummary(Record):
     workload: ObjectName
     outcome: RolloutOutcome
     proved: bool
-    """Whether the rollout is known to complete, so that no simulation was needed.
+    """Whether the rollout was shown to complete without simulating it.
 
-    That is the case if there is spare capacity at every step of the rollout.
+    That is possible if there is spare capacity at every step of the rollout.
     """
     step: int = 0
     """The number of the step at which the rollout gets stuck."""
     steps: int = 0
     reason: str = ""
     thieves: tuple[str, ...] = ()
-    """Other pods that take the capacity which the rollout frees."""
+    """Other pods that take up the node capacity freed by the rollout's old pods."""
     missing: str = ""
     """The additional capacity that would unblock the rollout, such as "3 cpu"."""
 
@@ -177,10 +188,16 @@ class RolloutList(Report, kw_only=True):
     rollouts: tuple[RolloutSummary, ...]
     """The result for each workload, the worst first."""
     room: Mapping[str, int] = field(default_factory=dict)
-    """For each node size, how many stuck rollouts would complete if one such node were added."""
+    """The number of stuck rollouts that would complete if one node were added.
+
+    There is one entry for each size of node that could be added.
+    """
     assumptions: tuple[str, ...] = ()
     not_checked: tuple[ObjectName, ...] = ()
-    """The objects in the manifests that are not simulated: hooks, new Jobs and custom resources."""
+    """The objects in the manifests that are not simulated.
+
+    These are hooks (such as Helm hooks), new Jobs and custom resources.
+    """
 
     @published
     def outcome(self) -> RolloutOutcome:

@@ -24,7 +24,7 @@ class Disagreement(Record):
     difference: str
     """The first difference between the two messages."""
     recorded: str
-    """The scheduler's message in the pod's condition."""
+    """The message that the cluster's scheduler wrote into the pod's PodScheduled condition."""
     recorded_at: str
     """The time at which the pod's PodScheduled condition last changed its status.
 
@@ -54,25 +54,29 @@ class VerifyReport(Report, kw_only=True):
     """A comparison of the replay with the cluster's own scheduler."""
 
     pending: Mapping[AgreementStatus, int] = field(default_factory=dict)
-    """Number of Pending pods by whether the recorded and the replayed scheduler message agree."""
+    """Number of Pending pods for each result of the comparison, such as agreement.
+
+    The comparison is between the message that the cluster's scheduler recorded and the message of
+    the replay.
+    """
     disagreements: tuple[Disagreement, ...] = ()
     not_compared: tuple[SkippedPod, ...] = ()
     """Pending pods whose message cannot be compared."""
     placed: int = 0
-    """Number of scheduled pods for which it was checked whether they still fit their node."""
+    """Number of scheduled pods that were checked to see if they still fit their node."""
     drifted: tuple[Drift, ...] = ()
     not_checked: tuple[SkippedPod, ...] = ()
     """Pods that could not be checked against their own node."""
     not_modelled: tuple[str, ...] = ()
-    """Plugins and features that affect the pods and are not replayed."""
+    """Scheduler plugins and features that affect the pods but are not simulated by kschedx."""
     notes: tuple[str, ...] = ()
 
     @published
     def finding(self) -> bool:
         """Whether any replayed message differs from the one that the cluster's scheduler recorded.
 
-        Pods that no longer fit their node do not count, because they only show that the cluster has
-        changed.
+        Scheduled pods that no longer fit their node do not make this true. They only show that the
+        cluster has changed.
         """
         return bool(self.disagreements)
 

@@ -22,8 +22,8 @@ class PendingWorkload(Record, kw_only=True):
     new_node_helps: int | None
     """Number of these pods that one more node would help; None if unknown.
 
-    A node helps if the autoscaler would add one, or if the pod would fit a copy of an existing
-    node.
+    A pod counts if the autoscaler would add a node for it. It also counts if it would fit a copy of
+    an existing node.
     """
     seconds: int
     """Age of the oldest of these pods, in seconds."""

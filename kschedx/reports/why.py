@@ -21,9 +21,10 @@ _RECORDED: Final = {
     AgreementStatus.NONE_RECORDED: ("no recorded message", "missing"),
     AgreementStatus.NOT_COMPARABLE: ("recorded message not compared, see below", "not compared"),
 }
-"""Phrases that say whether the scheduler's recorded message matches the replayed one.
+"""Phrases that say whether the real scheduler's message matches the replayed one.
 
-Each result has two phrases: one for a single pod, and one for a count of several pods.
+Each result of the comparison has two phrases. The first is used for a single pod. The second
+follows a number of pods.
 """
 
 
@@ -31,15 +32,18 @@ class WhyReport(Report, kw_only=True):
     """A report on why pods are Pending."""
 
     asked: str = ""
-    """The subject of the question, such as "StatefulSet prod/api"; empty for a single pod."""
+    """What the user asked about, such as "StatefulSet prod/api".
+
+    Empty if the user asked about a single pod.
+    """
     explanations: tuple[Explanation, ...]
     """The explanations, the worst first. Pods with the same causes share one."""
     workload: WorkloadState | None = None
     """The state of the workload; null if the question was not about a workload."""
     lacking: tuple[WorkloadState, ...] = ()
-    """Workloads that have fewer pods than they should, because the pods were not created.
+    """Workloads that are short of pods because some of their pods were never created.
 
-    Set only if the question was about all Pending pods.
+    Set only if the user asked about all Pending pods.
     """
     node: PodOnNode | None = None
     """The result for the node that --node names; null without that option."""
@@ -54,7 +58,10 @@ class WhyReport(Report, kw_only=True):
 
     @published
     def finding(self) -> bool:
-        """Whether a pod is not scheduled, is not created, or no longer fits its node."""
+        """Whether there is a problem to report.
+
+        That is the case if a pod is unscheduled, was never created, or no longer fits its node.
+        """
         missing = self.workload is not None and self.workload.missing > 0
         return (
             missing
@@ -103,11 +110,10 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def summary(self) -> str:
-        """The line below the headline.
+        """The line below the report's headline. It may be empty.
 
-        It describes the workload's state, or where pods are missing.
-
-        Empty if there is nothing to say.
+        If the user asked about a workload, it describes that workload's state. Otherwise it names
+        the workloads that are missing pods.
         """
         if self.workload is not None:
             return self.workload.message
@@ -116,7 +122,7 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def hint(self) -> str:
-        """A hint that the user can ask about a single pod to see what would help it.
+        """A hint that tells the user to ask about a single pod in order to see its fixes.
 
         Empty unless the report is a list of all Pending pods.
         """

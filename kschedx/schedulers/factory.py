@@ -32,9 +32,15 @@ class SchedulerChoice(Record):
     configuration_file: str = ""
     """Name of the configuration file, for error messages."""
     volcano_settings: ConfigMap | None = None
-    """Volcano's ConfigMap from the snapshot, used if the user gives no configuration."""
+    """Volcano's ConfigMap from the snapshot.
+
+    It is used only if the user gives no scheduler configuration.
+    """
     other_names: tuple[KubeBasedName, ...] = ()
-    """Other schedulerNames in the snapshot that are served by a kube-scheduler."""
+    """Further `schedulerName` values in the snapshot that belong to a kube-scheduler.
+
+    The configuration of those schedulers is not known.
+    """
 
 
 class Engine(Record):
@@ -42,9 +48,9 @@ class Engine(Record):
 
     make: Callable[[Release, SchedulerChoice], Scheduler]
     scheduler_names: frozenset[str] = frozenset()
-    """The values of a pod's schedulerName that select this engine.
+    """The values of a pod's `schedulerName` that select this kind of scheduler.
 
-    They do not apply if the user has chosen an engine explicitly.
+    They are ignored if the user has chosen the kind of scheduler explicitly.
     """
     follows_cluster: bool = True
     """Whether the scheduler has the same version as the cluster."""
@@ -73,7 +79,8 @@ def _volcano(release: Release, request: SchedulerChoice) -> Scheduler:
 def _legacy(release: Release, request: SchedulerChoice) -> Scheduler:
     """Create the model of kube-scheduler 1.11.
 
-    `release` is ignored, because it is the version of the API server and not of this scheduler.
+    `release` is ignored. It gives the API server's version, while this scheduler's version is
+    fixed.
     """
     # Not at the top: few runs need it.
     from kschedx.schedulers.legacy.cycle import LegacyScheduler
@@ -94,10 +101,10 @@ ENGINES: Final[dict[str, Engine]] = {
 
 
 def _request_for(name: str, request: SchedulerChoice) -> SchedulerChoice:
-    """Return the user's scheduler choice as it applies to the engine called `name`.
+    """Return the user's scheduler settings, adjusted for the scheduler engine `name`.
 
-    A configuration for another engine is dropped, such as Volcano's when `name` is kube-scheduler's
-    engine.
+    A configuration meant for a different engine is removed. For example, a Volcano configuration is
+    not passed to kube-scheduler.
     """
     if request.configuration is None:
         return request
@@ -108,7 +115,10 @@ def _request_for(name: str, request: SchedulerChoice) -> SchedulerChoice:
 
 
 class _OtherSchedulers(Mapping[str, Scheduler]):
-    """Non-default schedulers by schedulerName, each created on first use."""
+    """A mapping from `schedulerName` to each scheduler other than the default one.
+
+    Each scheduler is created on first use.
+    """
 
     def __init__(self, release: Release, request: SchedulerChoice) -> None:
         self._engines = {
@@ -138,8 +148,9 @@ class _OtherSchedulers(Mapping[str, Scheduler]):
 def release_of(request: SchedulerChoice, stated: str | None) -> Release:
     """Return the Kubernetes release to model.
 
-    The user's choice comes first, then the version `stated` in the snapshot, then the default.
-    Raises KschedxError for an unknown version or feature gate.
+    This is the version that the user chose, if any. Otherwise it is `stated`, the version in the
+    snapshot. Without either, the default is used. Raises KschedxError for an unknown version or
+    feature gate.
     """
     return parse_release(request.version or stated or f"1.{DEFAULT}", request.gates)
 
@@ -159,9 +170,10 @@ def make_schedulers(
 
 
 def engine_of(request: SchedulerChoice) -> Engine:
-    """Return the engine that the user names, or the default.
+    """Return the kind of scheduler to model, such as kube-scheduler or Volcano.
 
-    Raises KschedxError for an unknown engine.
+    This is the user's choice, or else the default. Raises KschedxError if the chosen name is
+    unknown.
     """
     if request.engine is not None and request.engine not in ENGINES:
         raise UsageError(

@@ -16,7 +16,11 @@ from kschedx.snapshot.admission.admit import Admission
 
 
 class SimulatedAdmission:
-    """Gives new pods and claims their uid and defaults, and enforces resource quotas."""
+    """The API server's admission step in a simulation.
+
+    It gives new pods and PersistentVolumeClaims a uid and default values. It also enforces resource
+    quotas.
+    """
 
     def __init__(
         self,
@@ -61,7 +65,7 @@ class SimulatedAdmission:
         return stored
 
     def admit_claim(self, claim: PersistentVolumeClaim, timestamp: str) -> PersistentVolumeClaim:
-        """Return the claim as the API server stores it at this time."""
+        """Return a new PersistentVolumeClaim as the API server would store it at `timestamp`."""
         uid = f"{SIMULATED_UID_PREFIX}{self.next_serial()}"
         metadata = replace(claim.metadata, uid=uid, creation_timestamp=timestamp)
         status = PersistentVolumeClaimStatus(phase="Pending")

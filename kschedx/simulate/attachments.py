@@ -1,7 +1,8 @@
 """Attachments: where volumes are attached during a simulation, and which pods wait for them.
 
 Upstream: pkg/controller/volume/attachdetach/reconciler/reconciler.go (v1.35.4).
-Differences: attaching and detaching take no time. A volume leaves its node with the last pod there.
+Differences: attaching and detaching take no time. A volume is detached from a node as soon as no
+pod on that node uses it.
 """
 
 from __future__ import annotations
@@ -21,7 +22,10 @@ class Attachments:
         self._attached = dict(initial)
 
     def _writable(self, volume: str) -> Attached | None:
-        """Return a volume's attachment for modification, copying it first if it is shared."""
+        """Return the record of where a volume is attached, so that the caller can modify it.
+
+        A record that is shared with other simulations is copied first.
+        """
         attachment = self._attached.get(volume)
         if attachment is not None and attachment is self._initial.get(volume):
             users = {node: dict(pods) for node, pods in attachment.users.items()}
@@ -29,7 +33,10 @@ class Attachments:
         return attachment
 
     def attach(self, pod: Pod, snapshot: Snapshot) -> tuple[AttachedElsewhere, ...]:
-        """Attach a pod's volumes to its node, and return those that another node still holds."""
+        """Attach a pod's volumes to its node.
+
+        Returns the volumes that cannot be attached yet because another node still holds them.
+        """
         node = pod.spec.node_name
         for disk in disks_of(pod, snapshot):
             attachment = self._writable(disk.volume)

@@ -28,8 +28,8 @@ SCAN_SECONDS: Final = 10
 MAX_NODES_FOR_ONE_POD: Final = 3
 """Maximum number of nodes that the autoscaler adds for one pod.
 
-If the pod is still pending after that, the scheduler rejects nodes that the autoscaler considers
-suitable. The pod is then reported as not checked.
+If the pod is still pending after that, the scheduler and the autoscaler evidently disagree about
+which nodes suit it. The pod is then reported as not checked.
 """
 
 
@@ -52,7 +52,10 @@ def why_no_node(world: World, pods: Iterable[LivePod]) -> str:
 
 
 def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
-    """Mark pending pods as not checked if it is unknown whether the autoscaler adds a node."""
+    """Mark a pending pod as "not checked" if the autoscaler's decision for it is unknown.
+
+    This is done for each pod in `pods`.
+    """
     if world.autoscaling is None:
         return
     by_owner: dict[object, str] = {}
@@ -83,7 +86,10 @@ def why_scale_up_is_unknown(world: World, pod: PodView) -> str:
 
 
 def scale_up(world: World, pod: Pod) -> ScaleUp | None:
-    """Return the autoscaler's decision for a pod that fits no node; None without an autoscaler."""
+    """Return the autoscaler's decision for a pod that fits no node.
+
+    Returns None if the cluster has no autoscaler.
+    """
     if world.autoscaling is None:
         return None
     return world.autoscaling.of(_cluster_now(world)).answer(pod, with_fixes=False)

@@ -36,7 +36,10 @@ class _Backoff(Record):
     retry_at: Seconds = 0
 
     def after_failure(self, now: Seconds) -> _Backoff:
-        """Return the backoff after one more failure. Only the earliest planned retry is kept."""
+        """Return the backoff state after one more failure.
+
+        If an earlier retry is already planned, its time is kept.
+        """
         retry_at = now + self._pause
         if self.retry_at > now:
             retry_at = min(retry_at, self.retry_at)
@@ -74,7 +77,10 @@ class BlockedControllers:
         return self._reasons
 
     def record_refusal(self, owner: Owner, refusal: QuotaRefusal) -> bool:
-        """Record a quota error for a controller, and return whether it differs from the last."""
+        """Record a quota error for a controller.
+
+        Returns whether the error differs from that controller's previous one.
+        """
         previous = self._reasons.get(owner)
         self._reasons[owner] = refusal
         self._refused.add(owner)

@@ -1,4 +1,7 @@
-"""ControlPlane: the schedulers, autoscaler and API server release that simulations share."""
+"""ControlPlane: the parts of a cluster's control plane that all simulations share.
+
+These are the schedulers, the autoscaler and the Kubernetes version of the API server.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +46,10 @@ class Autoscaling(Record):
 
 
 class ControlPlane:
-    """The schedulers, autoscaler and API server release, with caches that simulations share."""
+    """The parts of a cluster's control plane that all simulations share.
+
+    It holds the schedulers, the autoscaler, the Kubernetes version of the API server, and caches.
+    """
 
     def __init__(
         self,
@@ -68,7 +74,10 @@ class ControlPlane:
         self._initial_states: dict[int, InitialState] = {}
 
     def with_separate_caches(self) -> ControlPlane:
-        """Return a copy that has its own empty caches for scheduling decisions and views."""
+        """Return a copy of the control plane with its own, empty caches.
+
+        The caches hold scheduling decisions and the scheduler's views of objects.
+        """
         other = copy.copy(self)
         other.decisions = self.scheduler.decisions()
         other.views = SharedViews(self.scheduler.accounting)
@@ -106,9 +115,9 @@ class InitialState(Record, dict=True):
 
     @cached_property
     def last_serial(self) -> int:
-        """The highest serial number in the uids of pods that an earlier simulation created.
+        """The highest serial number that an earlier simulation has used in a pod uid.
 
-        It is 0 if the snapshot has no such pods.
+        It is 0 if the snapshot has no pods from an earlier simulation.
         """
         uids = (
             live.uid
@@ -130,7 +139,10 @@ class InitialState(Record, dict=True):
 
     @cached_property
     def attached(self) -> Mapping[str, Attached]:
-        """The attachment of each volume that only one node can use at a time."""
+        """Where volumes are attached at the start of the simulation.
+
+        Only volumes that are limited to one node at a time are included.
+        """
         return find_attachments(self.snapshot, self.snapshot.all(Pod).values())
 
     @cached_property
@@ -176,7 +188,10 @@ def _is_dead(node: Node) -> bool:
 
 
 def _live_pod(view: PodView, calendar: Calendar, *, stuck: bool) -> LivePod:
-    """Convert a pod of the snapshot into a LivePod, with times relative to the snapshot."""
+    """Convert a pod of the snapshot into a LivePod.
+
+    Its times are in seconds, counted from the moment at which the snapshot was taken.
+    """
     pod = view.pod
     condition = pod.condition("Ready")
     ready = condition is not None and condition.status == "True"

@@ -15,16 +15,16 @@ class PlannedEvent(NamedTuple):
 
     at: Seconds
     name: str
-    """A tie-breaker for events that are due at the same time.
+    """A string that decides the order of events that are due at the same time.
 
     It is the pod's key if the event removes a pod, and empty otherwise.
     """
     number: int
     code: str
     subject: Any
-    """What the event applies to, depending on `code`.
+    """The subject of the event: a pod key, a workload, a new pod or a function to call.
 
-    It is a pod key, a workload, a new pod or a function to call.
+    The event's `code` determines which of these it is.
     """
     uid: str
     """The uid of the pod. The event does not apply to a later pod with the same name."""

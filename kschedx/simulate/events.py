@@ -1,4 +1,4 @@
-"""The codes of planned simulation events, and the record of an event that has happened."""
+"""The codes for future simulation events, and the class that records a past event."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ ARRIVES: Final = "arrives"
 CLIENT: Final = "client"
 """Event code for the next step of a program outside the cluster, such as kubectl."""
 AUTOSCALER: Final = "autoscaler"
-"""Event code for an autoscaler's scan of pending pods, or for its new node becoming ready."""
+"""Event code for a step of the node autoscaler.
+
+The step is either a scan of the pending pods or a new node that becomes ready.
+"""
 
 
 class SimulationEvent(Record):
@@ -35,9 +38,15 @@ class SimulationEvent(Record):
     code: str
     """The type of the event.
 
-    One of deleted, stopped, gone, created, arrived, bound, ready, not-ready, unschedulable,
-    preempts, refused, volume-in-use, quota, backoff, woken, reserved, not-woken, node-added,
-    eviction-refused.
+    The normal steps in a pod's life are `created`, `bound`, `ready`, `deleted`, `stopped` and
+    `gone` (the object is removed). `arrived` is the creation of a pod without a controller.
+
+    A pod's problems are `unschedulable`, `not-ready`, `refused` (by the kubelet), `volume-in-use`
+    (on another node), `quota` (forbids the pod), `backoff` (the controller delays its retry) and
+    `eviction-refused`.
+
+    The other types are `preempts`, `node-added`, `woken` (pending pods are retried), `not-woken`
+    (they are not retried) and `reserved` (the pod's capacity is kept for its replacement).
     """
     pod: LivePod
     """The state of the pod at the time of the event."""

@@ -34,13 +34,16 @@ class EvictionResponse(enum.Enum):
     EVICTED = "evicted"
     """The eviction succeeded, and the pod is being deleted."""
     CONFLICT = "conflict"
-    """Another eviction has just changed the budget."""
+    """The request conflicts with another eviction that has just changed the same budget."""
     REFUSED = "refused"
     """The budget allows no eviction now."""
     NOT_COUNTED = "not-counted"
     """The disruption controller has not yet counted the budget's pods."""
     SEVERAL_BUDGETS = "several-budgets"
-    """More than one budget covers the pod, which is an error even if all allow the eviction."""
+    """More than one disruption budget covers the pod.
+
+    This is an error even if every budget allows the eviction.
+    """
 
 
 class EvictionAttempt(Record):
@@ -75,10 +78,10 @@ class EvictionApi:
         return EvictionAttempt(EvictionResponse.EVICTED, budgets)
 
     def _check_and_decrement(self, live: LivePod, key: str) -> EvictionResponse | None:
-        """Return why the budget `key` forbids the pod's eviction, or None if it allows it.
+        """Return why the disruption budget `key` forbids the pod's eviction, or None.
 
-        An allowed eviction lowers the budget's `disruptionsAllowed` by one, unless the pod is not
-        Ready and the budget's policy for unhealthy pods exempts it.
+        An allowed eviction normally lowers the budget's `disruptionsAllowed` by one. The exception
+        is a pod that is not Ready and may be evicted under `unhealthyPodEvictionPolicy`.
         """
         world = self._world
         budget = world.snapshot.all(PodDisruptionBudget)[key]

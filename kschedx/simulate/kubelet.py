@@ -52,7 +52,7 @@ def admit(world: World, live: LivePod) -> None:
 
 
 def start(world: World, live: LivePod) -> None:
-    """Start the containers, unless a volume is attached to another node."""
+    """Start the pod's containers, unless one of its volumes is attached to another node."""
     missing = world.attachments.attach(live.pod, world.snapshot)
     if not missing:
         world.event_queue.add(world.now + world.timing.start_seconds, STARTED, live.key, live.uid)

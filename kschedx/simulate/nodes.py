@@ -1,8 +1,9 @@
 """Functions that cordon, uncordon, add and remove nodes in a simulation.
 
-Upstream: kubectl pkg/drain/cordon.go (v0.35.4); pkg/controller/nodelifecycle/node_lifecycle_controller.go
-doNoScheduleTaintingPass, pkg/controller/podgc/gc_controller.go (v1.35.4).
-Differences: the taint of a cordoned node comes at once, and the pods of a removed node go with it.
+Upstream: kubectl pkg/drain/cordon.go (v0.35.4);
+pkg/controller/nodelifecycle/node_lifecycle_controller.go doNoScheduleTaintingPass,
+pkg/controller/podgc/gc_controller.go (v1.35.4).
+Differences: a cordoned node is tainted immediately. Removing a node immediately removes its pods.
 """
 
 from __future__ import annotations
@@ -63,7 +64,10 @@ def _write_with_temporary_taint(world: World, node: Node, taint: Taint) -> None:
 
 
 def add(world: World, node: Node, like: Node) -> None:
-    """Add a node with the static pods, volume drivers and devices of the node `like`."""
+    """Add a node to the simulated cluster.
+
+    Its static pods, volume drivers and devices are copied from the existing node `like`.
+    """
     world.set_objects(drivers_objects(node.name, like.name, world.snapshot))
     _write_with_temporary_taint(world, node, _NOT_READY_TAINT)
     before = world.initial.cluster.nodes.get(like.name)

@@ -26,7 +26,7 @@ from kschedx.api.record import Record
 from kschedx.engine.scheduler import Decisions
 
 MAX_RUNS: Final = 8
-"""Maximum number of orders of events that one search simulates.
+"""Maximum number of simulations in one search through possible orders of events.
 
 On 167 recorded rollouts, raising the limit from 8 to 60 found no further outcome.
 """
@@ -51,15 +51,21 @@ class Choices:
     """
 
     fixed: tuple[int, ...] = ()
-    """The options to take in the first choices of the simulation, one index per choice."""
+    """The preset answers for the first few choices that come up in the simulation.
+
+    Each item is the index of the option to take in one choice.
+    """
     last: bool = False
-    """Whether choices that `fixed` does not cover take their last option, not their first."""
+    """Whether to take the last option, instead of the first, by default.
+
+    The default applies to every choice that has no preset answer in `fixed`.
+    """
     made: list[int] = field(default_factory=list)
     options: list[int] = field(default_factory=list)
     """The number of options that each choice had."""
 
     def choose(self, options: int) -> int:
-        """Make and record the next choice, and return an index below `options`."""
+        """Pick one of `options` possibilities, record the choice, and return its index."""
         number = len(self.made)
         if number < len(self.fixed) and self.fixed[number] < options:
             choice = self.fixed[number]
@@ -75,13 +81,14 @@ class Choices:
 
     @property
     def least_favourable(self) -> bool:
-        """Whether every choice took the first, least favourable option."""
+        """Whether every choice took option 0, the one most likely to make the scenario fail."""
         return not self.last and not any(self.made)
 
     def alternatives(self) -> list[Choices]:
-        """Return the orders of events that branch off from this one at a single choice.
+        """Return other orders of events that can be simulated next.
 
-        Those that branch off latest come first.
+        Each repeats this simulation up to one choice, and then takes a different option. Those that
+        differ at the latest choice come first.
         """
         changed = (
             Choices((*self.made[:number], option), last=self.last)
@@ -125,9 +132,9 @@ def explore(
 ) -> Exploration[R]:
     """Simulate different orders of events to find one that fails and one that succeeds.
 
-    The search stops when it has found both, has no orders left or reaches a limit such as
-    `max_runs`. If `order` is "worst" or "best", only the least or the most favourable order is
-    simulated.
+    The search stops when it has found both. It also stops when no orders are left, or at a limit
+    such as `max_runs`. If `order` is "worst", only the least favourable order is simulated. If it
+    is "best", only the most favourable one is.
     """
     looked_at = decisions.node_evaluations
     first = Choices(last=order == "best")

@@ -16,7 +16,10 @@ def format_rejection(causes: Mapping[str, int], nodes: int) -> str:
 
 
 def why_pending(world: World, live: LivePod) -> str:
-    """Return why the pod is pending, from its latest scheduling attempt if it had one."""
+    """Return why the pod is pending.
+
+    If the scheduler has tried the pod, the reason comes from the latest attempt.
+    """
     for event in reversed(world.events):
         if event.pod.key == live.key and event.code == "unschedulable":
             return format_rejection(event.facts["causes"], event.facts["nodes"])

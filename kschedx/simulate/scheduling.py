@@ -23,7 +23,10 @@ _ERROR = frozenset({"error"})
 
 
 def run(world: World) -> bool:
-    """Try to schedule all pods that are due, and return whether there were any."""
+    """Try to schedule each queued pod that is due for an attempt.
+
+    Return whether there was any such pod.
+    """
     tried = False
     only_fails = partial(_plugins_if_skippable, world)
     while world.busy_for is None:
@@ -44,10 +47,10 @@ def run(world: World) -> bool:
 
 
 def _plugins_if_skippable(world: World, pod: PodView) -> frozenset[str] | None:
-    """Return the plugins that reject the pod, or None if its attempt must be simulated in full.
+    """Return the plugins that reject the pod, if its scheduling attempt can be skipped.
 
-    A scheduling attempt can be skipped if it would fail without preempting anything. It is never
-    skipped for a pod of a workload under test.
+    An attempt can be skipped if it would fail without preempting anything. Return None if it must
+    be simulated. That is always so if the pod belongs to a workload that the simulation is testing.
     """
     live = world.store.pods.get(pod.key)
     if live is None or live.node or live.view is not pod:
@@ -59,9 +62,10 @@ def _plugins_if_skippable(world: World, pod: PodView) -> frozenset[str] | None:
 
 
 def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
-    """Return the pod to schedule first: `entry`, or the next pod in the queue.
+    """Choose which pod to schedule first: `entry`, or the next pod in the queue.
 
-    Either may come first if both have the same priority and failed at the same moment.
+    Normally `entry` comes first. The order is open only if both pods have the same priority and
+    last failed at the same moment.
     """
     other = world.queue.peek()
     if (
@@ -127,7 +131,7 @@ def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
 
 
 def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None) -> LivePod:
-    """Delete the preemption's victims, and nominate their node for the pod.
+    """Delete the victims of a preemption, and set the preempting pod's nominated node.
 
     If preemption found no node, the pod's earlier nomination may be cleared instead.
     """

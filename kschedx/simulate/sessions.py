@@ -38,7 +38,8 @@ class Sessions:
     def next_at(self) -> Seconds | None:
         """Return when the next scheduling session begins, or None if no session is needed.
 
-        A session is needed after pods have changed, if it can affect the pods under test.
+        A session is needed when pods have changed since the last one. It is skipped if it cannot
+        affect the pods that the simulation is testing.
         """
         world = self._world
         if self._due is None and world.pods_changed_at != self._seen:
@@ -60,7 +61,10 @@ class Sessions:
         ]
 
     def _is_relevant(self, waiting: list[LivePod]) -> bool:
-        """Return whether this scheduler handles a new pod or a pod of a workload under test."""
+        """Return whether this scheduler handles any pod that the simulation is testing.
+
+        These are newly created pods, and the pods of the workloads under test.
+        """
         world = self._world
         return any(map(self._is_under_test, waiting)) or any(
             self._scheduler.serves(live.view)
@@ -107,9 +111,9 @@ class Sessions:
 
 
 def _ensure_pod_group(world: World, live: LivePod) -> LivePod:
-    """Return the pod as a member of a PodGroup.
+    """Add the pod to a new PodGroup if it has none, and return the pod.
 
-    A pod without a group is given one, as Volcano's controller would do.
+    Volcano's controller does the same in a real cluster.
     """
     if group_name(live.pod):
         return live

@@ -1,7 +1,8 @@
-"""SharedViews: a cache of pod and node views that all simulations of one rollout share.
+"""SharedViews: a cache of PodView and NodeView objects for the simulations of a rollout.
 
-These simulations create the same pods and change nodes in the same ways. Scheduling decisions are
-cached by view, so shared views let one simulation reuse the decisions of another.
+One rollout is simulated several times. Each simulation creates the same pods and changes nodes in
+the same ways. Scheduling decisions are cached per view object, so sharing these objects lets one
+simulation reuse the decisions of another.
 """
 
 from __future__ import annotations
@@ -14,11 +15,11 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import NodeView, PodView
 
 _MAX_CACHED_VIEWS: Final = 2048
-"""Maximum number of cached views of each kind."""
+"""Maximum number of PodView objects, and of NodeView objects, to keep in the cache."""
 
 
 class SharedViews:
-    """Creates pod and node views, and reuses recently created ones that are equal."""
+    """A factory for PodView and NodeView objects, which reuses an equal recent one if it can."""
 
     def __init__(self, accounting: Accounting) -> None:
         self._accounting = accounting

@@ -1,7 +1,8 @@
 """Simulation: the event loop that runs controllers, scheduler and kubelets until all are idle.
 
-After each event the scheduler first retries the pods that the event woke, and then the controllers
-act. So the scheduler sees a pod's resources as free before the replacement pod exists.
+After each event, the scheduler goes first: it retries the pending pods that the event may have
+helped. Then the controllers act. So when a pod stops, the scheduler sees the free resources before
+the replacement pod exists.
 """
 
 from __future__ import annotations
@@ -27,18 +28,21 @@ from kschedx.simulate.world import World
 MAX_EVENTS: Final = 20_000
 """Maximum number of events before a simulation is considered endless."""
 MAX_REPEATED_EVICTIONS: Final = 10
-"""Maximum number of preemptions by one pod on one node before a simulation is considered endless.
+"""Maximum number of times that one pod may preempt others on the same node.
 
-More preemptions mean that the victims keep coming back.
+Above this number, the victims evidently keep coming back, and the simulation is considered endless.
 """
 MAX_REFUSALS: Final = 100
-"""Maximum number of pods of one controller that a kubelet may reject at one moment.
+"""Maximum number of pods that a kubelet may reject at one moment, per controller.
 
-Above this number, the simulation is considered endless. As in a real cluster, the pods would be
-recreated and rejected forever.
+Above this number, the simulation is considered endless. As in a real cluster, the controller would
+recreate the pods and the kubelet would reject them forever.
 """
 _EVENTS_PER_POD: Final = 10
-"""Number of events allowed beyond MAX_EVENTS for each pod of a workload under test."""
+"""Number of extra events that a simulation may process per pod, on top of MAX_EVENTS.
+
+Only the pods of the workloads under test count.
+"""
 _OVERDUE_SECONDS: Final = 60
 """Time past its deletion timestamp after which a terminating pod is considered stuck."""
 _START_FAILURES: Final = frozenset(
@@ -55,7 +59,7 @@ _START_FAILURES: Final = frozenset(
 
 
 class Simulation:
-    """The event loop that advances one World through time."""
+    """The event loop that advances a simulated cluster (a `World`) through time."""
 
     def __init__(self, world: World) -> None:
         self.world = world
@@ -95,9 +99,10 @@ class Simulation:
         return sorted(newest_first, key=lambda view: -view.priority)
 
     def _order_matters(self, one: PodView, other: PodView) -> bool:
-        """Whether it matters which of two pods is tried first.
+        """Return whether it matters which of two pending pods is scheduled first.
 
-        Pods of the same size are interchangeable, unless a StatefulSet waits for one of them.
+        It can matter only if they have the same priority. It then matters if their resource
+        requests differ, or if either belongs to a StatefulSet.
         """
         if one.priority != other.priority:
             return False

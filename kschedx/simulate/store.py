@@ -26,7 +26,7 @@ class ObjectStore:
         self.owned: dict[Owner, Mapping[str, None]] = dict(owned)
         """The keys of the pods that each owner controls.
 
-        Copies of the store share the inner mappings, so replace them instead of changing them.
+        Copies of the store share the inner mappings. So never modify an inner mapping; replace it.
         """
         self.workloads: dict[Owner, Workload] = {}
         self._replica_sets: dict[Owner, tuple[Owner, ...]] = {}
@@ -35,7 +35,7 @@ class ObjectStore:
             self.put_workload(item)
 
     def copy(self) -> ObjectStore:
-        """Return a store with the same objects that can be changed on its own."""
+        """Return a copy of the store. Changing the copy does not affect the original."""
         other = copy.copy(self)
         other.pods = dict(self.pods)
         other.owned = dict(self.owned)
@@ -73,7 +73,10 @@ class ObjectStore:
         return (owner, *self.replica_sets_of(owner))
 
     def top_owner(self, owner: Owner) -> Owner:
-        """Return the stored workload that controls this owner, or else the owner itself."""
+        """Return the workload that controls `owner`, such as the Deployment of a ReplicaSet.
+
+        Return `owner` itself if the store has no such workload.
+        """
         top = self._top_owner_cache.get(owner)
         if top is None:
             item = self.workloads.get(owner)
@@ -91,7 +94,10 @@ class ObjectStore:
         return [self.pods[key] for key in sorted(self.owned.get(owner, ()))]
 
     def pods_of_workload(self, owner: Owner) -> list[LivePod]:
-        """Return the pods of a workload, for a Deployment the pods of all its ReplicaSets."""
+        """Return the pods of a workload.
+
+        For a Deployment, these are the pods of its ReplicaSets.
+        """
         kind = WORKLOADS_BY_NAME.get(owner.kind)  # the workload itself may not be stored
         if kind is None or not kind.uses_replica_sets:
             return self.pods_of(owner)
@@ -99,9 +105,10 @@ class ObjectStore:
         return [live for replica_set in sets for live in self.pods_of(replica_set)]
 
     def user_of(self, claim: PersistentVolumeClaim) -> str | None:
-        """Return the key of a pod that uses the claim and has not ended, if there is one.
+        """Return the key of a pod that still uses the PersistentVolumeClaim, if there is one.
 
-        The pvc-protection finalizer keeps a deleted claim while such a pod exists.
+        Pods that have ended do not count. While a pod uses the claim, the pvc-protection finalizer
+        delays the claim's deletion.
         """
         for live in self.pods.values():
             if live.pod.namespace == claim.namespace and not live.terminal:

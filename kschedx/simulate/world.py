@@ -42,24 +42,29 @@ from kschedx.simulate.orders import Choices
 from kschedx.snapshot.snapshot import Snapshot
 
 MIN_REPORTED_BACKOFF_SECONDS: Final = 10
-"""Shortest backoff of a quota-blocked controller that is recorded as an event.
+"""Shortest controller backoff that is recorded as a simulation event.
 
-The backoff is the time from when quota is freed until the controller retries.
+A controller backs off when a ResourceQuota rejects its pods. The backoff is measured from when
+quota becomes free until the controller retries.
 """
 MAX_PODS_PER_CONTROLLER: Final = 1000
 """Maximum number of pods that are simulated for one controller.
 
-The limit is raised to the controller's number of pods in the snapshot, if that is higher. Further
-pods are only counted, because a manifest may ask for two billion.
+A manifest may ask for two billion replicas, so pods beyond the limit are only counted. If the
+controller already has more pods in the snapshot, that number is the limit instead.
 """
 MAX_FREED_SLOTS: Final = 32
-"""Maximum number of stopped pods that `World.freed` keeps, each with a view of the cluster."""
+"""Maximum number of entries in `World.freed`.
+
+Each entry holds a stopped pod and the state of the cluster just after it stopped.
+"""
 
 
 class SchedulingPolicy(Record):
-    """Hooks for the scheduler's reaction when a pod leaves a node or is assigned to one.
+    """Hooks that control how the simulated scheduler reacts to pod changes.
 
-    This base class behaves like the real scheduler.
+    They are called when a pod leaves a node or is assigned to one. This base class behaves like the
+    real scheduler.
     """
 
     name: ClassVar[str] = "today"
@@ -102,14 +107,17 @@ class World:
         self.timing = timing
         self.policy = policy
         self.choose = (choices or Choices()).choose
-        """Function that takes a number of equally valid options and returns the chosen index."""
+        """Function that picks one of several equally valid options.
+
+        It takes the number of options and returns the index of the chosen one.
+        """
         self.initial = initial = control_plane.initial_state(snapshot)
         self.cluster = initial.cluster
         self.queue = self.scheduler.queue(partial(policy.rank, self))
         self.now: Seconds = 0
         self.last_change: Seconds = 0
         self.pods_changed_at: Seconds = -(10**9)
-        """Time of the last pod or node change, after which unschedulable pods may fit."""
+        """Time of the last change to a pod or node. Such a change may let pending pods fit."""
         self.store = initial.store.copy()
         self.event_queue = EventQueue()
         self.controllers: dict[Owner, object] = {}
@@ -125,33 +133,43 @@ class World:
         """Number of pods of each controller that are only counted, not simulated."""
         self.events: list[SimulationEvent] = []
         self.changes: list[tuple[Seconds, int]] = []
-        """For each change to the workloads under test: its time and the number of prior events."""
+        """One entry for each time that the workloads under test were changed.
+
+        An entry is (time of the change, number of events recorded before it).
+        """
         self.not_checked: dict[str, str] = {}
-        """The reasons why the simulation's result is unknown, by the affected pod or workload."""
+        """Reasons why the simulation's result is unknown, keyed by pod or workload."""
         self.busy_for: Owner | None = None
         """The controller that the scheduler is waiting for, if any.
 
         Scheduling pauses until this controller has created its next pod.
         """
         self.watched: set[Owner] = set()
-        """The workloads under test. Alternative orders of events are explored for these only."""
+        """The workloads under test.
+
+        When events can happen in several orders, the simulation tries the other orders only for
+        these workloads.
+        """
         self.never_ready: Callable[[LivePod], bool] = lambda live: False
         self.arrivals: dict[str, Pod] = {}
-        """Pods to create during the simulation.
+        """Pods to create during the simulation, each keyed by the existing pod that it waits for.
 
-        Each is stored under the key of an existing pod, and is created when that pod stops.
+        When the existing pod stops, the new pod is created.
         """
         self.freed: list[tuple[LivePod, ClusterView]] = []
-        """Stopped pods of the workloads under test, each with the cluster just after it stopped."""
+        """Pairs of a stopped pod and the state of the cluster just after it stopped.
+
+        Only pods of the workloads under test are recorded.
+        """
         self.evictions: Counter[tuple[str, str, str]] = Counter()
-        """Number of preemptions, by the preempting pod's key, its uid and the node."""
+        """Number of preemptions, keyed by (key of the preempting pod, its uid, node)."""
         self.kubelet_rejections: Counter[tuple[Owner, str, Seconds]] = Counter()
         """Number of pods that kubelets have rejected, by controller, node and time."""
         self.admission = SimulatedAdmission(initial, self.server, self.store, self.not_checked)
 
     @property
     def snapshot(self) -> Snapshot:
-        """The current objects that scheduling rules look up, such as claims and budgets."""
+        """The current objects that scheduling looks up, such as PersistentVolumeClaims."""
         return self.cluster.snapshot
 
     @cached_property
@@ -174,9 +192,10 @@ class World:
         return owner in self.store.workloads
 
     def cap_pods_to_create(self, owner: Owner, existing: int, missing: int) -> int:
-        """Return how many of an owner's `missing` pods to create, given the limit per controller.
+        """Return how many pods to create for a controller, without exceeding its pod limit.
 
-        The number of pods beyond the limit is recorded in `unsimulated_pods`.
+        The controller has `existing` pods and wants `missing` more. Pods beyond the limit are only
+        counted, in `unsimulated_pods`.
         """
         item = self.store.workloads.get(owner)
         parent = owner_of(item.metadata) if item is not None else None
@@ -200,11 +219,14 @@ class World:
             self._mark_dirty(owner)
 
     def set_objects(self, items: Iterable[Object]) -> None:
-        """Create or update objects that rules look up (claims, volumes, budgets)."""
+        """Create or update objects that scheduling looks up, such as PersistentVolumeClaims.
+
+        Other examples are PersistentVolumes and PodDisruptionBudgets.
+        """
         self.cluster = self.cluster.with_snapshot(self.snapshot.with_objects(items))
 
     def create_claims(self, claims: Iterable[PersistentVolumeClaim]) -> None:
-        """Create the claims that do not exist yet."""
+        """Create each of these claims, unless it already exists in the simulated cluster."""
         existing = self.snapshot.all(PersistentVolumeClaim)
         new = [claim for claim in claims if f"{claim.namespace}/{claim.name}" not in existing]
         if new:
@@ -212,7 +234,10 @@ class World:
             self.set_objects(bind_immediate_claims(stored, self.snapshot, self.server))
 
     def bind_claims(self, pod: PodView, node: str) -> None:
-        """Bind the pod's unbound claims to volumes usable on the node, and allocate its devices."""
+        """Bind the pod's unbound PersistentVolumeClaims, and allocate the pod's devices.
+
+        The claims are bound to volumes that the node can use.
+        """
         labels = self.cluster.nodes[node].labels
         changed: list[Object] = list(bind_pod_claims(pod, labels, self.snapshot, self.server))
         if self.scheduler.serves(pod):
@@ -248,7 +273,10 @@ class World:
     def resync_when_available(
         self, owner: Owner, pods: Iterable[LivePod], min_ready_seconds: int
     ) -> None:
-        """Plan a sync of the workload for when the next of its pods reaches minReadySeconds."""
+        """Schedule a sync of the workload for the time when its next pod becomes available.
+
+        A pod becomes available once it has been ready for `min_ready_seconds`.
+        """
         if not min_ready_seconds:
             return
         times = [
@@ -263,8 +291,8 @@ class World:
     def enqueue(self, live: LivePod) -> None:
         """Add a pending pod to the scheduling queue.
 
-        The pod is marked as held if the scheduler would not try it, such as a pod with scheduling
-        gates.
+        If the scheduler would not try the pod, for example because of scheduling gates, the pod is
+        marked as held.
         """
         held = self.scheduler.hold_verdict(live.view, self.cluster)
         served = any(other.serves(live.view) for other in self.batch_schedulers)
@@ -275,9 +303,10 @@ class World:
         self.queue.add(live.view, self.now, held=held is not None)
 
     def _why_held_is_unknown(self, live: LivePod, held: Verdict) -> str:
-        """Return why kschedx cannot tell whether a held pod will ever be scheduled.
+        """Return the reason why it is unknown whether a held pod will ever be scheduled.
 
-        A held pod is one that the scheduler does not try. Return "" if it is known to stay held.
+        A pod is held if the scheduler does not try it, for example because of scheduling gates.
+        Return "" if the pod is known to stay held.
         """
         cause, namespace = held.causes[0], live.pod.namespace
         read = self.snapshot.read(ResourceClaimTemplate, namespace)
@@ -320,9 +349,10 @@ class World:
     def delete(
         self, key: str, *, why: str = "", preempted: bool = False, grace_seconds: int | None = None
     ) -> None:
-        """Delete a pod gracefully, or remove it at once if it has no node or has ended.
+        """Delete a pod gracefully.
 
-        `grace_seconds` replaces the pod's own grace period; 0 removes it at once.
+        A pod that has no node or has ended is removed at once. `grace_seconds` overrides the pod's
+        own grace period, and 0 removes the pod at once.
         """
         live = self.store.pods.get(key)
         if live is None or live.terminating:
@@ -404,7 +434,10 @@ class World:
     # What kubelets report
 
     def make_ready(self, live: LivePod) -> None:
-        """Mark the pod as Running, and as Ready unless `never_ready` applies to it."""
+        """Mark the pod as Running and Ready.
+
+        If the `never_ready` callback returns True for the pod, it becomes Running but not Ready.
+        """
         ready_since = None if self.never_ready(live) else self.now
         status = replace(live.pod.status, phase="Running", start_time=self.timestamp())
         live = self.update_pod(live, replace(live.pod, status=status), ready_since=ready_since)
@@ -447,7 +480,10 @@ class World:
         self.policy.on_removed(self, live)
 
     def _detach(self, live: LivePod) -> None:
-        """Detach the pod's volumes, and hand them to pods that wait for them on other nodes."""
+        """Detach the pod's volumes from its node.
+
+        If a pod on another node is waiting for one of these volumes, that pod gets it.
+        """
         for key in self.attachments.detach(live.pod, self.snapshot, self.choose):
             self.event_queue.add(self.now, ATTACHED, key, self.store.pods[key].uid)
 
@@ -460,7 +496,10 @@ class World:
             self.cluster = self.cluster.without_waiting(live.key)
 
     def _retry_blocked_controllers(self, live: LivePod) -> None:
-        """Plan the retries of quota-blocked controllers after this pod has released its quota."""
+        """Schedule retries for the controllers that a ResourceQuota has blocked.
+
+        This is called when the pod `live` stops counting towards the quota.
+        """
         for owner, at in self.blocked.plan_retries(live.pod.namespace, self.now, self.choose):
             self.event_queue.add(at, RESYNC, owner)
             if at - self.now >= MIN_REPORTED_BACKOFF_SECONDS:

@@ -1,8 +1,8 @@
 """The allow-list of string fields that may be written to a snapshot file.
 
-Reading an object keeps only the fields that the types in kschedx.api declare, at every depth. TEXTS
-assigns a category to each of them that holds strings. A field that is not listed cannot be saved,
-so a new field cannot leak.
+When an object is read, it keeps only the fields declared in kschedx.api. TEXTS assigns a category
+to each declared field that holds strings. A string field that is not in TEXTS cannot be saved, so a
+newly added field cannot leak.
 """
 
 from __future__ import annotations
@@ -28,7 +28,10 @@ T = TypeVar("T", bound=Struct)
 
 
 class Text(Enum):
-    """The category of a string in an object. The enum value is the prefix of its pseudonyms."""
+    """The category of a string in an object, such as a label key or an image name.
+
+    When a snapshot is redacted, the enum value becomes the prefix of the string's pseudonym.
+    """
 
     ADDRESS = "address"
     ATTRIBUTE = "attribute"
@@ -69,12 +72,15 @@ class Text(Enum):
     POD_CONDITION = "pod condition"
     """A pod condition. Its message is saved only if its type is PodScheduled."""
     PRESENCE = "presence"
-    """An annotation whose presence matters, but not its value."""
+    """An annotation that matters only by being present. Its value is saved as "true"."""
     QUANTITIES = "quantities"
     """A map from resource names to quantities."""
     RESOURCE = "resource"
     REQUEST = "request"
-    """Name of a device request: "request" or "request/subrequest"."""
+    """Name of a device request in a ResourceClaim, such as "gpu" or "gpu/large".
+
+    The part after the slash names a subrequest.
+    """
     REVISION = "revision"
     STRING = "string"
     """The string value of a device attribute."""
@@ -309,7 +315,10 @@ class Rewriter:
         return known
 
     def _change(self, info: types.Type, field: str) -> Change | None:
-        """Return the function that rewrites values of this type, or None if none can change."""
+        """Return the function that rewrites values of this type.
+
+        Return None if such values contain nothing to rewrite.
+        """
         if isinstance(info, types.DictType) and isinstance(info.value_type, types.StructType):
             change_key = self._changes.get(TEXTS[field]) or (lambda key: key)
             return lambda items: {change_key(key): self(item) for key, item in items.items()}
@@ -331,7 +340,7 @@ class Rewriter:
 
 @cache
 def fields_of_types() -> Mapping[Any, tuple[types.Field, ...]]:
-    """Return the fields of every API type, including nested types, by type."""
+    """Return a mapping from each API type to its fields. Nested types are included."""
     known: dict[Any, tuple[types.Field, ...]] = {}
     pending = list(types.multi_type_info(kind.type for kind in kinds.ALL))
     while pending:
@@ -366,4 +375,4 @@ apply_allow_list: Final = Rewriter(
         Text.POD_CONDITION: _allowed_condition,
     }
 )
-"""Rewriter that strips an object, at every depth, to what a snapshot file may contain."""
+"""Rewriter that removes from an object everything that a snapshot file may not contain."""

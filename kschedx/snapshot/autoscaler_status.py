@@ -40,7 +40,10 @@ def read_status(data: StringMap) -> AutoscalerStatus | None:
 
 
 def trim_to_status(data: StringMap) -> StringMap:
-    """Reduce the ConfigMap's data to the parsed status, dropping the cloud's error messages."""
+    """Return the ConfigMap's data with only the parsed status of Cluster Autoscaler.
+
+    Error messages from the cloud provider are dropped.
+    """
     status = read_status(data)
     return {} if status is None else {_KEY: msgspec.json.encode(status).decode()}
 

@@ -22,12 +22,15 @@ class Members(Record):
     """Name of the group as users know it, usually the value of its node label."""
     nodes: tuple[Node, ...]
     statuses: tuple[NodeGroupStatus, ...] = ()
-    """The group's entries in Cluster Autoscaler's status; empty if it is not listed.
+    """The node group's entries in Cluster Autoscaler's status; empty if it is not listed.
 
-    There are several if their nodes cannot be told apart.
+    Several entries are combined into one group if it is unknown which nodes belong to which entry.
     """
     zone: str = ""
-    """Zone of the group if the provider splits the pool into one group per zone, else empty."""
+    """The zone of this node group, or empty if it is not a per-zone group.
+
+    Some cloud providers split a node pool into one group for each zone.
+    """
 
 
 def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) -> list[Members]:
@@ -61,7 +64,10 @@ def group_label(node: Node) -> str:
 
 
 def group_creator(nodes: Collection[Node]) -> str:
-    """Return the name of the service that creates node groups, or "" if none is detected."""
+    """Return the name of the cloud feature that creates node groups, such as "GKE Autopilot".
+
+    The feature is detected from the names and labels of the nodes. Return "" if none is detected.
+    """
     pools = {node.labels.get(known.GKE_POOL, "") for node in nodes}
     for creator in known.GROUP_CREATORS:
         if any(node.name.startswith(creator.node_prefixes) for node in nodes) or any(
@@ -74,8 +80,8 @@ def group_creator(nodes: Collection[Node]) -> str:
 def _form(name: str) -> tuple[dict[str, str], str]:
     """Parse a node group's name into parts, such as its prefix and zone.
 
-    Return the parts, and a pattern for what follows the prefix in the names of the group's
-    machines.
+    Return (parts, pattern). The name of each machine in the group is the prefix, followed by text
+    that matches the pattern.
     """
     for form in known.NAME_FORMS:
         if match := form.pattern.fullmatch(name):
@@ -108,10 +114,11 @@ def _machine(node: Node) -> str:
 
 
 def _by_label(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> Iterator[Members]:
-    """Yield the node groups in `statuses`, each with the nodes that have its group label.
+    """Yield the node groups whose nodes can be recognised by their node group label.
 
-    Statuses with the same label and zone form one group. `left` holds the nodes that have no group
-    yet. Matched nodes are removed from it.
+    `statuses` are the groups in Cluster Autoscaler's status. Those with the same label and zone are
+    combined into one group. `left` holds the nodes that have no group yet. Matched nodes are
+    removed from it.
     """
     labels = {group_label(node) for node in left.values()} - {""}
     together: dict[tuple[str, str], list[NodeGroupStatus]] = {}
@@ -131,10 +138,11 @@ def _nodes_with_label(left: dict[str, Node], label: str, zone: str) -> list[Node
 
 
 def _complete_group(group: Members, left: dict[str, Node], marked: Sequence[Node]) -> Members:
-    """Add the nodes that belong to the group by their labels, such as simulated nodes.
+    """Return the node group with further nodes, such as simulated ones, added by their labels.
 
-    `marked` holds the nodes that kschedx has labelled with a group, and `left` those without a
-    group yet. If the group's nodes have a group label, its value becomes the group's name.
+    The candidates are in `marked` and `left`. `marked` holds the nodes that kschedx itself has
+    labelled with a group. `left` holds the nodes that have no group yet. If the group's nodes have
+    a node group label, the group is renamed to that label's value.
     """
     names = {own.name for own in group.statuses}
     nodes = (*group.nodes, *(node for node in marked if node.labels[known.OWN_LABEL] in names))
@@ -145,7 +153,11 @@ def _complete_group(group: Members, left: dict[str, Node], marked: Sequence[Node
 
 
 def _label_in(name: str, parts: dict[str, str], labels: Collection[str]) -> str:
-    """Return the group label value that matches a group name from the status, or ""."""
+    """Return the node label value that corresponds to Cluster Autoscaler's name for a group.
+
+    `parts` is that name in parsed form, and `labels` holds the candidate values. Return "" if none
+    corresponds.
+    """
     if name in labels:
         return name
     if "label" in parts:
@@ -165,9 +177,10 @@ def _label_in(name: str, parts: dict[str, str], labels: Collection[str]) -> str:
 
 
 def _by_size(groups: list[Members], left: dict[str, Node], marked: Sequence[Node]) -> list[Members]:
-    """Assign the unlabelled worker nodes to the only group that has no nodes yet.
+    """Assign the worker nodes without a node group label to a group, by their count.
 
-    This happens only if their number equals the group's target size.
+    This needs exactly one group that should have nodes but has none yet. Its target size must equal
+    the number of these nodes.
     """
     redacted = any(node.metadata.uid for node in marked)  # then this was done before
     lacking = [group for group in groups if not group.nodes and target_of(group.statuses)]

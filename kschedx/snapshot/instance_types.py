@@ -52,10 +52,10 @@ UNKNOWN_LABELS: Final = frozenset(
         "network-bandwidth",
     )
 )
-"""Labels of EC2 instance types that the bundled table does not include."""
+"""Node labels whose values are missing from kschedx's table of EC2 instance types."""
 
 UNKNOWN_RESOURCES: Final = ("aws.amazon.com/", "habana.ai/", "vpc.amazonaws.com/")
-"""Prefixes of the resources of EC2 instance types that the bundled table does not include."""
+"""Name prefixes of node resources that are missing from kschedx's table of EC2 instance types."""
 
 
 class _Ec2Spec(Record):

@@ -64,7 +64,7 @@ class Kind(Record):
     manifest_kind: str = ""
     """The `kind` in manifests if it differs from the type's name, such as "Job" for VolcanoJob."""
     only: tuple[str, ...] = ()
-    """Names of the only objects to read. Empty means all objects."""
+    """If not empty, only objects with these names are read, such as two specific ConfigMaps."""
 
     @property
     def name(self) -> str:
@@ -172,7 +172,7 @@ APPLIED: Final[tuple[type[Workload], ...]] = (
     *ROLLED_OUT,
     *(kind for kind in WORKLOADS if kind.runs_to_completion),
 )
-"""Kinds whose objects are kept with all their fields, to compare them with manifests.
+"""Kinds whose objects are kept with all their fields, so they can be compared with manifests.
 
 For other kinds, only the fields that affect scheduling are kept.
 """

@@ -19,10 +19,11 @@ TAKEN_AT: Final = "kschedx.io/taken-at"
 COMPLETE: Final = "kschedx.io/complete"
 UNREAD: Final = "kschedx.io/unread"
 REDACTED: Final = "kschedx.io/redacted"
-"""Annotation on the List of a saved snapshot. It is "true" if the snapshot is redacted.
+"""Annotation that is "true" if a saved snapshot is redacted.
 
-VERSION, TAKEN_AT, COMPLETE and UNREAD are the annotations for its Kubernetes version, its time,
-whether it is complete ("true"), and the kinds that could not be read.
+It is set on the snapshot's List, like these related annotations. VERSION holds the Kubernetes
+version. TAKEN_AT holds the time of the snapshot. COMPLETE is "true" if the snapshot is complete.
+UNREAD names the kinds that could not be read.
 """
 
 T = TypeVar("T", bound=Object)
@@ -36,7 +37,10 @@ def key_of(item: Object) -> str:
 
 
 class Source(Record):
-    """The position in a file that an object was read from, counted from 1. 0 means unknown."""
+    """The position in a file from which an object was read.
+
+    Line and column are counted from 1, and 0 means unknown.
+    """
 
     file: str
     line: int = 0
@@ -57,17 +61,23 @@ class Snapshot(Record):
     If so, a kind that is missing from the snapshot has no objects in the cluster either.
     """
     unread: frozenset[str] = frozenset()
-    """Kinds that could not be read (forbidden, not served), even if `complete` is set."""
+    """Kinds that could not be read, because they are forbidden or not served.
+
+    Their objects are unknown even if `complete` is True.
+    """
     read_in: Mapping[type[Object], frozenset[str]] | None = None
     """The namespaces in which each kind was read.
 
-    By default, these are the namespaces that have such objects when the snapshot is created.
-    Objects that a what-if or a simulation adds later do not count.
+    By default, these are the namespaces that have objects of the kind when the snapshot is created.
+    Objects that are added later, by `--with` or by a simulation, do not count.
     """
     only_namespace: str | None = None
     """The namespace whose pods were read, if listing all pods is forbidden; otherwise None."""
     context_namespace: str | None = None
-    """The namespace of a live cluster's kubeconfig context. Names are looked up there first."""
+    """The default namespace of the kubeconfig context, if the snapshot is of a live cluster.
+
+    An object that is named without a namespace is looked up there first.
+    """
     version: str | None = None
     """The Kubernetes version that the source states, such as "v1.35.4"."""
     taken_at: str | None = None

@@ -25,9 +25,10 @@ def configured_text(data: Mapping[str, Any]) -> str:
 
 
 def trim_to_settings(data: StringMap) -> StringMap:
-    """Reduce the ConfigMap's data to Volcano's actions, plugins, switches and arguments.
+    """Reduce the ConfigMap's data to Volcano's actions, plugins, on/off flags and arguments.
 
-    Unmodelled plugins lose their arguments, which may contain addresses and credentials.
+    Arguments are dropped for plugins that kschedx does not model, because they may contain
+    addresses and credentials.
     """
     # Not at the top: few clusters have this text, and the parser takes time to load.
     from kschedx.snapshot.files.yaml_values import documents

@@ -1,1 +1,4 @@
-"""The kinds that create pods, one per file. Their base classes are in `workload.py`."""
+"""The workload kinds, such as Deployment and Job, with one module for each kind.
+
+Their base classes are in `workload.py`.
+"""

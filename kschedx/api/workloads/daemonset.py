@@ -69,7 +69,9 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
         return self.spec.update_strategy.type != ON_DELETE
 
     def limits(self, nodes: int) -> RolloutLimits:
-        """Return the limits of a rolling update on this many nodes. Both are rounded up.
+        """Return maxSurge and maxUnavailable as pod counts, for a DaemonSet on `nodes` nodes.
+
+        Percentages are rounded up.
 
         Upstream: pkg/controller/daemon/update.go updatedDesiredNodeCounts.
         """

@@ -75,7 +75,7 @@ class Job(Workload, frozen=True, kw_only=True):
         return 0 if ended else self.parallel_pods(self.status.succeeded)
 
     def parallel_pods(self, succeeded: int) -> int:
-        """Return how many pods the Job runs at once after this many have succeeded."""
+        """Return how many pods the Job runs in parallel once `succeeded` pods have succeeded."""
         spec = self.spec
         if spec.suspend:
             return 0

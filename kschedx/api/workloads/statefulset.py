@@ -119,13 +119,18 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def partition(self) -> int:
-        """The number of pods, from the first ordinal on, that keep the old revision."""
+        """The `partition` of the rolling update: how many pods keep the old revision.
+
+        These are the pods with the lowest ordinals.
+        """
         rolling = self.spec.update_strategy.rolling_update
         return (rolling.partition or 0) if rolling is not None else 0
 
     @property
     def max_unavailable(self) -> int:
-        """The number of pods that may be unavailable if the gate MaxUnavailableStatefulSet is on.
+        """The number of pods that may be unavailable during a rolling update.
+
+        It applies only if the feature gate MaxUnavailableStatefulSet is on.
 
         Upstream: pkg/controller/statefulset/stateful_set_utils.go getStatefulSetMaxUnavailable.
         """

@@ -29,10 +29,11 @@ class RolloutLimits(Record):
 def validate_type(
     field: str, stated: str, other: str, *, has_rolling: bool
 ) -> Iterator[InvalidField]:
-    """Validate `stated`, the type of the update strategy at the path `field`.
+    """Validate the type of a workload's update strategy.
 
-    It must be RollingUpdate or `other`, such as Recreate. `has_rolling` says whether the strategy
-    sets `rollingUpdate`, which is not allowed with `other`.
+    `stated` is the type in the manifest, and `field` is the path for error messages. The type must
+    be RollingUpdate or the one named by `other`, such as Recreate. `has_rolling` says whether the
+    strategy sets `rollingUpdate`, which only the type RollingUpdate allows.
     """
     if stated not in (ROLLING_UPDATE, other):
         yield InvalidField(f"{field}.type", f"must be RollingUpdate or {other}")

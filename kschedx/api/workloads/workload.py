@@ -1,8 +1,9 @@
-"""The base classes of workload kinds, with all that is known without a simulation.
+"""The base classes of workload kinds, such as Deployment and Job.
 
-Each kind extends `Workload`, or any of `Scalable`, `Templated` and `Rollable`. The default
-implementations assume `spec.template`, `spec.selector` and `spec.replicas`, as in a Deployment. How
-a kind behaves over time is defined in `simulate/controllers/controller.py`.
+They provide what can be read from the object without a simulation. Each kind extends `Workload`, or
+any of `Scalable`, `Templated` and `Rollable`. The default implementations assume `spec.template`,
+`spec.selector` and `spec.replicas`, as in a Deployment. How a kind behaves over time is defined in
+`simulate/controllers/controller.py`.
 """
 
 from __future__ import annotations
@@ -44,7 +45,10 @@ class Workload(Object, frozen=True, kw_only=True):
     compares_amounts: ClassVar[bool] = False
     """Whether quantities in pod templates are compared by value, so that 1Ki equals 1024."""
     immutable_fields: ClassVar[tuple[str, ...]] = ()
-    """The fields of the spec, besides the selector, that an update must not change."""
+    """The fields of the spec that an update must not change.
+
+    The selector is immutable too, but is not listed here.
+    """
 
     @property
     def _spec(self) -> Any:
@@ -114,7 +118,10 @@ class Workload(Object, frozen=True, kw_only=True):
         return self.replaces_pods and not self.creates_pods_in_order
 
     def validate(self) -> Iterator[InvalidField]:
-        """Yield the fields that the API server rejects. The workload must have its defaults."""
+        """Yield the fields of the workload that the API server would reject.
+
+        Default values must already be filled in.
+        """
         yield from ()
 
     def validate_update(
@@ -155,7 +162,10 @@ class Templated(Workload, frozen=True, kw_only=True):
             yield InvalidField("spec.template.spec.restartPolicy", "must be Always")
 
     def _selects_template(self) -> bool:
-        """Whether the selector matches the template's labels; true if it is missing or invalid."""
+        """Return whether the workload's selector matches the labels of its pod template.
+
+        The result is also true if the selector is missing or invalid.
+        """
         try:
             return not self.selector or parse(self.selector).matches(self.template.metadata.labels)
         except SelectorError:
@@ -204,15 +214,16 @@ class Rollable(Templated, frozen=True, kw_only=True):
 
     @property
     def has_simple_rollout(self) -> bool:
-        """Whether a check of capacity is enough to show that the rollout completes.
+        """Whether a capacity check is enough to show that the rollout completes.
 
-        The check is that each new pod fits where its old pod ran, and that `surge_pods` extra pods
-        fit too. Such a rollout is simulated only if that check fails.
+        The check has two parts. Each new pod must fit on the node of the pod that it replaces, and
+        `surge_pods` extra pods must fit in the cluster. If this is true, the rollout is simulated
+        only when the check fails.
         """
         return False
 
     def one_pod_at_a_time(self) -> Self:
-        """Return a copy that replaces its pods one at a time, if it has the OnDelete strategy.
+        """Return a copy of an OnDelete workload that replaces its pods one at a time.
 
         This imitates a person who deletes the old pods by hand. Use it if `replaces_pods` is false.
         """
@@ -225,5 +236,8 @@ def as_rollable(item: Object | None) -> Rollable | None:
 
 
 def runs_to_completion(item: Object) -> bool:
-    """Whether the object is a bare pod, or a workload whose pods end by themselves."""
+    """Return whether the object is a standalone Pod or a workload such as a Job.
+
+    The pods of such a workload end by themselves.
+    """
     return item.runs_to_completion if isinstance(item, Workload) else isinstance(item, Pod)

@@ -1,4 +1,4 @@
-"""The rules for which pods Karpenter provisions nodes, and which NodePools it uses.
+"""The rules that decide which pods and which NodePools Karpenter considers.
 
 Upstream: sigs.k8s.io/karpenter pkg/utils/pod/scheduling.go, pkg/utils/pdb/pdb.go,
 pkg/controllers/provisioning/provisioner.go Validate, pkg/apis/v1/nodeclaim_validation.go (v1.15.0).
@@ -48,7 +48,7 @@ NO_INSTANCE_TYPES: Final = "skipping, no resolved instance types found"
 
 
 def skip_reason(node_pool: NodePool) -> str:
-    """Return the reason why a NodePool cannot provision nodes on demand; empty if it can."""
+    """Return why a NodePool cannot create nodes for pending pods; empty if it can."""
     if node_pool.spec.replicas is not None:
         return "static nodepool"
     if node_pool.metadata.deletion_timestamp is not None:
@@ -91,7 +91,7 @@ def is_provisionable(pod: Pod) -> bool:
 
 
 def is_reschedulable(pod: Pod, snapshot: Snapshot) -> bool:
-    """Return whether a pod on a node that is being deleted needs to be rescheduled."""
+    """Return whether the pod needs a new node when its current node is deleted."""
     ends = pod.terminating and not _owned_by(pod, "StatefulSet")
     if pod.terminal or ends or _owned_by(pod, "DaemonSet", "Node"):
         return False

@@ -16,9 +16,10 @@ from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement, Req
 
 
 def clash(node: Requirements, pod: Requirements) -> Clashes | None:
-    """Return the labels for which the node and the pod allow no common value, if any.
+    """Return the labels on which the node's and the pod's requirements conflict.
 
-    Labels that only one of them names are ignored.
+    A label conflicts if no value satisfies both. Labels that only one side mentions are ignored.
+    Return None if there is no conflict.
     """
     few, many = (node, pod) if len(node) <= len(pod) else (pod, node)
     clashes = []
@@ -43,8 +44,8 @@ def mismatch(
 ) -> UnknownLabel | Clashes | None:
     """Return why the node's label requirements conflict with the pod's; None if they do not.
 
-    A label in `well_known` is no conflict if the node does not define it. A node that has yet to be
-    created can still get any value for it.
+    The pod may require a label in `well_known` even if the node does not define it. A node that is
+    not created yet can still get any value for such a label.
     """
     for key, requirement in pod.items():
         if key not in node and not _accepts_absence(requirement) and key not in well_known:
@@ -53,7 +54,10 @@ def mismatch(
 
 
 def _similar_label(node: Requirements, key: str, well_known: Collection[str]) -> str:
-    """Return a known label that resembles the unknown key; empty if there is none."""
+    """Return a label that the user may have meant instead of the unknown label `key`.
+
+    The candidates are `well_known` and the node's labels. The result is empty if none is similar.
+    """
     suffix = key.partition("/")[2] or key
     labels = sorted(well_known) + sorted(node)
     return next((label for label in labels if key in label or label.endswith(suffix)), "")

@@ -79,7 +79,10 @@ class StateNode:
 
     @property
     def _label_source(self) -> Node | NodeClaim:
-        """The source of the name and labels: the Node once it is registered, else the NodeClaim."""
+        """The object from which the node's name and labels are read.
+
+        This is the NodeClaim until the node has registered, and the Node after that.
+        """
         if self.node is not None and self.registered:
             return self.node
         assert self.claim is not None
@@ -124,7 +127,7 @@ class StateNode:
 
     @property
     def capacity(self) -> dict[str, int]:
-        """The node's capacity, with an extra resource `nodes` that is always one node.
+        """The node's capacity, plus a pseudo-resource `nodes` with an amount of one node.
 
         NodePool limits use that resource to count nodes.
         """
@@ -182,18 +185,18 @@ class ExistingNode:
     ) -> None:
         """Compute the node's remaining capacity.
 
-        `daemons` is the total request of all DaemonSet pods that belong on the node, whether or not
-        they run yet.
+        `daemons` is the sum of the resource requests of the node's DaemonSet pods. It includes
+        those that are not running yet.
         """
         self.source = source
         self.name = source.name
         self.taints = source.taints
         self.pods: list[Pod] = []
         self.rejected_keys: set[str] = set()
-        """The pods that did not fit this node, each as the key that it shares with similar pods.
+        """The `equivalence_key` of each pod that did not fit this node.
 
-        The set is cleared when an added pod changes the node's requirements, because a rejected pod
-        may then fit.
+        Similar pods share that key. The set is cleared when adding a pod changes the node's label
+        requirements, because a rejected pod may then fit.
         """
         host = source.labels.get(HOSTNAME) or source.name
         self._requirements: Requirements = intersect_requirements(
@@ -232,7 +235,10 @@ class ExistingNode:
         return True
 
     def _requirements_with(self, request: PodToProvision) -> Requirements | None:
-        """Return the node's requirements after adding the pod; None if the pod does not fit."""
+        """Return the node's label requirements as they would be with the pod added.
+
+        Return None if the pod does not fit.
+        """
         pod = request.pod
         if (
             not room.fits(request.needs, self._room)

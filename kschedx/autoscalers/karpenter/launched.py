@@ -1,4 +1,4 @@
-"""Construction of the Node objects that planned nodes and NodeClaims will become.
+"""Predicts the Node objects for Karpenter's NodeClaims and for the nodes that it plans.
 
 Upstream: sigs.k8s.io/karpenter pkg/cloudprovider (v1.15.0).
 Differences: spot instances are chosen by price alone. AWS also considers how much spare capacity
@@ -22,7 +22,10 @@ from kschedx.ecosystem.karpenter_providers import AZURE_DISK_ZONE, AZURE_NO_ZONE
 
 
 def node_of(planned: PlannedNode, name: str) -> Node:
-    """Return the Ready node that a planned node becomes, with its cheapest instance type."""
+    """Return the Ready Node object that would result from a node that Karpenter plans.
+
+    The cheapest of the possible instance types is used.
+    """
     wanted = planned.requirements
     machine = sort_by_price(planned.machines, wanted)[0]
     offerings = [own for own in machine.offerings if own.launchable and own.is_compatible(wanted)]
@@ -47,9 +50,9 @@ def node_of(planned: PlannedNode, name: str) -> Node:
 
 
 def _aliases(labels: Mapping[str, str], provider: str) -> dict[str, str]:
-    """Return the labels that repeat one of `labels` under another key.
+    """Return extra node labels that duplicate a value in `labels` under another key.
 
-    The kubelet and the provider's disk driver add such labels, for example for the zone.
+    The kubelet and the cloud provider's disk driver add such labels, for example for the zone.
     """
     others = {label for own in PROVIDERS.values() for label in own.zone_labels}
     others -= set(PROVIDERS[provider].zone_labels)

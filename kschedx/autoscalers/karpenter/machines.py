@@ -64,7 +64,10 @@ class ParsedInstanceType(Record, eq=False):
 
     name: str
     requirements: Requirements
-    """The instance type's requirements, with an entry for every well-known label."""
+    """The label values that a node of this instance type can have.
+
+    There is an entry for each of Karpenter's well-known labels.
+    """
     capacity: ResourceAmounts
     allocatable: ResourceAmounts
     offerings: tuple[ParsedOffering, ...]
@@ -72,21 +75,30 @@ class ParsedInstanceType(Record, eq=False):
     node_pools: tuple[str, ...]
 
     def price(self, requirements: Requirements) -> float:
-        """Return the lowest price of a compatible offering that can be launched now."""
+        """Return the lowest price of this instance type under these label requirements.
+
+        Only offerings that can be launched now are considered.
+        """
         return min(
             (o.price for o in self.offerings if o.launchable and o.is_compatible(requirements)),
             default=UNPRICED,
         )
 
     def has_offering(self, requirements: Requirements) -> bool:
-        """Return whether a compatible offering is available, even if its reservation is full."""
+        """Return whether the instance type has an available offering that meets `requirements`.
+
+        An offering counts even if its capacity reservation is full.
+        """
         return any(
             offering.available and offering.is_compatible(requirements)
             for offering in self.offerings
         )
 
     def capacity_types(self, requirements: Requirements) -> set[str]:
-        """Return the capacity types, such as "spot", of the compatible, launchable offerings."""
+        """Return the capacity types, such as "spot", in which this type can be launched now.
+
+        Only offerings that meet `requirements` are considered.
+        """
         return {
             value
             for offering in self.offerings
@@ -156,16 +168,20 @@ def _offering(item: api.Offering) -> ParsedOffering:
 def sort_by_price(
     machines: Iterable[ParsedInstanceType], requirements: Requirements
 ) -> list[ParsedInstanceType]:
-    """Sort instance types by their lowest compatible price, and then by name."""
+    """Sort instance types by price, and then by name.
+
+    A type's price is that of its cheapest offering that meets `requirements`.
+    """
     return sorted(machines, key=lambda machine: (machine.price(requirements), machine.name))
 
 
 def unmet_min_values(
     machines: Collection[ParsedInstanceType], requirements: Requirements
 ) -> dict[str, int]:
-    """Return the labels for which the instance types offer fewer values than `minValues`.
+    """Return the labels whose `minValues` the instance types do not meet.
 
-    Each label is mapped to the number of values that they offer.
+    `minValues` is the number of distinct values that a label must have across the types. Each
+    returned label is mapped to the actual number.
     """
     missing = {}
     for key, requirement in requirements.items():

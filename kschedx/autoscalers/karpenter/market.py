@@ -21,7 +21,10 @@ from kschedx.ecosystem.karpenter_labels import HOSTNAME
 
 
 class DaemonOverheadGroup(Record):
-    """Instance types that run the same DaemonSets, and what those DaemonSets use on a node."""
+    """A group of instance types that would run the same DaemonSets.
+
+    It also holds the resources and host ports that those DaemonSets use on one node.
+    """
 
     machines: frozenset[ParsedInstanceType]
     needs: ResourceAmounts
@@ -36,7 +39,10 @@ class Load(Record):
     taken: ResourceAmounts
     """The total requests of the pods that are already assigned to the node."""
     request: PodToProvision | None = None
-    """The pod to add next; None if only the NodePool itself is being checked."""
+    """The pod to add to the node next.
+
+    It is None when a NodePool's instance types are checked without any pod.
+    """
 
 
 class InstanceTypeFilter:
@@ -73,11 +79,14 @@ class InstanceTypeFilter:
         *,
         relax_min_values: bool,
     ) -> tuple[frozenset[ParsedInstanceType], Mapping[str, int]] | NoInstanceType:
-        """Return the `machines` that meet the requirements, are on offer and can hold `load`.
+        """Return the instance types in `machines` that are suitable for a planned node.
 
-        If there are none, return the reason. Offering fewer values for a label than its `minValues`
-        is a failure too, unless `relax_min_values` is set. In that case the result also has the
-        number of values for each such label.
+        A suitable type meets `requirements`, is available and is large enough for `load`. If there
+        is none, return a NoInstanceType that says why.
+
+        The suitable types must also meet each label's `minValues`, unless `relax_min_values` is
+        set. The result is a pair: the types, and the number of distinct values for each label that
+        misses its `minValues`.
         """
         pod = load.request.pod if load.request is not None else None
         needs = room.total(load.taken, load.request.needs if load.request is not None else {})
@@ -114,10 +123,11 @@ class InstanceTypeFilter:
 def _tests(
     suit: Set[ParsedInstanceType], sold: Set[ParsedInstanceType], fit: Set[ParsedInstanceType]
 ) -> PassedChecks:
-    """Summarize which checks at least one instance type passed.
+    """Summarize which checks were passed by at least one instance type.
 
-    `suit` has the types with compatible labels, `sold` those with a compatible offering, and `fit`
-    those that have an offering and are large enough.
+    Each argument is a set of instance types. Those in `suit` have compatible labels. Those in
+    `sold` have a compatible offering. Those in `fit` have such an offering and are also large
+    enough.
     """
     return PassedChecks(
         requirements_met=bool(suit),

@@ -1,4 +1,6 @@
-"""A node that Karpenter plans to create; each added pod narrows its possible instance types.
+"""A node that Karpenter plans to create.
+
+Each pod that is added to it can rule out some of its possible instance types.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{nodeclaim,
 nodeclaimtemplate}.go (v1.15.0).
@@ -67,7 +69,10 @@ class Template(Record, eq=False):
 
 
 def template_requirements(node_pool: NodePool) -> dict[str, KarpenterRequirement]:
-    """Return the requirements for a NodePool's nodes: its fixed labels and allowed values."""
+    """Return the label requirements that every node of this NodePool has to meet.
+
+    They combine the labels that the NodePool sets and the label values that it allows.
+    """
     template = node_pool.spec.template
     owner = template.spec.node_class_ref
     labels = {
@@ -118,9 +123,9 @@ class PlannedNode:
         self.host = host
         self.pods: list[Pod] = []
         self.rejected_keys: set[str] = set()
-        """The pods that did not fit this node, each as the key that it shares with similar pods.
+        """The `equivalence_key` of each pod that did not fit this node.
 
-        The set is cleared when the node's requirements change.
+        Similar pods share that key. The set is cleared when the node's label requirements change.
         """
         self.needs: ResourceAmounts = {}
         self.min_values_relaxed = False
@@ -138,7 +143,7 @@ class PlannedNode:
     def fit(self, request: PodToProvision, *, relax_min_values: bool) -> Fit | NodePoolRefusal:
         """Return the node's state with the pod added, or the reason why the pod does not fit.
 
-        If `relax_min_values` is set, minValues is treated as best effort.
+        If `relax_min_values` is set, missing the NodePool's `minValues` is not a failure.
         """
         pod = request.pod
         taints = untolerated_taints(self._taints, pod.spec.tolerations)
@@ -177,10 +182,10 @@ class PlannedNode:
         self._shared.reservations.hold(self.host, fit.reservations)
 
     def finish(self) -> None:
-        """Finish the node after all pods have been added.
+        """Finalize the planned node after all pods have been added.
 
-        If it holds capacity reservations, it is restricted to them. The requests of DaemonSet pods
-        are added to its total.
+        If the node holds capacity reservations, it may be launched only from those. The resource
+        requests of DaemonSet pods are added to the node's total requests.
         """
         requirements = {key: value for key, value in self.requirements.items() if key != HOSTNAME}
         held = self._shared.reservations.held_by(self.host)

@@ -2,8 +2,8 @@
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/provisioner.go,
 pkg/controllers/provisioning/scheduling/{scheduler,queue}.go (v1.15.0).
-Differences: with more than 12 planned nodes of which several have equally many pods, upstream may
-try them in another order.
+Differences: upstream may try planned nodes in another order if they have the same number of pods.
+This happens only with more than 12 planned nodes.
 """
 
 from __future__ import annotations
@@ -84,14 +84,18 @@ class Plan(Record):
     skipped: Mapping[str, str] = field(default_factory=dict)
     """The reason why each unusable NodePool is skipped, by NodePool name."""
     rejected: Mapping[str, str] = field(default_factory=dict)
-    """The reason why Karpenter ignores each invalid pending pod, by pod key."""
+    """Karpenter's reason for ignoring each invalid pending pod, keyed by "namespace/name"."""
     not_considered: tuple[str, ...] = ()
-    """Keys of the pending pods that Karpenter does not provision for.
+    """The "namespace/name" of each pending pod for which Karpenter does not try to add a node.
 
-    These are not marked Unschedulable, have a nominated node, or are DaemonSet or static pods.
+    These are DaemonSet pods, static pods, pods with a nominated node, and pods that are not marked
+    Unschedulable.
     """
     waits_for_launch: bool = False
-    """Whether a NodeClaim is not launched yet; Karpenter starts no new pass until it is."""
+    """Whether some NodeClaim has not been launched yet.
+
+    Karpenter starts no new provisioning pass until all NodeClaims are launched.
+    """
     existing: Mapping[str, tuple[Pod, ...]] = field(default_factory=dict)
     """The pending pods that fit on existing or starting nodes, by node name."""
     new: tuple[PlannedNode, ...] = ()
@@ -315,7 +319,10 @@ class _Pass:
         return refused
 
     def _try(self, request: PodToProvision) -> NodePoolRefusals | None:
-        """Place the pod, relaxing its preferences one by one; on failure return the last reason."""
+        """Place the pod on a node, dropping its preferences one by one until it fits.
+
+        If it never fits, return the reason why the last try failed.
+        """
         while True:
             reason = self._place(request)
             if reason is None or reason.overall is DEVICE_CLAIMS:
@@ -382,8 +389,8 @@ class _Pass:
     def _add(self, node: PlannedNode, request: PodToProvision, fit: Fit) -> None:
         """Add a new node with its first pod to the plan.
 
-        The node's largest possible capacity is subtracted from what the NodePool's limits still
-        allow.
+        The node counts against the NodePool's limits. Its instance type is not chosen yet, so the
+        largest possible capacity is counted.
         """
         node.min_values_relaxed = any(
             own.min_values is not None and (fit.requirements[key].min_values or 0) < own.min_values
@@ -409,10 +416,11 @@ class _Pass:
         return able or LimitReached(template.name, left)
 
     def _finish(self, refused: dict[str, NodePoolRefusals]) -> None:
-        """Finish the planned nodes, and keep only the cheapest instance types for each.
+        """Finalize the planned nodes, and keep only the cheapest instance types for each.
 
-        The cloud provider accepts at most MAX_INSTANCE_TYPES. If the remaining types violate a
-        strict `minValues`, the node is dropped and its pods are added to `refused`.
+        The cloud provider accepts at most MAX_INSTANCE_TYPES types for a node. The kept types may
+        be too few for the NodePool's `minValues`. If `minValues` is enforced, that node is dropped
+        and its pods are added to `refused`.
         """
         kept = []
         for node in self.planned:

@@ -72,10 +72,11 @@ def _labels(reason: UnknownLabel | Clashes, subject: str) -> str:
 
 
 def _condition(requirement: KarpenterRequirement, operator: str = "in ") -> str:
-    """Format what a requirement allows, such as "in (a, b)" or "not in (a, b)".
+    """Format the label values that a requirement allows, such as "in (a, b)".
 
-    `operator` replaces the leading "in ". Anything but a plain list of values is formatted as
-    Karpenter does.
+    Forbidden values are shown as "not in (a, b)". `operator` is the text to put before allowed
+    values, by default "in ". Other requirements, such as numeric bounds, use Karpenter's own
+    format.
     """
     limits = (requirement.at_least, requirement.at_most, requirement.min_values)
     if not requirement.values or any(limit is not None for limit in limits):
@@ -86,10 +87,10 @@ def _condition(requirement: KarpenterRequirement, operator: str = "in ") -> str:
 def _limit(
     left: ResourceAmounts, template: Template, machines: Collection[ParsedInstanceType], which: str
 ) -> str:
-    """Describe the NodePool limit that even the smallest of `machines` would exceed.
+    """Describe the NodePool limit that prevents adding a node.
 
-    `left` is what the limits still allow. `which` is how the text refers to that instance type,
-    such as "the smallest type".
+    Even the smallest instance type in `machines` would exceed that limit. `which` is the phrase to
+    use for this type, such as "the smallest type". `left` is what the limits still allow.
     """
     limits = template.node_pool.spec.limits
     for name, rest in sorted(left.items()):
@@ -113,7 +114,8 @@ def _domains(refusal: NoDomain) -> str:
 def _no_instance_type(refusal: NoInstanceType, template: Template, request: PodToProvision) -> str:
     """Describe why no instance type suits the pod.
 
-    The checks (labels, offerings, size and so on) are applied in order, until one leaves no type.
+    The types are filtered by labels, then by offerings, size and so on. The text describes the
+    first filter that leaves no type.
     """
     if refusal.too_few_values:
         return f"too little choice for minValues of {join_names(refusal.too_few_values)}"
@@ -178,7 +180,7 @@ def _describe_missing_offering(
 def _too_large(
     machines: Collection[ParsedInstanceType], template: Template, request: PodToProvision
 ) -> str:
-    """Describe the resource of which even the largest instance type has too little."""
+    """Describe which resource the pod needs more of than the largest instance type has."""
     daemons = [group for group in template.daemons if not group.machines.isdisjoint(machines)]
     for name in sorted(request.needs):
         need = request.needs[name]

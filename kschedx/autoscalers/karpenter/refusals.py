@@ -26,7 +26,7 @@ from kschedx.autoscalers.karpenter.room import (
 
 _MAX_COUNTS_SHOWN: Final = 25
 _CPU_LOOKS_LIKE_A_TYPO: Final = 10**9
-"""Karpenter suspects a typo if a pod requests this many millicores (a million cores)."""
+"""The CPU request at which Karpenter suspects a typo, in millicores (a million cores)."""
 
 
 class NodePoolRefusal(Record):
@@ -62,7 +62,7 @@ class UnknownLabel(NodePoolRefusal):
 
 
 class Clash(Record):
-    """A label for which the wanted values and the offered values do not overlap."""
+    """A node label for which none of the requested values is available."""
 
     label: str
     wanted: KarpenterRequirement
@@ -97,7 +97,10 @@ class Incompatible(NodePoolRefusal):
 
 
 class NoDomain(NodePoolRefusal):
-    """A topology spread, pod affinity or anti-affinity rule allows no domain for the pod."""
+    """No topology domain, such as a zone, satisfies one of the pod's rules.
+
+    The rule is a topology spread constraint, a pod affinity or a pod anti-affinity.
+    """
 
     kind: ClassVar[str] = "topology"
     rule: str
@@ -144,9 +147,9 @@ class TooManyVolumes(NodePoolRefusal):
 
     kind: ClassVar[str] = "volumeLimit"
     driver: str = ""
-    """The CSI driver whose limit is exceeded on all instance types.
+    """The CSI driver whose volume attachment limit the pod exceeds on every instance type.
 
-    It is empty if no single driver exceeds its limit on all of them.
+    It is empty if no single driver is the cause on all types.
     """
     volumes: int = 0
     limit: int = 0
@@ -162,9 +165,10 @@ class TooManyVolumes(NodePoolRefusal):
 
 
 class PassedChecks(Record):
-    """Which checks, and which pairs of checks, at least one instance type has passed.
+    """A summary of the checks that at least one instance type has passed.
 
-    The checks are for label requirements, size and offerings.
+    The three checks are label requirements, size and offerings. The summary also records pairs of
+    checks that a single type has passed.
     """
 
     requirements_met: bool
@@ -246,14 +250,19 @@ _TOO_LARGE: Final = "no instance type has enough resources"
 
 
 class Deferred(NodePoolRefusal):
-    """The pod has to wait for the next pass because of capacity reservations.
+    """Karpenter postpones the pod because it cannot get the reserved capacity for it now.
 
-    No further NodePool is tried for it.
+    The pod waits for the next provisioning pass. No further NodePool is tried for it.
     """
 
     kind: ClassVar[str] = "reservedCapacity"
     reason: str
-    """Karpenter's message: RESERVED_BY_ANOTHER, RESERVATIONS_FULL or RESERVATION_LOST."""
+    """Karpenter's message about why no reserved capacity is available for the pod.
+
+    It is one of three constants. RESERVED_BY_ANOTHER means that other planned nodes hold the
+    capacity. RESERVATIONS_FULL means that it is used up. RESERVATION_LOST means that adding the pod
+    would rule out the node's reservations.
+    """
 
     def __str__(self) -> str:
         return self.reason
@@ -325,11 +334,17 @@ DEVICE_CLAIMS: Final = HasDeviceClaims(
 
 
 class NodePoolRefusals(Record):
-    """The reasons why a pod gets no new node, by NodePool in the order they were tried."""
+    """The reasons why a pod gets no new node, one for each NodePool.
+
+    They are in the order in which the NodePools were tried.
+    """
 
     by_pool: Mapping[str, NodePoolRefusal] = field(default_factory=dict)
     overall: NodePoolRefusal | None = None
-    """A reason that applies regardless of NodePool; if set, it replaces `by_pool`."""
+    """A reason for adding no node that applies to all NodePools.
+
+    If it is set, it is used instead of the separate reasons in `by_pool`.
+    """
 
     @property
     def message(self) -> str:

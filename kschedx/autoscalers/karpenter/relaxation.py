@@ -1,4 +1,4 @@
-"""Step-by-step relaxation of a pod's preferences, which Karpenter tries if the pod does not fit.
+"""Karpenter's way of dropping a pod's preferences one by one until the pod fits.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/preferences.go (v1.15.0).
 """
@@ -16,10 +16,10 @@ _ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE
 
 
 def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
-    """Return a copy of the pod with one more preference removed; None if none is left.
+    """Return a copy of the pod with one preference removed; None if it has none left.
 
-    Set `tolerate_preferences` if some NodePool has a PreferNoSchedule taint. The last step then
-    adds a toleration for such taints.
+    Set `tolerate_preferences` if some NodePool has a PreferNoSchedule taint. Once all preferences
+    are gone, the function then adds a toleration for such taints.
     """
     affinity = pod.spec.affinity
     relaxed = _relax_affinity(affinity) if affinity is not None else None

@@ -1,4 +1,7 @@
-"""A pending pod with the requests and requirements that are computed once per provisioning pass."""
+"""A pending pod with its resource requests and its requirements on node labels.
+
+These are computed once for each provisioning pass of Karpenter.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,10 @@ from kschedx.autoscalers.karpenter.room import ResourceAmounts
 
 
 class PodToProvision(Record, dict=True):
-    """A pending pod with its computed requests and requirements, possibly after relaxation."""
+    """A pending pod with its resource requests and its requirements on node labels.
+
+    Some of its preferences may already have been dropped to make it fit.
+    """
 
     pod: Pod
     needs: ResourceAmounts
@@ -25,21 +31,25 @@ class PodToProvision(Record, dict=True):
     """
     volumes: Mapping[str, frozenset[str]]
     volume_requirements: tuple[Requirements, ...]
-    """The alternative node requirements of the pod's volumes; a node has to meet one.
+    """The node labels that the pod's volumes require, as a tuple of options.
 
-    The tuple is never empty.
+    Each option is a set of label requirements. A node has to meet at least one option. The tuple is
+    never empty.
     """
 
     @cached_property
     def equivalence_key(self) -> str:
-        """A key that is equal for pods that every node treats alike, topology rules aside."""
+        """A key that is equal for pods that fit the same nodes.
+
+        It ignores topology spread, pod affinity and pod anti-affinity.
+        """
         return f"{self.pod.namespace} {self.pod.spec!r}"
 
     def with_relaxed_pod(self, pod: Pod, *, preferences: bool) -> PodToProvision:
-        """Return a copy for `pod`, which is the same pod with fewer preferences.
+        """Return a copy that holds `pod`, a version of the same pod with fewer preferences.
 
-        The requirements are computed again. `preferences` says whether they include a preferred
-        node affinity term.
+        The requirements on node labels are computed again. If `preferences` is set, they include
+        the preferred node affinity term with the highest weight.
         """
         return PodToProvision(
             pod,

@@ -98,7 +98,10 @@ class KarpenterRequirement(Record):
         return IN if self.values else DOES_NOT_EXIST
 
     def terms(self) -> list[str]:
-        """Format the requirement as NodeClaim terms, each with its operator and values."""
+        """Format the requirement as it would appear in a NodeClaim, such as ["In a,b"].
+
+        A requirement with numeric bounds gives one string for each bound.
+        """
         choice = f" (minValues {self.min_values})" if self.min_values is not None else ""
         bounds = ((_AT_LEAST, self.at_least), (_AT_MOST, self.at_most))
         terms = [f"{operator}{choice} {n}" for operator, n in bounds if n is not None]
@@ -109,7 +112,10 @@ class KarpenterRequirement(Record):
         return f"{self.key} {self.condition()}"
 
     def values_text(self, separator: str) -> str:
-        """Join the first few values in sorted order, and count the rest."""
+        """Format the requirement's values as a sorted list, joined by `separator`.
+
+        A long list is cut off and ends with "and N others".
+        """
         text = separator.join(sorted(self.values)[:_MAX_VALUES_SHOWN])
         rest = len(self.values) - _MAX_VALUES_SHOWN
         return f"{text} and {rest} others" if rest > 0 else text
@@ -233,8 +239,8 @@ def of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
     """Return a pod's requirements on node labels.
 
     They come from its `nodeSelector` and the first term of its required node affinity. If
-    `preferences` is set, the preferred term with the highest weight is included. Karpenter tries
-    the other terms only after it has dropped these terms.
+    `preferences` is set, the preferred term with the highest weight is included. The other terms
+    are ignored here. Karpenter tries them later if the pod does not fit.
     """
     result = of_labels(pod.spec.node_selector)
     affinity = pod.spec.affinity.node_affinity if pod.spec.affinity is not None else None

@@ -38,8 +38,8 @@ class Reservations:
     ) -> frozenset[str] | Deferred:
         """Return the IDs of the capacity reservations that the planned node `host` can use.
 
-        The result is empty if the node needs none. If it needs one and none is free, return the
-        reason why the pod has to wait.
+        The result is empty if the node needs no reservation. If the node needs one but none is
+        free, return a Deferred, which says why the pod has to wait.
         """
         if not self._free:
             return frozenset()

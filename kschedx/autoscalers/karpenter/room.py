@@ -27,7 +27,7 @@ Units = Mapping[str, str]
 
 
 def total(*amounts: ResourceAmounts) -> dict[str, int]:
-    """Return the sum of the amounts for each resource."""
+    """Add up several maps of resource amounts, resource by resource."""
     result: dict[str, int] = {}
     for each in amounts:
         for name, value in each.items():
@@ -41,7 +41,7 @@ def subtract(room: ResourceAmounts, taken: ResourceAmounts) -> dict[str, int]:
 
 
 def largest(amounts: Iterable[ResourceAmounts]) -> dict[str, int]:
-    """Return the largest of the amounts for each resource."""
+    """Merge several maps of resource amounts, keeping the largest amount of each resource."""
     result: dict[str, int] = {}
     for each in amounts:
         for name, value in each.items():
@@ -91,7 +91,10 @@ def format_amount(resource: str, value: int) -> str:
 
 
 def to_quantity(resource: str, value: int) -> str:
-    """Format an amount, given in thousandths, as a quantity for a manifest, never rounding down."""
+    """Format an amount as a Kubernetes quantity for a manifest.
+
+    `value` is in thousandths. The result is never rounded down.
+    """
     return quantity.exact(resource, value if resource == CPU else -(-value // 1000))
 
 

@@ -82,10 +82,10 @@ class TopologyNodeFilter(Record):
         )
 
     def identity(self) -> Hashable:
-        """Return a key that is equal for two filters if Karpenter treats them as identical.
+        """Return a key that is equal for two node filters if Karpenter treats them as identical.
 
-        This reproduces a bug in Karpenter. Label values are ignored, and a term or toleration that
-        occurs twice counts as absent.
+        The key reproduces a bug in Karpenter. It ignores label values. It also ignores any node
+        affinity term or toleration that occurs twice.
         """
         return (
             self.taints,
@@ -145,7 +145,10 @@ class TopologyGroup:
             self.selector = NOTHING
 
     def identity(self) -> Hashable:
-        """Return a key that is equal for rules which share their pod counts."""
+        """Return a key that identifies this spread or affinity rule.
+
+        Rules with equal keys share one set of pod counts.
+        """
         selector = self.raw_selector or LabelSelector()
         expressions = frozenset(
             (expression.key, expression.operator, _with_odd_count(expression.values))
@@ -168,7 +171,10 @@ class TopologyGroup:
         return pod.namespace in self.namespaces and self.selector.matches(pod.labels)
 
     def counts_on(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> bool:
-        """Return whether the rule counts the pod on a node with these taints and requirements."""
+        """Return whether the pod would be included in this rule's count of matching pods.
+
+        `taints` and `requirements` describe the node on which the pod is placed.
+        """
         return self.selects(pod) and self.filter.counts(taints, requirements)
 
     def register(self, domain: str) -> None:
@@ -235,10 +241,11 @@ class TopologyGroup:
         return min(counts, default=2**31 - 1)
 
     def _may_be_first(self, pod: Pod, of_pod: KarpenterRequirement) -> bool:
-        """Return whether the pod may be the first of a group of pods with affinity to each other.
+        """Return whether the pod may ignore this affinity rule because it is the first of its kind.
 
-        The pod must match its own affinity term. Also, no matching pod may run yet in a domain that
-        `of_pod` allows.
+        This lets pods with affinity to each other get started. The pod must match its own affinity
+        term. Also, no matching pod may be running in the domains, such as zones, that `of_pod`
+        allows.
         """
         return self.selects(pod) and (
             len(self.counts) == len(self.empty)
@@ -265,10 +272,11 @@ class Topology:
         *,
         preferences: bool,
     ) -> None:
-        """Index the existing pods and nodes for topology rules.
+        """Index the existing pods and nodes for topology spread and pod affinity rules.
 
-        `placed` are the pods that stay on their nodes, `nodes` has each node's labels and taints,
-        and `namespaces` has each namespace's labels.
+        `placed` are the pods that stay on their nodes. `nodes` has each node's labels and taints,
+        and `namespaces` has each namespace's labels. `domains` are the places, such as zones, where
+        new nodes can be created. `preferences` says whether preferred rules count too.
         """
         self._domains = domains
         self._placed = placed
@@ -277,9 +285,9 @@ class Topology:
         self._preferences = preferences
         self._rules: dict[Hashable, TopologyGroup] = {}
         self._inverse_anti_affinities: dict[Hashable, TopologyGroup] = {}
-        """The required anti-affinity rules of all pods, for checking in the reverse direction.
+        """The required anti-affinity rules of all pods, used to keep other pods away from them.
 
-        A new pod that matches such a rule must stay away from the pods that have the rule.
+        If a new pod matches the rule of pod A, it must not be placed in A's topology domain.
         """
         for located in placed:
             self._add_inverse_anti_affinity(located.pod, located.labels)
@@ -308,10 +316,11 @@ class Topology:
     def narrow(
         self, pod: Pod, taints: Sequence[Taint], of_pod: Requirements, of_node: Requirements
     ) -> dict[str, KarpenterRequirement] | NoDomain:
-        """Restrict the node's requirements to the domains that all rules allow for the pod.
+        """Narrow a node's label requirements so that they satisfy the pod's topology rules.
 
-        `of_pod` and `of_node` are the label requirements of the pod and of the node. If a rule
-        allows no domain, return the reason.
+        For example, a spread constraint may leave only one zone. `of_pod` and `of_node` are the
+        label requirements of the pod and of the node. If a rule cannot be satisfied, return the
+        reason.
         """
         left: list[KarpenterRequirement] = []
         for rule in self._rules_for(pod, taints, of_node):
@@ -326,7 +335,10 @@ class Topology:
         return intersect_requirements(of_node, left)
 
     def record(self, pod: Pod, taints: Sequence[Taint], requirements: Requirements) -> None:
-        """Update the rules' counts for a pod placed on a node with these requirements."""
+        """Count a newly placed pod in the topology spread and affinity rules that match it.
+
+        `taints` and `requirements` describe the pod's node.
+        """
         for rule in self._rules.values():
             if not rule.counts_on(pod, taints, requirements):
                 continue
@@ -338,7 +350,10 @@ class Topology:
                 rule.record(requirements.get(rule.label, anything(rule.label)).values)
 
     def register(self, label: str, domain: str) -> None:
-        """Add a domain of an existing or planned node to all rules that use this label."""
+        """Add a topology domain, such as a hostname, to all rules whose topology key is `label`.
+
+        The domain belongs to an existing or planned node.
+        """
         for rules in (self._rules, self._inverse_anti_affinities):
             for rule in rules.values():
                 if rule.label == label:
@@ -419,7 +434,10 @@ class Topology:
             rule.owners.add(pod.key)
 
     def _count(self, rule: TopologyGroup) -> None:
-        """Initialize a new rule with the domains of all nodes and the counts of running pods."""
+        """Initialize a new spread or affinity rule from the existing cluster.
+
+        The rule learns the topology domains of all nodes, and how many matching pods run in each.
+        """
         for labels, taints in self._nodes:
             if rule.label in labels and rule.filter.counts(taints, of_labels(labels)):
                 rule.register(labels[rule.label])
@@ -442,7 +460,7 @@ class Topology:
 class Domains:
     """The topology domains, such as zones, in which new nodes can be created.
 
-    For each domain, it also has the taints of the NodePools that offer the domain.
+    Each domain is stored with the taints of the NodePools that can create nodes there.
     """
 
     def __init__(
@@ -478,7 +496,10 @@ class Domains:
         return taints_by_domain
 
     def register_with(self, pod: Pod, rule: TopologyGroup) -> TopologyGroup:
-        """Add to the rule each domain in which the pod could get a new node. Return the rule."""
+        """Register with `rule` the topology domains in which the pod could get a new node.
+
+        A domain is a zone, for example. Return the same rule.
+        """
         for domain, groups in self._taints_by_domain(rule.label).items():
             if rule.filter.taints != HONOR or any(
                 not untolerated_taints(taints, pod.spec.tolerations) for taints in groups

@@ -23,7 +23,10 @@ from kschedx.ecosystem.karpenter_labels import HOSTNAME
 from kschedx.snapshot.snapshot import Snapshot
 
 ClaimsByDriver = Mapping[str, frozenset[str]]
-"""The keys of the claims that are attached to a node, by CSI driver."""
+"""The PersistentVolumeClaims whose volumes are attached to a node, by CSI driver.
+
+Each claim is given as "namespace/name".
+"""
 
 _BOUND: Final = "pv.kubernetes.io/bind-completed"
 _CSI_DRIVERS: Final = {
@@ -46,7 +49,10 @@ def _claims(pod: Pod) -> Iterator[str]:
 
 
 def claim_error(pod: Pod, snapshot: Snapshot) -> str:
-    """Return Karpenter's message if it ignores the pod because of a claim; otherwise ""."""
+    """Return Karpenter's message if a PersistentVolumeClaim makes it ignore the pod.
+
+    Otherwise return "".
+    """
     for name in _claims(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         if claim is None:
@@ -61,7 +67,7 @@ def claim_error(pod: Pod, snapshot: Snapshot) -> str:
 
 
 def unread_kind(pod: Pod, snapshot: Snapshot) -> str:
-    """Return a kind that is needed to check the pod's claims but is not in the snapshot.
+    """Return an object kind that the snapshot lacks for checking the pod's volumes.
 
     An example is "StorageClass". The result is empty if nothing is missing.
     """
@@ -121,7 +127,10 @@ def _validate_claim(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
 
 
 def claims_by_driver(pod: Pod, snapshot: Snapshot) -> dict[str, frozenset[str]]:
-    """Return the pod's claims by CSI driver, leaving out claims without a known driver."""
+    """Return the pod's PersistentVolumeClaims, grouped by CSI driver.
+
+    Claims without a known driver are left out.
+    """
     by_driver: dict[str, set[str]] = {}
     for name in _claims(pod):
         key = f"{pod.namespace}/{name}"
@@ -146,7 +155,7 @@ def _driver(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
 
 
 def merge_claims(one: ClaimsByDriver, other: ClaimsByDriver) -> dict[str, frozenset[str]]:
-    """Return the union of two sets of attached claims, by CSI driver."""
+    """Merge two maps from CSI driver to the PersistentVolumeClaims that use it."""
     return {
         driver: one.get(driver, frozenset()) | other.get(driver, frozenset())
         for driver in (*one, *other)
@@ -164,9 +173,10 @@ def attachment_limits(node: str, snapshot: Snapshot) -> dict[str, int | None]:
 
 
 def topology_alternatives(pod: Pod, snapshot: Snapshot) -> tuple[Requirements, ...]:
-    """Return alternative node requirements under which all the pod's volumes are usable.
+    """Return the node labels that the pod's volumes require, as a list of options.
 
-    A node has to meet one of them. The result is empty if any node will do.
+    Each option is a set of label requirements, such as one zone. A node can use all the volumes if
+    it meets at least one option. The result is empty if any node will do.
     """
     found: list[Requirements] = []
     for name in _claims(pod):
@@ -180,9 +190,10 @@ def topology_alternatives(pod: Pod, snapshot: Snapshot) -> tuple[Requirements, .
 def _intersect_alternatives(
     found: Sequence[Requirements], places: Sequence[Requirements]
 ) -> list[Requirements]:
-    """Intersect each alternative in `found` with each alternative in `places`.
+    """Combine two lists of options, where each option is a set of label requirements.
 
-    Pairs that contradict each other are dropped. If all pairs do, all are kept.
+    Each option in `found` is intersected with each option in `places`. Contradictory pairs are
+    dropped. As an exception, nothing is dropped if every pair is contradictory.
     """
     pairs = [(one, other) for one in found for other in places]
     possible = [(one, other) for one, other in pairs if clash(one, other) is None]

@@ -20,9 +20,12 @@ class Outcome(enum.IntEnum):
     FITS = 0
     NOT_CHECKED = 1
     UNSCHEDULABLE = 2
-    """The node rejects the pod, but evicting pods might help. Upstream's Unschedulable."""
+    """The node rejects the pod, but evicting pods might help. Upstream: Unschedulable."""
     UNRESOLVABLE = 3
-    """The node rejects the pod and no eviction helps. Upstream's UnschedulableAndUnresolvable."""
+    """The node rejects the pod, and evicting pods cannot help.
+
+    Upstream: UnschedulableAndUnresolvable.
+    """
 
     @property
     def upstream(self) -> str:
@@ -78,9 +81,10 @@ class Cause(Record):
         return self.code.replace("-", " ")
 
     def generic_subject(self) -> str:
-        """Return the cause's table label without node-specific values, such as a taint's value.
+        """Return a short label for the cause that omits node-specific values.
 
-        If many nodes differ only in such a value, they share one table row with this label.
+        An example is "untolerated taint team=...:NoSchedule". If many nodes differ only in the
+        omitted value, they share one table row with this label.
         """
         return self.subject()
 
@@ -92,9 +96,10 @@ class Cause(Record):
         return self.sentence()
 
     def short_by(self) -> int | None:
-        """Return by how much the node falls short, or None if the cause has no amount.
+        """Return the amount by which the node misses fitting, such as the bytes of memory it lacks.
 
-        This is used to find the node on which the pod comes closest to fitting.
+        Return None if the cause has no amount, such as a taint. The amount is used to find the node
+        on which the pod comes closest to fitting.
         """
         return None
 
@@ -108,14 +113,17 @@ class SnapshotLacks(Cause):
     what: str = ""
     """The object that the rule needs, such as "PersistentVolumeClaim prod/data"."""
     namespace: str = ""
-    """The namespace for which the snapshot lacks objects of this kind.
+    """The namespace whose objects of this kind are missing from the snapshot.
 
     Empty if the kind is cluster-scoped, or if it is missing in all namespaces.
     """
 
     @classmethod
     def named(cls, kind: str, key: str) -> SnapshotLacks:
-        """Create the cause for one missing object, given by "namespace/name" or by name."""
+        """Create a cause that says that one object is missing from the snapshot.
+
+        `key` is the object's "namespace/name", or only its name if it is cluster-scoped.
+        """
         return cls(kind, f"{kind} {key}", key.rpartition("/")[0])
 
     @property
@@ -154,7 +162,10 @@ class NotModelled(Cause):
 
 
 class FilterFailed(Cause):
-    """A filter returns an error for a node, but that does not end the scheduling cycle."""
+    """A filter plugin fails with an error on one node.
+
+    The error does not end the scheduling cycle.
+    """
 
     code: ClassVar[str] = "filter-failed"
     error: str

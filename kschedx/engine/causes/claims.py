@@ -80,7 +80,7 @@ class ClaimNotBound(ClaimCause):
     """The name of the claim's StorageClass; empty if it has none."""
     class_exists: bool
     volume: str = ""
-    """The volume that the claim requests by name, if any."""
+    """The PersistentVolume that the claim names in `spec.volumeName`, if any."""
 
     def sentence(self) -> str:
         if self.volume:
@@ -114,14 +114,17 @@ def _node_has(labels: Sequence[str]) -> str:
 
 
 class VolumeOutOfReach(ClaimCause):
-    """The node cannot access a claim's volume."""
+    """The node cannot access the PersistentVolume that is bound to the pod's claim."""
 
     code: ClassVar[str] = "volume-out-of-reach"
     volume: str
     wanted: tuple[str, ...]
     """The node affinity terms of the volume; a node has to match one of them."""
     has: tuple[str, ...]
-    """The node's labels that the volume's node affinity refers to, as "key=value"."""
+    """The node's labels, each as "key=value".
+
+    Only the labels that appear in the volume's node affinity are included.
+    """
 
     @classmethod
     def from_node(
@@ -179,7 +182,10 @@ class ProvisionedElsewhere(ClaimCause):
 
 
 class NoVolumeToBind(ClaimCause):
-    """The claim matches no volume that the node can use, and its StorageClass cannot create one."""
+    """No PersistentVolume is available for the claim on this node.
+
+    No existing volume is suitable, and the claim's StorageClass cannot provision a new one.
+    """
 
     code: ClassVar[str] = "no-volume-to-bind"
     storage_class: str
@@ -216,7 +222,10 @@ class TopologyNotAllowed(ClaimCause):
     wanted: tuple[str, ...]
     """The allowed topologies of the StorageClass; a node has to match one of them."""
     has: tuple[str, ...]
-    """The node's labels that the allowed topologies refer to, as "key=value"."""
+    """The node's labels, each as "key=value".
+
+    Only the labels that appear in the StorageClass's `allowedTopologies` are included.
+    """
 
     def sentence(self) -> str:
         return (
@@ -232,7 +241,7 @@ class TopologyNotAllowed(ClaimCause):
 
 
 class StorageExhausted(ClaimCause):
-    """The storage that the node can access has too little capacity left for the claim."""
+    """There is not enough storage capacity to provision the claim's volume for this node."""
 
     code: ClassVar[str] = "storage-exhausted"
     storage_class: str
@@ -298,7 +307,10 @@ class BindingModeNotSet(Cause):
 
 
 class ClaimWithoutVolume(ClaimCause):
-    """The claim has no volume yet, but has to be bound before the pod is scheduled."""
+    """The PersistentVolumeClaim has no volume yet.
+
+    The scheduler requires the claim to be bound before it places the pod.
+    """
 
     code: ClassVar[str] = "claim-without-volume"
 
@@ -307,7 +319,7 @@ class ClaimWithoutVolume(ClaimCause):
 
 
 class VolumeNotFound(ClaimCause):
-    """The claim's volume does not exist."""
+    """The PersistentVolume that the claim refers to does not exist."""
 
     code: ClassVar[str] = "volume-not-found"
     volume: str
@@ -323,9 +335,9 @@ class VolumeInOtherZone(ClaimCause):
     volume: str
     label: str
     wanted: tuple[str, ...]
-    """The label values that the volume allows, sorted."""
+    """The zones or regions that the volume's label allows, sorted."""
     has: str | None
-    """The node's value for the label; None if the node lacks the label."""
+    """The node's value for the zone or region label; None if the node lacks the label."""
 
     def sentence(self) -> str:
         return (

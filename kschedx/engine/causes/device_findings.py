@@ -1,7 +1,7 @@
 """Details of a failed device allocation: a node's devices, and why each cannot be used.
 
-The descriptions complete a sentence that starts with "NODE has". An example is "8 devices: 7 in use
-by train/old-0; 1 free; 2 needed".
+The texts built here are meant to follow a node's name, as in "n1 has 8 devices: 7 in use by
+train/old-0; 1 free; 2 needed".
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from kschedx.api.words import format_count, join_names
 
 _QUANTITY: Final = re.compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
 _MAX_TEXT_LENGTH: Final = 120
-"""Maximum number of characters shown of a device selector's CEL expression."""
+"""The length at which a device selector's CEL expression is cut off in messages."""
 
 
 class Obstacle(Record):
-    """The reason why a device cannot be allocated to a device request.
+    """The reason why a device cannot be allocated to a request of a ResourceClaim.
 
-    If several checks fail for the device, this is the first one.
+    If there are several reasons, only the first one found is recorded.
     """
 
     code: ClassVar[str]
@@ -38,26 +38,27 @@ class Obstacle(Record):
         raise NotImplementedError
 
     def text_of_all(self) -> str:
-        """Return a phrase that says why no device can be allocated, such as "all in use".
-
-        It is used when all devices are unusable for this same reason.
-        """
+        """Return the phrase to show if this reason rules out every device, such as "all in use"."""
         return f"all {self.text()}"
 
     def describe_values(self) -> str:
-        """Describe the device's values that fail a selector, such as "memory is 16Gi".
+        """Describe the attributes or capacities that keep the device from matching a selector.
 
-        Return "" if there are none to show.
+        An example is "memory is 16Gi". Return "" if there are none to show.
         """
         return ""
 
     def holders(self) -> tuple[str, ...]:
-        """Return the names of the pods or claims that use the device or its shared capacity."""
+        """Return the names of the pods or ResourceClaims that use all or part of the device."""
         return ()
 
 
 def _rest_in_use_suffix(claims: Sequence[str]) -> str:
-    """Return ", the rest in use" if any claims use part of a device's capacity, otherwise ""."""
+    """Return the text ", the rest in use" if `claims` is not empty, and "" otherwise.
+
+    The text is appended to a message about a device's remaining capacity. `claims` are the
+    ResourceClaims that use the other part of that capacity.
+    """
     return ", the rest in use" if claims else ""
 
 
@@ -84,7 +85,7 @@ class InUse(Obstacle):
 
 
 class TakenByThisPod(Obstacle):
-    """The device is already chosen for one of the pending pod's own requests."""
+    """The device has already been chosen for another device request of the same pod."""
 
     code: ClassVar[str] = "taken-by-this-pod"
     claim: str
@@ -104,11 +105,12 @@ class NotSelected(Obstacle):
     """The selector's index in the `selectors` of the DeviceClass or request, starting at 0."""
     expression: str
     part: str
-    """The smallest part of the CEL expression that caused the mismatch."""
+    """The smallest part of the selector's CEL expression that the device does not match."""
     readings: tuple[tuple[str, str | None], ...] = ()
-    """The device values that `part` of the selector reads, as (CEL expression, value) pairs.
+    """The device's attributes and capacities that the selector fails on.
 
-    A value is None if the device does not have it.
+    Each is a pair of a CEL expression from `part` and its value. The value is None if the device
+    does not have it.
     """
 
     def describe_values(self) -> str:
@@ -121,10 +123,11 @@ class NotSelected(Obstacle):
         )
 
     def _near_miss_hint(self, value: str) -> str:
-        """Return a hint such as ", a little less than 80Gi" if the device narrowly misses.
+        """Return a hint if the device's `value` is just below a quantity in the selector.
 
-        This applies if `value` is up to 5% below a quantity in the selector. It is common, because
-        drivers report a little less than a device's nominal size.
+        An example is ", a little less than 80Gi". The hint is given for a difference of up to 5%.
+        Such near misses are common, because drivers report a little less than a device's nominal
+        size.
         """
         for wanted in _QUANTITY.findall(self.part) if is_quantity(value) else ():
             if is_quantity(wanted) and 0.95 * nano(wanted) <= nano(value) < nano(wanted):
@@ -148,14 +151,21 @@ def _last_name(source: str) -> str:
 
 
 class CapacityShort(Obstacle):
-    """The device has too little left of a requested capacity, such as memory, or lacks it."""
+    """The device cannot provide the requested amount of a capacity, such as memory.
+
+    Either too little is left, or the device does not have this capacity at all, or its
+    `requestPolicy` forbids the amount.
+    """
 
     code: ClassVar[str] = "capacity-short"
     capacity: str
     needed: str
     """The requested quantity, rounded according to the device's `requestPolicy`."""
     left: str | None
-    """The quantity that is still free; None if the device lacks this capacity."""
+    """The amount of the capacity that is still free on the device.
+
+    None if the device does not have this capacity at all.
+    """
     total: str | None
     claims: tuple[str, ...] = ()
     """The claims ("namespace/name") that hold a share of the device, sorted."""
@@ -175,7 +185,11 @@ class CapacityShort(Obstacle):
 
 
 class CounterShort(Obstacle):
-    """Too little is left of a counter that the device shares with other devices in its pool."""
+    """The device needs more of a shared counter than is left.
+
+    A shared counter tracks a resource that several devices draw on, such as the memory of a GPU
+    that is split into partitions.
+    """
 
     code: ClassVar[str] = "counter-short"
     counter_set: str
@@ -184,7 +198,7 @@ class CounterShort(Obstacle):
     left: str
     total: str
     claims: tuple[str, ...] = ()
-    """The claims ("namespace/name") whose devices consume the counter, sorted."""
+    """The ResourceClaims ("namespace/name") whose devices use the shared counter, sorted."""
 
     def text(self) -> str:
         return (
@@ -197,7 +211,7 @@ class CounterShort(Obstacle):
 
 
 class Tainted(Obstacle):
-    """The request does not tolerate a taint of the device."""
+    """The device has a taint that the ResourceClaim's request does not tolerate."""
 
     code: ClassVar[str] = "tainted"
     key: str
@@ -213,7 +227,10 @@ class Tainted(Obstacle):
 
 
 class ConstraintViolated(Obstacle):
-    """The device violates a constraint of the claim, given the devices already chosen."""
+    """The device cannot be combined with the devices already chosen for the ResourceClaim.
+
+    Together they would violate one of the claim's constraints, such as `matchAttribute`.
+    """
 
     code: ClassVar[str] = "constraint-violated"
     constraint: int
@@ -222,9 +239,15 @@ class ConstraintViolated(Obstacle):
     distinct: bool
     """Whether the constraint requires distinct attribute values instead of equal ones."""
     value: str | None
-    """This device's value for the attribute; None if it lacks the attribute."""
+    """This device's value for the attribute that the claim's constraint compares.
+
+    None if the device lacks the attribute.
+    """
     others: tuple[str, ...] = ()
-    """The values of the constrained attribute on the devices already chosen for the claim."""
+    """The attribute values of the devices that are already chosen for the claim.
+
+    The attribute is the one that the claim's constraint compares.
+    """
 
     def text(self) -> str:
         if self.value is None:
@@ -256,23 +279,26 @@ class DeviceGroup(Record):
 
     @property
     def other_class(self) -> bool:
-        """Whether the devices do not belong to the requested DeviceClass."""
+        """Whether these devices are outside the requested DeviceClass."""
         return isinstance(self.obstacle, NotSelected) and bool(self.obstacle.device_class)
 
 
 class RequestFindings(Record):
-    """One device request, and which of a node's devices could satisfy it.
+    """The result of checking a node's devices against one request of a ResourceClaim.
 
-    The pod's other requests are ignored.
+    The request is checked on its own, as if the pod had no other device requests.
     """
 
     claim: str
-    """The "namespace/name" of the ResourceClaim that contains the request.
+    """The "namespace/name" of the ResourceClaim that contains the device request.
 
-    For an extended resource that has no claim, this is the pod's name.
+    A request for an extended resource may have no claim. The pod's name is used then.
     """
     request: str
-    """The request's name, or "request/subrequest" for an entry of `firstAvailable`."""
+    """The name of the device request.
+
+    For an entry of `firstAvailable`, it has the form "request/subrequest".
+    """
     device_class: str
     count: int | None
     """The number of devices requested; None if the request is for all matching devices."""
@@ -285,7 +311,10 @@ class RequestFindings(Record):
 
     @property
     def name(self) -> str:
-        """The name to show for the request: its extended resource, or "request NAME"."""
+        """The name of the device request as shown in messages, such as "request gpus".
+
+        A request for an extended resource is shown as that resource, such as "nvidia.com/gpu".
+        """
         return self.resource or f"request {self.request}"
 
     @property
@@ -306,7 +335,10 @@ class RequestFindings(Record):
 
     @property
     def missing(self) -> int:
-        """How many more devices the node would need to satisfy this request alone."""
+        """The number of additional devices that the node would need for this device request.
+
+        The pod's other requests are ignored.
+        """
         if self.count is not None:
             return max(0, self.count - self.free)
         matching = [group for group in self.groups if not isinstance(group.obstacle, NotSelected)]
@@ -344,10 +376,11 @@ class RequestFindings(Record):
 
 
 def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
-    """Yield (device count, phrase, phrase for all) for each reason why devices are unusable.
+    """Yield one tuple for each reason why devices cannot be allocated.
 
-    An example is (2, "in use by prod/a", "all in use by prod/a"). The last phrase is for the case
-    that all devices are unusable for this reason.
+    An example is (2, "in use by prod/a", "all in use by prod/a"). The tuple holds the number of
+    devices and two wordings of the reason. The second wording is used if the reason rules out every
+    device.
     """
     groups_by_text: dict[tuple[str, str], list[DeviceGroup]] = {}
     for group in groups:
@@ -379,7 +412,10 @@ class UnusablePool(Record):
     problem: str = ""
     """The scheduler's message on why the pool is invalid; empty if the pool is valid."""
     gate: str = ""
-    """The disabled feature gate that makes the scheduler ignore the whole pool, if any."""
+    """The feature gate that the device pool needs but that is turned off, if any.
+
+    The scheduler ignores the whole pool in that case.
+    """
 
     @property
     def empty(self) -> bool:
@@ -404,9 +440,10 @@ class UnusablePool(Record):
 
 
 def best_alternatives(requests: Sequence[RequestFindings]) -> list[RequestFindings]:
-    """Return one entry for each device request: the alternative that lacks the fewest devices.
+    """Return the most promising alternative of each device request.
 
-    The alternatives of a request are the entries of its `firstAvailable` list.
+    A request can list alternatives in `firstAvailable`. The most promising one is the one for which
+    the node lacks the fewest devices.
     """
     best: dict[tuple[str, str], RequestFindings] = {}
     for alternative in requests:

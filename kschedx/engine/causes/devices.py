@@ -1,7 +1,7 @@
-"""Causes related to a pod's ResourceClaims, their DeviceClasses and the devices of a node.
+"""Causes related to a pod's ResourceClaims, their DeviceClasses and a node's devices.
 
-The fields `NoDevices.requests` and `NoDevices.stopped_at` are filled in only if the caller asks for
-every rejection on a node, not just the first.
+The details in `NoDevices.requests` and `NoDevices.stopped_at` are optional. They are filled in only
+if the caller asks for all the reasons why a node rejects the pod.
 """
 
 from __future__ import annotations
@@ -25,7 +25,10 @@ class TooFewDevices(Cause):
     claims: tuple[str, ...]
     """The claims ("namespace/name") that still need devices, in the pod's order."""
     resources: tuple[str, ...] = ()
-    """The pod's extended resource requests that must be met by DRA devices on this node."""
+    """The pod's extended resources, such as "nvidia.com/gpu", that need devices.
+
+    On this node, they are provided through Dynamic Resource Allocation.
+    """
     classes: tuple[str, ...] = ()
     """The DeviceClasses that the pod's claims request.
 
@@ -34,27 +37,29 @@ class TooFewDevices(Cause):
     requests: tuple[RequestFindings, ...] = ()
     """The pod's device requests in order, each with the node's devices that could satisfy it."""
     stopped_at: RequestFindings | None = None
-    """The device request at which the search for an allocation failed, if any.
+    """The device request at which the search for a set of devices got stuck, if any.
 
-    Of all the combinations of devices that were tried, the one that got furthest counts.
+    The search tries many combinations of devices. This request comes from the combination that got
+    furthest.
     """
     pools: tuple[UnusablePool, ...] = ()
 
     @property
     def lacking(self) -> list[RequestFindings]:
-        """The requests that the node cannot satisfy, even if the other requests are ignored.
+        """The device requests for which the node has too few devices.
 
-        For a request with `firstAvailable`, the alternative that lacks the fewest devices is used.
+        Each request is checked on its own. If a request lists alternatives in `firstAvailable`,
+        only the one that is closest to being satisfied is considered.
         """
         return [request for request in best_alternatives(self.requests) if request.missing]
 
     @property
     def missing(self) -> int:
-        """The total number of devices that the requests lack."""
+        """The number of additional devices that the node would need for all the pod's requests."""
         return sum(request.missing for request in self.lacking)
 
     def distance(self) -> tuple[bool, bool, int]:
-        """Return a sort key that is lowest for the node that comes closest to having the devices.
+        """Return a sort key for how far the node is from having the devices that the pod needs.
 
         Nodes with matching devices sort first, then nodes with other devices, then nodes with none.
         """
@@ -200,7 +205,10 @@ class DeviceNotReady(DeviceClaimCause):
 
 
 class OptionalOperationsMissing(DeviceClaimCause):
-    """The claim's device needs a feature that the node's kubelet does not declare."""
+    """A device of the ResourceClaim needs a newer kubelet than the node has.
+
+    The kubelet does not declare a feature that the device requires.
+    """
 
     code: ClassVar[str] = "device-needs-newer-kubelet"
 
@@ -209,7 +217,10 @@ class OptionalOperationsMissing(DeviceClaimCause):
 
 
 class LeftoverClaim(DeviceClaimCause):
-    """A claim for the pod's extended resources is left over from an earlier scheduling attempt."""
+    """A ResourceClaim is left over from an earlier attempt to schedule the pod.
+
+    The scheduler created it for the pod's extended resources, such as "nvidia.com/gpu".
+    """
 
     code: ClassVar[str] = "leftover-device-claim"
 
@@ -233,8 +244,7 @@ class ResourceNotOffered(Cause):
 class MappedClaimInUse(DeviceClaimCause):
     """Another pod already uses the ResourceClaim, and the claim cannot be shared.
 
-    Sharing is not allowed because the claim's device counts against the node's own resources, such
-    as cpu.
+    A claim cannot be shared if its device consumes allocatable resources of the node, such as cpu.
     """
 
     code: ClassVar[str] = "device-claim-not-shared"
@@ -244,16 +254,16 @@ class MappedClaimInUse(DeviceClaimCause):
 
 
 class PodLevelTooSmall(Cause):
-    """The pod's `spec.resources` is less than its containers and devices need together."""
+    """The pod-level `spec.resources` does not cover the pod's containers and devices."""
 
     code: ClassVar[str] = "pod-level-resources-too-small"
     resource: str
     kind: str
     """The pod-level value that is too small: "request" or "limit"."""
     container: str = ""
-    """The container that exceeds the pod-level limit, if any.
+    """The container that exceeds the pod-level resource limit, if any.
 
-    The resources of its devices are added to the container's own limit.
+    A container counts with its own limit plus the resources that its devices consume.
     """
 
     def sentence(self) -> str:
@@ -330,7 +340,10 @@ class DeviceClassNotFound(DeviceClaimCause):
 
     code: ClassVar[str] = "device-class-not-found"
     request: str
-    """The request's name, or "request/subrequest" for an entry of `firstAvailable`."""
+    """The name of the device request.
+
+    For an entry of `firstAvailable`, it has the form "request/subrequest".
+    """
     device_class: str
 
     def sentence(self) -> str:
@@ -389,7 +402,7 @@ class SelectorFailed(Cause):
     For an entry of `firstAvailable`, it has the form "request/subrequest".
     """
     missing: str = ""
-    """The part of the CEL expression that reads a value that the device does not have."""
+    """The part of the CEL expression that refers to a missing device attribute or capacity."""
 
     def sentence(self) -> str:
         whose = (
@@ -406,7 +419,10 @@ class SelectorFailed(Cause):
 
 
 class PoolBlocksAll(DeviceClaimCause):
-    """A request with `allocationMode: All` fails because a device pool is incomplete or invalid."""
+    """A device request with `allocationMode: All` cannot be satisfied because of a pool.
+
+    One of the node's device pools is incomplete or invalid.
+    """
 
     code: ClassVar[str] = "device-pool-not-ready"
     request: str
@@ -423,12 +439,15 @@ class PoolBlocksAll(DeviceClaimCause):
 
 
 class ConstraintBlocksAll(DeviceClaimCause):
-    """A request with `allocationMode: All` fails because a device violates a claim constraint."""
+    """A device request with `allocationMode: All` cannot get all matching devices.
+
+    One of the devices violates a constraint of the ResourceClaim.
+    """
 
     code: ClassVar[str] = "device-constraint-excludes"
     request: str
     device: str
-    """The excluded device's ID, as "driver/pool/device"."""
+    """The device that violates the ResourceClaim's constraint, as "driver/pool/device"."""
 
     def sentence(self) -> str:
         return (
@@ -445,7 +464,7 @@ class TooManyDevices(DeviceClaimCause):
     """Name of the request that takes the claim over the maximum number of devices."""
     adding: int
     before: int
-    """The number of devices that the claim's earlier requests need."""
+    """The number of devices needed by the requests that precede this one in the claim."""
     limit: int
 
     def sentence(self) -> str:
@@ -468,7 +487,10 @@ class ConstraintNotSupported(DeviceClaimCause):
 
 
 class CapacityNotCountable(DeviceClaimCause):
-    """A requested capacity or a device's capacity is outside the scheduler's numeric range."""
+    """A device capacity, such as memory, is outside the range that the scheduler can count.
+
+    The value can be the requested amount or the amount that the device has.
+    """
 
     code: ClassVar[str] = "device-capacity-not-countable"
     request: str

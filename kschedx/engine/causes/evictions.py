@@ -9,7 +9,10 @@ from kschedx.engine.causes.cause import Cause
 
 
 class ActionNotConfigured(Cause):
-    """Volcano's configuration does not enable the action (preempt or reclaim) to evict the pod."""
+    """The running pod cannot be evicted, because the Volcano action for that is not enabled.
+
+    The action is "preempt" or "reclaim".
+    """
 
     code: ClassVar[str] = "action-not-configured"
     action: str
@@ -88,7 +91,10 @@ class GroupAtMinimum(Cause):
 
 
 class NoRoomForQueue(Cause):
-    """The pending PodGroup may not reclaim resources, because its queue would exceed its share."""
+    """The pending PodGroup may not take resources from other queues.
+
+    Its own queue would then exceed its fair share.
+    """
 
     code: ClassVar[str] = "no-room-for-queue"
     queue: str
@@ -100,7 +106,7 @@ class NoRoomForQueue(Cause):
 class PluginRefuses(Cause):
     """A Volcano plugin protects the running pod from eviction.
 
-    This is the fallback for plugins that have no Cause class of their own.
+    This generic cause is used if there is no more specific one for the plugin.
     """
 
     code: ClassVar[str] = "plugin-refuses"

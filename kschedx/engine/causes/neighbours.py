@@ -9,7 +9,7 @@ from kschedx.engine.causes.cause import Cause, Outcome
 
 
 class AffinityUnreadable(Cause):
-    """The pod's affinity is invalid, so the scheduler evaluates no node."""
+    """The pod's affinity is invalid, so the scheduler rejects the pod without checking nodes."""
 
     code: ClassVar[str] = "affinity-unreadable"
     complaint: str
@@ -72,7 +72,7 @@ def _and_more(pod: str, count: int) -> str:
 
 
 class PodToBeApartFrom(Cause):
-    """The node's topology domain has pods that the pending pod's anti-affinity excludes."""
+    """The pending pod's anti-affinity matches pods in the node's topology domain."""
 
     code: ClassVar[str] = "pod-to-be-apart-from"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
@@ -109,7 +109,10 @@ class RepelledByPod(Cause):
     pod: str
     """The "namespace/name" of one running pod whose anti-affinity excludes the pending pod."""
     count: int
-    """The number of anti-affinity terms that exclude the pending pod, summed over running pods."""
+    """The number of anti-affinity terms that keep the pending pod off the node.
+
+    The terms belong to pods that are already running.
+    """
 
     def sentence(self) -> str:
         return (
@@ -152,7 +155,10 @@ class SkewTooLarge(Cause):
     count: int
     """The current number of matching pods in the node's domain."""
     itself: int
-    """1 if the pending pod matches the constraint's selector, otherwise 0."""
+    """The amount that the pending pod itself adds to the number of matching pods.
+
+    It is 1 if the pod matches the selector of its topology spread constraint, and 0 otherwise.
+    """
     minimum: int
     """The lowest number of matching pods in any eligible topology domain (the global minimum)."""
     minimum_domain: str
@@ -160,16 +166,18 @@ class SkewTooLarge(Cause):
     domains: int
     """The number of topology domains that are eligible for the spread constraint."""
     min_domains: int
-    """The constraint's `minDomains`.
+    """The `minDomains` of the topology spread constraint.
 
-    If fewer domains are eligible, the skew is computed against a global minimum of 0 pods.
+    If there are fewer eligible domains than this, the emptiest domain is taken to have 0 matching
+    pods.
     """
 
     @property
     def skew(self) -> int:
-        """The skew that placing the pod on this node would cause.
+        """The topology spread skew that placing the pod on this node would cause.
 
-        This is the number of matching pods that the node's domain would then have, minus `minimum`.
+        This is the number of matching pods that the node's domain would then have, minus the number
+        in the emptiest domain.
         """
         return self.count + self.itself - self.minimum
 

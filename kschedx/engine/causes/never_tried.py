@@ -1,4 +1,7 @@
-"""Causes that keep a pod out of the scheduling queue, so that it is never tried."""
+"""Causes that keep a pod out of the scheduling queue.
+
+The scheduler never tries to place such a pod.
+"""
 
 from __future__ import annotations
 

@@ -18,9 +18,9 @@ class UntoleratedTaint(Cause):
     value: str
     effect: str
     reported: tuple[str, str]
-    """The key and value of the node's first untolerated taint.
+    """The key and value of the first taint on the node that the pod does not tolerate.
 
-    Kubernetes 1.33 and older report only this taint.
+    In Kubernetes 1.33 and older, the scheduler's message names only this taint.
     """
 
     def sentence(self) -> str:
@@ -56,7 +56,7 @@ class OtherNodeNamed(Cause):
 
     code: ClassVar[str] = "other-node-named"
     node_name: str
-    """The node that the pod's spec.nodeName names."""
+    """The value of the pod's `spec.nodeName`."""
 
     def sentence(self) -> str:
         return f"requires node/{self.node_name} (spec.nodeName)"
@@ -66,7 +66,7 @@ class OtherNodeNamed(Cause):
 
 
 class FeatureNotDeclared(Cause):
-    """The node's kubelet does not declare features that the pod needs."""
+    """The pod needs kubelet features that the node does not declare in its status."""
 
     code: ClassVar[str] = "feature-not-declared"
     features: tuple[str, ...]
@@ -118,9 +118,10 @@ class NodeAffinityMismatch(Cause):
 
     code: ClassVar[str] = "node-affinity-mismatch"
     failed: tuple[FailedRequirement, ...]
-    """The requirements of the pod's nodeSelector and node affinity that the node does not meet.
+    """The `nodeSelector` and node affinity requirements that the node does not meet.
 
-    Of several node affinity terms, only the one with the fewest unmet requirements is included.
+    If the node affinity has several terms, only the term that comes closest to matching is
+    considered.
     """
     alternatives: int = 0
     """The number of node affinity terms; a node has to match one of them."""
@@ -153,7 +154,10 @@ class EnforcedAffinityMismatch(Cause):
 
 
 class AffinityTermsConflict(Cause):
-    """No node can match, because every node affinity term requires conflicting node names."""
+    """No node can match the pod's node affinity.
+
+    Each of its terms requires the node to have two different names at once.
+    """
 
     code: ClassVar[str] = "affinity-terms-conflict"
 
@@ -167,7 +171,10 @@ class NodesNotSatisfying(Cause):
     code: ClassVar[str] = "narrowed-out"
     plugins: tuple[str, ...]
     simultaneously: bool = False
-    """Whether the PreFilter plugins allow sets of nodes that have no node in common."""
+    """Whether the PreFilter plugins contradict each other, so that no node remains.
+
+    For example, one plugin allows only node a, and another allows only node b.
+    """
 
     def sentence(self) -> str:
         return f"excluded by {' and '.join(self.plugins)} before the scheduler checks any node"

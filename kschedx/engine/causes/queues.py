@@ -27,9 +27,10 @@ class Shortage(Record):
 
 
 def _describe_shortages(shortages: tuple[Shortage, ...], verb: str, who: str) -> str:
-    """Describe the shortages, such as "may use 40 cpu and 38 are taken; the gang asks 8".
+    """Describe resource shortages of a queue or of the cluster.
 
-    In this example, `verb` is "may use" and `who` is "the gang".
+    An example is "may use 40 cpu and 38 are taken; the gang asks 8". Here `verb` is "may use" and
+    `who` is "the gang", which means the PodGroup.
     """
     limits, asks = [], []
     for shortage in shortages:
@@ -90,13 +91,16 @@ class QueueFull(Cause):
 
 
 class ClusterOvercommitted(Cause):
-    """The PodGroups that are already admitted leave too little cluster capacity for this one."""
+    """The cluster has too little capacity left to admit this PodGroup.
+
+    The capacity is promised to PodGroups that were admitted earlier.
+    """
 
     code: ClassVar[str] = "cluster-overcommitted"
     shortages: tuple[Shortage, ...]
-    """The resources of which the cluster has too little.
+    """The resources that are too scarce in the cluster to admit the PodGroup.
 
-    The `limit` of each is the cluster's total times the overcommit factor, minus the amount in use.
+    Each has a `limit`, computed as (cluster total * overcommit factor) - amount in use.
     """
 
     def sentence(self) -> str:
@@ -116,7 +120,7 @@ class BeyondDeserved(Cause):
     queue: str
     shortages: tuple[Shortage, ...]
     at_most: bool = False
-    """Whether the exceeded limit is the queue's hard maximum instead of its deserved share."""
+    """Whether the queue would exceed its hard maximum, rather than only its fair share."""
 
     def sentence(self) -> str:
         verb = "may use" if self.at_most else "deserves"
@@ -124,12 +128,18 @@ class BeyondDeserved(Cause):
 
 
 class ClusterFull(Cause):
-    """The cluster has too few free resources for the pod, although its queue may use them all."""
+    """The cluster has too few free resources for the pod.
+
+    The pod's queue is not the limit, because it may use the whole cluster.
+    """
 
     code: ClassVar[str] = "cluster-full"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     shortages: tuple[Shortage, ...]
-    """The resources of which the cluster has too little. Each `limit` is the total of all nodes."""
+    """The resources that are too scarce in the cluster for the pod.
+
+    The `limit` of each is the total amount on all nodes.
+    """
 
     def sentence(self) -> str:
         return f"the cluster {_describe_shortages(self.shortages, 'has', 'the pod')}"
@@ -179,7 +189,7 @@ class GroupIncomplete(Cause):
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
     group: str
     placed: int
-    """The number of the group's pods that run or were assigned a node."""
+    """The number of pods in the PodGroup that are running or have been assigned a node."""
     needed: int
 
     def sentence(self) -> str:

@@ -28,8 +28,8 @@ class InsufficientResource(Cause):
     preemptible: bool = True
     """Whether the scheduler assumes that evicting pods could free enough of the resource.
 
-    This is always true before 1.34. Since then, it is false if the request exceeds the node's
-    allocatable amount.
+    This is always true before Kubernetes 1.34. In 1.34 and later, it is false if the request
+    exceeds the node's allocatable amount.
     """
 
     @property
@@ -84,7 +84,10 @@ class HostPortTaken(Cause):
     host_ip: str
     """The host IP that the pending pod asks for; "0.0.0.0" means all addresses."""
     holder: str
-    """The "namespace/name" of the pod that already uses the port; the first one if several do."""
+    """The "namespace/name" of the pod that already uses the host port.
+
+    If several pods use it, only the first is named.
+    """
     held_ip: str = EVERY_ADDRESS
     """The host IP on which the other pod uses the port."""
 
@@ -104,7 +107,10 @@ class HostPortTaken(Cause):
 
 
 class DiskInUse(Cause):
-    """A pod on the node already uses a disk that the pending pod mounts as an inline volume."""
+    """The pending pod needs a disk that another pod already uses on this node.
+
+    This applies to disks that are declared directly in the pod's spec, such as `gcePersistentDisk`.
+    """
 
     code: ClassVar[str] = "disk-in-use"
     default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
@@ -155,9 +161,9 @@ class VolumeLimitReached(Cause):
     attached: int
     """The number of the driver's volumes that are attached to the node."""
     lingering: int
-    """The number of volumes that are still attached to the node but that none of its pods use."""
+    """The number of volumes that are still attached to the node although no pod there uses them."""
     adding: int
-    """The number of additional volumes that the pod needs attached."""
+    """The number of additional volumes that must be attached to the node for this pod."""
     limit: int
 
     def sentence(self) -> str:
@@ -198,7 +204,10 @@ class DriverNotInstalled(Cause):
 
 
 class UncountableClaim(Cause):
-    """A claim of the pod does not exist, so the scheduler cannot count the pod's volumes."""
+    """The scheduler cannot check the pod's volumes against the node's volume limit.
+
+    One of the pod's PersistentVolumeClaims does not exist.
+    """
 
     code: ClassVar[str] = "uncountable-claim"
     claim: str

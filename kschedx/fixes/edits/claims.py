@@ -137,7 +137,7 @@ class RecreateClaim(Edit):
     lost: bool
     """Whether the volume is deleted with the claim, because its reclaim policy is Delete."""
     former: str
-    """The claim's StorageClass, which binds immediately."""
+    """The name of the claim's current StorageClass, which has `volumeBindingMode` Immediate."""
     storage_class: str
     """The StorageClass of the recreated claim.
 

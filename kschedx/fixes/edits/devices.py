@@ -47,7 +47,10 @@ class DeviceEdit(Edit):
     claim: str
     """The ResourceClaim, as "namespace/name"."""
     request: str
-    """The request's name, as "request" or "request/alternative"."""
+    """The name of the device request in the ResourceClaim, such as "gpu".
+
+    An entry of the request's `firstAvailable` list is written as "gpu/large".
+    """
 
     def apply_to_request(self, request: R) -> R:
         """Return the request after the edit."""
@@ -179,7 +182,7 @@ class TolerateDeviceTaint(DeviceEdit):
 
 
 class DeleteDeviceClaim(Edit):
-    """An edit that deletes a ResourceClaim that holds devices, but that no pod uses."""
+    """An edit that deletes an unused ResourceClaim, to free the devices that it holds."""
 
     code: ClassVar[str] = "delete-device-claim"
     cost: ClassVar[Cost] = Cost.OTHER_POD

@@ -80,7 +80,10 @@ class RestartElsewhere(Edit):
 
 
 class AddReplicaForDrain(Edit):
-    """An edit that adds one replica during a drain, so that the budget allows an eviction."""
+    """An edit that adds one replica to a workload during a drain.
+
+    With the extra pod, the PodDisruptionBudget allows an eviction.
+    """
 
     code: ClassVar[str] = "scale-up"
     cost: ClassVar[Cost] = Cost.POD_CHANGED

@@ -39,7 +39,10 @@ class Cost(enum.IntEnum):
 
 NODE_OWNER: Final = "whoever runs the nodes"
 KUBELET: Final = "KubeletConfiguration"
-"""The kind of the kubelet's configuration file, which is not an object in the API server."""
+"""The `kind` field of the kubelet's configuration file.
+
+The API server has no objects of this kind.
+"""
 _CONTAINER: Final = re.compile(r"/spec/template/spec/(containers|initContainers)/(\d+)")
 CLAIM_TEMPLATES: Final = "/spec/volumeClaimTemplates"
 """JSON pointer to a StatefulSet's volumeClaimTemplates, which are immutable."""
@@ -76,8 +79,8 @@ class Step(Record):
     patch: tuple[Operation, ...] = ()
     """The change to the target, as a JSON patch (RFC 6902).
 
-    It is empty if the edit can only be made with a command, or if the target is a custom resource.
-    It is also empty if the field to change is in the pod but not in its workload's template.
+    It is empty in three cases. The edit can only be made with a command. Or the target is a custom
+    resource. Or the field to change is in the pod, but not in its workload's template.
     """
     command: str = ""
     """The command that makes the edit; empty if the edit has to be made by hand."""
@@ -115,7 +118,7 @@ class Edit(Record):
     code: ClassVar[str]
     cost: ClassVar[Cost]
     gives_up: ClassVar[bool] = False
-    """Whether the edit removes one of the pod's rules completely."""
+    """Whether the edit completely removes one of the pod's placement rules."""
 
     @property
     def ask(self) -> str:
@@ -129,7 +132,8 @@ class Edit(Record):
     def rule(self) -> tuple[str, ...]:
         """A key for the placement rule that the edit loosens, such as the pod's node affinity.
 
-        It shows when two kinds of edit loosen the same rule. It is empty if no other kind can.
+        Different kinds of edit have equal keys if they loosen the same rule. The key is empty if no
+        other kind of edit can loosen that rule.
         """
         return ()
 
@@ -150,7 +154,7 @@ class Edit(Record):
         return cluster
 
     def apply_to_workload(self, workload: W) -> W:
-        """Return the pod's own workload after the edit."""
+        """Return the workload that owns the pending pod, with the edit applied."""
         return workload
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -158,7 +162,7 @@ class Edit(Record):
         return Step(self.code, self.message)
 
     def workload_step(self, workload: Templated) -> Step:
-        """Return the instructions for making the edit in the pod's own workload."""
+        """Return the instructions for making the edit in the workload that owns the pending pod."""
         target = ObjectIdentity.of(workload)
         patch = _guard_containers(json_patch(workload, self.apply_to_workload(workload)), workload)
         # Without a patch something else, such as an admission webhook, changes the pods.
@@ -171,7 +175,10 @@ Edits = tuple[Edit, ...]
 
 
 def _guard_containers(patch: Sequence[Operation], workload: Templated) -> tuple[Operation, ...]:
-    """Add tests to a patch, so that it fails if a container is no longer at the expected index."""
+    """Add "test" operations to a JSON patch that check the names of the patched containers.
+
+    The patch then fails if a container is no longer at the expected index.
+    """
     spec = workload.template.spec
     lists = {"containers": spec.containers, "initContainers": spec.init_containers}
     places = (operation.get(key, "") for operation in patch for key in ("from", "path"))

@@ -187,11 +187,11 @@ class AddNode(Edit):
     cpu_milli: int
     memory_bytes: int
     labels: tuple[tuple[str, str], ...] = ()
-    """Labels in which the new node differs from the existing one."""
+    """The labels in which the new node differs from the node that it copies."""
     untainted: bool = False
     """Whether the new node has none of the existing node's taints."""
     room: tuple[tuple[str, int], ...] = ()
-    """The resources of which the new node needs more than the existing node has.
+    """The resources that must be larger on the new node than on the node that it copies.
 
     Each is given as (resource, amount needed).
     """

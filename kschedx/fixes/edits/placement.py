@@ -210,7 +210,10 @@ def is_hard(constraint: TopologySpreadConstraint) -> bool:
 
 
 class SpreadEdit(PodEdit):
-    """Base class of the edits of the DoNotSchedule spread constraints with one topology key."""
+    """Base class of the edits that change a pod's topology spread constraints.
+
+    Each edit changes the DoNotSchedule constraints that use one given topology key.
+    """
 
     topology_key: str
 
@@ -288,9 +291,12 @@ class CountOwnRevision(SpreadEdit):
     code: ClassVar[str] = "count-own-revision"
     cost: ClassVar[Cost] = Cost.REPAIRED
     label: str = TEMPLATE_HASH_LABEL
-    """The label that tells revisions apart."""
+    """The pod label that identifies a revision, such as "pod-template-hash"."""
     apart: bool = False
-    """Whether the edit changes the required anti-affinity instead of the spread constraints."""
+    """Whether the edit changes the pod's required anti-affinity.
+
+    If false, it changes the pod's topology spread constraints.
+    """
 
     @property
     def message(self) -> str:

@@ -57,7 +57,7 @@ class QueueEdit(Edit):
 
 
 class RaiseCapability(QueueEdit):
-    """An edit that raises a queue's capability for one or more resources."""
+    """An edit that raises a Volcano queue's `capability`, its upper limit for resources."""
 
     code: ClassVar[str] = "raise-capability"
     limits: tuple[tuple[str, int, int], ...]
@@ -80,7 +80,7 @@ class RaiseCapability(QueueEdit):
 
 
 class RaiseDeserved(QueueEdit):
-    """An edit that raises the resources in a queue's spec.deserved."""
+    """An edit that raises a Volcano queue's `deserved`, its share of the cluster's resources."""
 
     code: ClassVar[str] = "raise-deserved"
     limits: tuple[tuple[str, int, int], ...]
@@ -151,11 +151,11 @@ class GroupEdit(Edit):
     def _patch(
         self, cluster: ClusterView, spec: Mapping[str, Any], in_job: Mapping[str, Any] | None
     ) -> Step:
-        """Return the step that applies the patch `spec` to the PodGroup.
+        """Return the step that changes the PodGroup's spec with the patch `spec`.
 
-        If a controller owns the group, it would revert the patch, so the step changes that owner
-        instead. `in_job` is the equivalent patch for a Volcano Job, or None if the field is
-        immutable in a Job.
+        A controller that owns the PodGroup would revert the patch, so the step then changes that
+        owner instead. `in_job` is the patch to use if the owner is a Volcano Job. It is None if the
+        field is immutable in a Job.
         """
         group = self._group(cluster)
         item, name, owner = _GROUP, group.name, group.metadata.controller
@@ -246,7 +246,7 @@ class RaiseGroupPriority(GroupEdit):
 
 
 class SuspendJob(GroupEdit):
-    """An edit that suspends a competing job in the same queue, before that job has started."""
+    """An edit that suspends another Volcano Job in the same queue, which has not started yet."""
 
     code: ClassVar[str] = "suspend-job"
     cost: ClassVar[Cost] = Cost.OTHER_POD

@@ -14,7 +14,7 @@ from kschedx.fixes.commands import compact_json, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step
 
 _OVERCOMMITTED: Final = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
-"""Resources whose limit may be above the request."""
+"""The resources for which a container's limit may be higher than its request."""
 
 
 class LowerRequest(PodEdit):

@@ -1,4 +1,7 @@
-"""Edits of update strategies, replicas and quotas, and of pods that compete with a rollout."""
+"""Edits of update strategies, replica counts and quotas.
+
+The module also has edits that hold back other pods, so that a rollout gets the free capacity.
+"""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ from kschedx.snapshot.snapshot import key_of
 MAX_DRAINED_NODES: Final = 10
 """Maximum number of nodes whose drain is simulated for each disruption budget.
 
-The nodes that run the most pods of the budget are tried first.
+Nodes are tried in order of how many of the budget's pods they run, the most first.
 """
 _OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 
@@ -77,7 +77,10 @@ class BlocksDrain(CheckRule):
             yield Finding(self.code, budget.subject, sentence, about=budget.item.name)
 
     def _budgets_over_jobs(self, applied: Applied) -> Iterator[Finding]:
-        """Report budgets that need a replica count but select the pods of a Job, which has none.
+        """Report disruption budgets that block evictions because they select the pods of a Job.
+
+        A budget with `maxUnavailable`, or a percentage in `minAvailable`, needs the replica count
+        of each pod's controller. A Job has no replica count.
 
         Upstream: pkg/controller/disruption/disruption.go getExpectedScale (v1.35.4).
         """
@@ -188,8 +191,8 @@ class _Drains:
     def pods_over_allowance(self, budget: _Budget) -> Counter[str]:
         """Count the pods that the disruption budget covers on each node.
 
-        A node is included only if it has more such pods than the budget allows to be evicted at
-        once.
+        The budget allows a certain number of evictions at once. Only nodes with a higher count are
+        included.
         """
         state = self._applied.control_plane.initial_state(self._applied.after)
         index, spec = state.budgets, budget.item.spec

@@ -10,7 +10,7 @@ from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 
 
 class CanNeverRoll(CheckRule):
-    """Reports workloads whose next rollout stops even if they have the nodes to themselves."""
+    """Reports workloads whose next rollout gets stuck even with no other workloads on the nodes."""
 
     code = "can-never-roll"
     severity = Severity.ERROR

@@ -24,7 +24,10 @@ class _Loss(Record):
 
 
 class CannotLoseANode(CheckRule):
-    """Reports, for each workload, the node whose loss leaves the most of its pods Pending."""
+    """Reports workloads whose pods would stay Pending if a node failed.
+
+    For each workload, it names the node whose failure leaves the most pods Pending.
+    """
 
     code = "cannot-lose-a-node"
     severity = Severity.WARNING

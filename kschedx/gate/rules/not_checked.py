@@ -99,7 +99,10 @@ class NotChecked(CheckRule):
                 yield self._shared_finding(job.name, message, "not-modelled")
 
     def _input(self, unchecked: UncheckedInput) -> Iterator[Finding]:
-        """Report skipped patches and templates, and custom resources that create pods."""
+        """Report the parts of the input that could not be checked.
+
+        These are files that are only patches or templates, and custom resources that create pods.
+        """
         for skipped in unchecked.skipped:
             name = ObjectName(skipped.kind, skipped.namespace, skipped.name)
             finding = self._shared_finding(name, skipped.why, "skipped")

@@ -51,7 +51,10 @@ class Preempts(CheckRule):
 
 
 def _left_pending(applied: Applied, victims: Collection[str]) -> Iterator[str]:
-    """Yield a line that names the replacements of evicted pods that stay Pending, if any."""
+    """Yield a line that names the pods that stay Pending after a preemption, if any.
+
+    These are the pods that controllers create to replace the evicted `victims`.
+    """
     world = applied.world
     owners = {
         event.pod.owner

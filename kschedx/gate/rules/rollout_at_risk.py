@@ -12,7 +12,7 @@ from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 class RolloutAtRisk(CheckRule):
     """Reports rollouts that may get stuck, depending on the order of events.
 
-    It also reports workloads for whose next rollout the cluster currently lacks capacity.
+    It also reports a workload if the cluster currently lacks the capacity for its next rollout.
     `gate/hooks.py` uses this rule too, for hooks that get a node only if they start before the
     rollouts.
     """

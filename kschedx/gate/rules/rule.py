@@ -1,4 +1,4 @@
-"""The contract for the rules of `check`, and the context that each rule receives."""
+"""The base class of the rules of `kschedx check`, and the context that each rule receives."""
 
 from __future__ import annotations
 
@@ -46,8 +46,8 @@ class CheckRule(ABC):
     stops_pods: ClassVar[bool] = False
     """Whether a finding of this rule means that some pods of the workload do not run.
 
-    `CheckContext.next_rollouts` skips the workloads with such findings. It therefore depends on
-    this rule, and the rule must not use it.
+    A rule that sets this must not read `CheckContext.next_rollouts`. That property runs such rules
+    to learn which workloads to skip, so reading it would cause a cycle.
     """
     leaves_unchecked: ClassVar[bool] = False
     """Whether a finding means that its object was not checked."""

@@ -15,7 +15,7 @@ from kschedx.simulate.scenarios.rollout.report import RolloutRun
 
 
 class StealsSlot(CheckRule):
-    """Reports new pods that take the resources which a rollout frees, so that the rollout stops."""
+    """Reports new pods that block a rollout by taking the capacity that its old pods free."""
 
     code = "steals-slot"
     severity = Severity.WARNING

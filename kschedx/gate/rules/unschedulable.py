@@ -14,7 +14,7 @@ from kschedx.gate.volcano_jobs import JobOutcome
 from kschedx.simulate import kubelet
 
 MAX_FIX_SEARCHES: Final = 5
-"""Maximum number of findings for which a fix is searched.
+"""Maximum number of findings that get a search for a fix.
 
 Each search runs the scheduler dozens of times.
 """

@@ -14,7 +14,8 @@ def fixes_section(
 ) -> Markup:
     """Render the fixes in the recommended order, followed by the harmful fixes to avoid.
 
-    `waiting` is advice on whether waiting would help. It is shown above the fixes.
+    `waiting` is advice on whether waiting would help. It is shown above the fixes. The fixes are
+    numbered from 1, unless `numbers` gives their numbers. `level` is the level of the HTML heading.
     """
     stopped = f"stopped after {fixes.replays} replays; other changes may help too"
     return section(
@@ -28,10 +29,10 @@ def fixes_section(
 
 
 def fix_list(fixes: Sequence[Fix], more: Sequence[str] = (), numbers: Sequence[int] = ()) -> Markup:
-    """Render one numbered card for each fix.
+    """Render the fixes as a numbered HTML list.
 
-    `more` has extra content for each card. The cards are numbered from 1, unless `numbers` gives
-    their numbers.
+    `more` has one piece of extra content to show with each fix. The fixes are numbered from 1,
+    unless `numbers` gives their numbers.
     """
     if not fixes:
         return Markup()
@@ -63,7 +64,10 @@ def _card(number: int, fix: Fix) -> Markup:
 
 
 def commands(lines: Sequence[str], name: str) -> Markup:
-    """Render commands, one per line, with a Copy button that needs JavaScript."""
+    """Render shell commands, one per line, with a Copy button.
+
+    The button works only with JavaScript.
+    """
     if not lines:
         return Markup()
     button = tag("button", "Copy", type="button", class_="copy", aria_label=name, hidden=True)
@@ -73,7 +77,10 @@ def commands(lines: Sequence[str], name: str) -> Markup:
 def simulated_section(
     fixes: Sequence[Fix], avoid: Sequence[Fix], more: Sequence[str] = ()
 ) -> Markup:
-    """Render the fixes that let a rollout or drain complete, then the harmful fixes to avoid."""
+    """Render the fixes that would let a rollout or drain complete.
+
+    They are followed by the harmful fixes in `avoid`.
+    """
     heading = (
         "What would help (each simulated)"
         if fixes

@@ -1,4 +1,7 @@
-"""Draws the timeline of a simulation, with a lane for each node and bars for pods."""
+"""Draws the timeline of a simulation.
+
+Each node gets a horizontal strip, called a lane. The node's pods are drawn as bars in that lane.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from kschedx.render.html.markup import Markup, concatenate, tag
 
 _MAX_LANES: Final = 24
 _MAX_BARS: Final = 12
-"""Maximum number of rows of bars in one lane."""
+"""Maximum number of rows that the timeline uses for the pods of one node."""
 _BAR: Final = 20
 _GAP: Final = 3
 _LABEL: Final = 7.0
@@ -21,7 +24,7 @@ _LABEL: Final = 7.0
 
 
 class Period(Record):
-    """A period in which some pods are in one state on one node."""
+    """A span of time that one or more pods spend on a node in one state, such as "running"."""
 
     lane: str
     """The node's name, or "" for pods without a node."""
@@ -33,13 +36,20 @@ class Period(Record):
     """
     start: Seconds
     end: Seconds | None = None
-    """The end of the period. None if it lasts until the pod's next state, or forever."""
+    """The time at which the period ends.
+
+    None if no end is set. The period then lasts until the pod changes state, or forever if it never
+    does.
+    """
     text: str = ""
     """The report's description of what happened."""
 
 
 class PeriodCollector:
-    """A collector that turns a sequence of events into the periods of each pod's states."""
+    """A collector that turns pod events into periods of time for the timeline.
+
+    Each period is the time that a pod spends in one state, such as "running".
+    """
 
     def __init__(self, begin: Seconds) -> None:
         self.begin = begin
@@ -47,7 +57,10 @@ class PeriodCollector:
         self._now: dict[str, Period] = {}
 
     def enter(self, pod: str, spell: Period) -> None:
-        """Record that a pod enters a new state, which ends its previous one."""
+        """Record that a pod enters a new state, which ends its previous state.
+
+        `spell` is the period that begins now.
+        """
         last = self._now.pop(pod, None)
         if last is not None and last.state == spell.state:
             text = "; ".join(filter(None, (last.text, spell.text)))
@@ -60,7 +73,11 @@ class PeriodCollector:
             self._ended.append(spell)
 
     def was_running(self, pod: str, node: str, until: Seconds) -> None:
-        """Record that a pod without earlier events has been running since the start."""
+        """Record that a pod has been running on `node` since the timeline began.
+
+        Does nothing if the pod already has a state, or if the time `until` is not after the
+        timeline's beginning.
+        """
         if pod not in self._now and until > self.begin:
             self.enter(pod, Period(node, (pod,), "running", self.begin))
 
@@ -76,7 +93,11 @@ class PeriodCollector:
 def lanes(
     spells: Sequence[Period], clock: Callable[[Seconds], str], *, legend: bool = True
 ) -> Markup:
-    """Draw the timeline. The time axis is stretched where events are dense."""
+    """Draw a timeline of the pods on each node.
+
+    `spells` are the periods that the pods spend in each state. `clock` formats a time for the axis.
+    The axis is stretched where events are close together.
+    """
     if not spells:
         return Markup()
     moments = sorted({m for spell in spells for m in (spell.start, spell.end) if m is not None})

@@ -19,9 +19,10 @@ from kschedx.render.html.page import names, scrollable
 _MAX_CAUSES: Final = 8
 """Maximum number of causes in the HTML table of nodes. The text and JSON output list more."""
 _MAX_GROUPS: Final = 40
-"""Maximum number of combinations of causes shown when the table of nodes has too many rows.
+"""Maximum number of groups of nodes in the HTML table, when its rows are merged.
 
-The combinations with the fewest causes come first.
+A group here is a set of nodes that reject the pod for the same causes. The groups with the fewest
+causes come first.
 """
 _MAX_ROWS: Final = 200
 """Maximum number of rows in the table of nodes.
@@ -30,9 +31,10 @@ If there would be more, nodes with the same causes are merged into one row, even
 differ.
 """
 _MAX_UNMERGED_ROWS: Final = 5
-"""Number of rows that stay separate when nodes with the same causes are merged into one row.
+"""Number of rows that are not merged among nodes that reject the pod for the same causes.
 
-The rows that stay are those of the nodes that come closest to fitting the pod.
+This applies when the HTML table of nodes is too long. The nodes that come closest to fitting the
+pod keep their rows. The others are merged into one row.
 """
 
 
@@ -151,10 +153,11 @@ def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Itera
 
 
 def _with_closest(row: _Row, causes: Sequence[Blocker]) -> _Row:
-    """Return the row with details filled into its empty cells, where the report has them.
+    """Return the table row with its empty cells filled in where possible.
 
-    For some causes, the report has details only for the node that comes closest to fitting the pod.
-    They are added if that node is in this row.
+    Each cell describes one cause that blocks the pod. For some causes, the report has details for
+    only one node: the one that comes closest to fitting the pod. The cell is filled in if that node
+    is in this row.
     """
     cells = (
         blocker.lines()[0]
@@ -170,7 +173,10 @@ def _blocked_nodes(result: Explanation | AlsoBlocked) -> dict[str, None]:
 
 
 def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict[str, str]) -> str:
-    """Return the table cell that says how one cause applies to one node, or "" without details."""
+    """Return the text of a table cell that says how one cause keeps the pod off one node.
+
+    Returns "" if the report has no details on that.
+    """
     if name in details or node is None:
         return details.get(name, "")
     same = (cause.message for cause in node.causes if cause.subject == blocker.subject)
@@ -178,10 +184,10 @@ def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict
 
 
 def _distance(node: NodeResult | None) -> float:
-    """Return how far the node is from fitting the pod, where 0 means that no resource is short.
+    """Return a score for how far the node is from having enough resources for the pod.
 
-    Each resource adds the missing fraction of the pod's request, such as 0.25 if 1 of 4 CPUs is
-    missing.
+    The score is 0 if nothing is missing. Otherwise it is the sum of the missing fractions of the
+    pod's requests. For example, 1 missing CPU out of 4 requested adds 0.25.
     """
     rooms = node.room if node is not None else ()
     return sum(room.short_by / room.need for room in rooms if room.need)

@@ -19,7 +19,11 @@ _VISIBLE_ROWS: Final = 12
 _MAX_ROWS: Final = 200
 _HEIGHT: Final = 16
 _Row = tuple[tuple[NodeRoom, ...], tuple[str, ...]]
-"""A node's resources, and the other causes that keep the pod off it."""
+"""The data of one row in the resource usage chart, as a pair.
+
+The first item is a node's usage of each resource. The second lists the causes other than resources
+that keep the pod off that node, such as a taint.
+"""
 _COLOURS: Final = ("daemons", "own", "others", "reserved", "free")
 """The CSS classes of a bar's segments, in the order of `NodeRoom.shares`."""
 
@@ -27,8 +31,8 @@ _COLOURS: Final = ("daemons", "own", "others", "reserved", "free")
 def usage_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
     """Render bars that show the resource usage of each node.
 
-    The nodes that come closest to fitting the pod are shown first. Nodes with the same values share
-    their bars.
+    The nodes that come closest to fitting the pod are shown first. Nodes that would look identical
+    are shown in one row.
     """
     causes: dict[str, list[str]] = {}
     for blocker in result.blockers if result.nodes else ():
@@ -63,10 +67,10 @@ def usage_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
 
 
 def _distance(row: _Row) -> tuple[int, float]:
-    """Return a sort key that puts first the nodes that come closest to fitting the pod.
+    """Return a sort key for how close a node comes to fitting the pod. Lower is closer.
 
-    It compares the number of causes other than resources, and then the size of the resource
-    shortage.
+    Nodes are compared first by how many causes other than resources block the pod, such as taints.
+    Ties are broken by the size of the resource shortage.
     """
     rooms, others = row
     return len(others), sum(room.short_by / room.need for room in rooms)
@@ -92,7 +96,11 @@ def _item(row: _Row, nodes: Sequence[str], widest: dict[str, int]) -> Markup:
 
 
 def _bar(room: NodeRoom, widest: int) -> Markup:
-    """Draw a bar for a node's usage of one resource, with the pod's request after the used part."""
+    """Draw a bar that shows a node's usage of one resource.
+
+    The pod's request is drawn to the right of the used part. `widest` is the amount that
+    corresponds to the full width.
+    """
     parts, at = [], 0
     for colour, (name, amount) in zip(_COLOURS, room.shares.items(), strict=True):
         if amount > 0:

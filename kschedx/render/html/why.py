@@ -20,7 +20,10 @@ from kschedx.render.html.usage import usage_section
 from kschedx.reports.why import WhyReport
 
 _MAX_NAMES: Final = 6_000
-"""Maximum number of node names on a page, divided among the groups of pods."""
+"""Maximum number of node names on one HTML page.
+
+If the page explains several groups of pods, the groups share this limit.
+"""
 _ROWS: Final = 8
 """Estimated number of table rows for one group of pods.
 
@@ -29,9 +32,9 @@ It is used to compute how many node names each row may list.
 _MAX_GROUPS: Final = 60
 """Maximum number of groups of similar pods shown in full. Further groups get one line each."""
 _MAX_EXPANDED_GROUPS: Final = 4
-"""Maximum number of groups of pods for which the page starts with the node details expanded.
+"""Maximum number of groups of pods for which node details are shown expanded.
 
-With more groups, the details of all groups start collapsed.
+If a page has more groups than this, the details of all groups start collapsed.
 """
 
 
@@ -85,7 +88,10 @@ def _one(report: WhyReport, explanation: Explanation) -> Iterator[str]:
 
 
 def _causes(explanation: Explanation, max_names: int, *, level: int) -> Iterator[str]:
-    """Yield the sections on blocked nodes, resource usage, the autoscaler and details."""
+    """Yield the HTML sections that explain why a pod is Pending.
+
+    They cover the causes on each node, resource usage, the autoscaler and further details.
+    """
     yield section("Node by node", matrix(explanation, max_names=max_names), level=level)
     yield usage_section(explanation, level=level)
     next_up = explanation.also_blocked
@@ -137,7 +143,10 @@ def _render_recorded(recorded: RecordedMessage) -> Markup:
 
 
 def _scale_up(scale_up: ScaleUp, level: int) -> Markup:
-    """Render whether the autoscaler adds a node, or why each NodePool or node group does not."""
+    """Render whether the autoscaler would add a node for the pod.
+
+    If it would not, show why it cannot use each NodePool or node group.
+    """
     rows = [(each.name, each.reason, each.remedy) for each in scale_up.answers]
     columns = [scale_up.groups, "why not", "what would help"]
     return section(

@@ -11,10 +11,10 @@ from kschedx.reports.check import CheckReport, Problem
 
 
 def render_check(report: CheckReport, style: Style, *, verbose: bool = False) -> str:
-    """Render all findings as text. Lines other than commands are wrapped to the style's width.
+    """Render all findings as text.
 
-    With `verbose`, all notes are included. Without `verbose` and without findings, the result is a
-    single unwrapped line.
+    Lines are wrapped to the style's width, except for shell commands. With `verbose`, all notes are
+    included. If there are no findings and `verbose` is off, the result is a single unwrapped line.
     """
     page = Page(style)
     if not report.findings and not verbose:

@@ -20,7 +20,10 @@ _MAX_ROWS: Final = 20
 
 
 def render_drain(report: DrainReport, style: Style) -> str:
-    """Render the report as text, wrapped to the style's width except for commands."""
+    """Render a drain report as text.
+
+    Lines are wrapped to the style's width, except for shell commands.
+    """
     page = Page(style)
     run = report.worst
     page.write(Text(report.title, style="headline"))

@@ -13,7 +13,7 @@ from kschedx.fixes.fix import Fix, Fixes
 from kschedx.render.text.page import Page
 
 _GAP: Final = 2
-"""Number of spaces between the number and the text of a fix in a numbered list."""
+"""Number of spaces after the item number in a numbered list of fixes."""
 
 
 def write_fixes(
@@ -43,7 +43,10 @@ def write_fixes(
 
 
 def write_simulated(page: Page, fixes: Sequence[Fix], avoid: Sequence[Fix]) -> None:
-    """Write the fixes that let a rollout or drain complete, then the harmful fixes to avoid."""
+    """Write the fixes that would let a rollout or drain complete.
+
+    They are followed by the harmful fixes in `avoid`.
+    """
     if fixes or avoid:
         page.gap()
         heading = "(each simulated)" if fixes else "(each simulated): no safe fix found"
@@ -67,8 +70,9 @@ def write_numbered(
 ) -> None:
     """Write a numbered list of fixes, each with its commands below it.
 
-    `numbers` replaces the default numbers from 1. With `shorten`, commands longer than a line are
-    omitted, and the reader is referred to `--fix`.
+    The fixes are numbered from 1, unless `numbers` gives their numbers. With `shorten`, a fix's
+    commands are omitted if any of them is too long for one line. A hint to use `--fix` is written
+    instead.
     """
     numbers = numbers or range(1, len(fixes) + 1)
     digits = len(str(max(numbers, default=0)))

@@ -38,11 +38,14 @@ PIPE_WIDTH: Final = 100
 """The page width if the output is not a terminal."""
 MIN_WIDTH: Final = 60
 NARROW: Final = 80
-"""The width below which the rows of wide tables are written as blocks of lines."""
+"""The page width below which a terminal counts as narrow.
+
+On a narrow terminal, each row of a wide table is written as several lines of text.
+"""
 _UNLIMITED_WIDTH: Final = 10_000
 """A page width at which no line is wrapped."""
 _CONTROL: Final = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
-"""Control characters, which names and messages may contain."""
+"""A pattern for control characters. Object names and messages may contain them."""
 _CONTROL_IN_COLOUR: Final = re.compile(rf"\x1b(?!\[[0-9;]*m)|(?!\x1b){_CONTROL.pattern}")
 """Control characters, except for the escape sequences that set colours."""
 _ASCII: Final = str.maketrans({"·": "|", "…": "~", "→": ">"})
@@ -155,7 +158,7 @@ class Page:
         self.write(grid, indent=2)
 
     def text(self) -> str:
-        """Return the page's text, without trailing spaces and control characters."""
+        """Return the page's text, with trailing spaces and control characters removed."""
         lines = (line.rstrip() for line in self._file.getvalue().split("\n"))
         control = _CONTROL_IN_COLOUR if self.style.colour else _CONTROL
         text = control.sub("?", "\n".join(lines))

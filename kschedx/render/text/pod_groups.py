@@ -19,7 +19,10 @@ _MAX_ROWS: Final = 8
 
 
 def render_group(report: PodGroupReport, style: Style) -> str:
-    """Render the report as text, wrapped to the style's width except for commands."""
+    """Render a PodGroup report as text.
+
+    Lines are wrapped to the style's width, except for shell commands.
+    """
     page = Page(style)
     page.head(report, style=tones.of_report(report))
     if report.queue is not None:

@@ -19,7 +19,10 @@ _MAX_EVENTS: Final = 40
 
 
 def render_upgrade(report: RolloutReport | RolloutList, style: Style) -> str:
-    """Render the report as text, wrapped to the style's width except for commands."""
+    """Render a report on simulated rollouts as text.
+
+    Lines are wrapped to the style's width, except for shell commands.
+    """
     page = Page(style)
     if isinstance(report, RolloutList):
         _write_list(page, report)

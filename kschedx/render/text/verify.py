@@ -1,7 +1,7 @@
 """Renders a VerifyReport as text.
 
-It shows how many replayed messages match the real scheduler's, those that differ, and the pods that
-no longer fit their node.
+It shows how many replayed scheduler messages match those of the real scheduler. It also lists the
+messages that differ, and the pods that no longer fit their node.
 """
 
 from __future__ import annotations

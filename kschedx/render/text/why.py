@@ -23,9 +23,9 @@ from kschedx.reports.why import WhyReport
 
 _MAX_COMBINATIONS: Final = 5
 _MAX_CAUSES: Final = 50
-"""Maximum number of causes shown.
+"""Maximum number of causes shown in the text output. The JSON output lists all of them.
 
-A pod can have thousands, one per host port. JSON has them all.
+A pod can have thousands of causes, because each conflicting host port is a cause of its own.
 """
 _MAX_SCALE_UP_LINES: Final = 12
 """Maximum length of the autoscaler section in lines. JSON lists all NodePools and node groups."""
@@ -34,7 +34,10 @@ _MAX_CAUSES_IN_SUMMARY: Final = 3
 
 
 def render_why(report: WhyReport, style: Style) -> str:
-    """Render the report as text, wrapped to the style's width except for commands."""
+    """Render the report of `kschedx why` as text.
+
+    Lines are wrapped to the style's width, except for shell commands.
+    """
     page = Page(style)
     if report.asked:
         _write_many(page, report)
@@ -209,7 +212,10 @@ def _write_recorded(page: Page, recorded: RecordedMessage, *, indent: int = 0) -
 
 
 def _write_blockers(page: Page, result: Explanation | AlsoBlocked) -> None:
-    """Write the table of causes, then the nodes that are blocked by several causes."""
+    """Write the table of causes that block the pod.
+
+    Then write which nodes reject the pod for more than one cause.
+    """
     several = bool(result.combinations)
     blockers = result.blockers[:_MAX_CAUSES]
     numbers = ["nodes", "only this"] if several else ["nodes"]

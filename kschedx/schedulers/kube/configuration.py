@@ -45,12 +45,12 @@ class ProfileSpec(Record):
 
 
 class KubeBasedName(Record):
-    """A schedulerName that is served by a kube-scheduler whose configuration is not known."""
+    """The `schedulerName` of a kube-scheduler with an unknown configuration."""
 
     name: str
     known: KubeBased
     runs: bool
-    """Whether the snapshot shows that this scheduler really runs in the cluster."""
+    """Whether the snapshot contains evidence that this scheduler is running in the cluster."""
 
 
 class KubeConfiguration(Record):
@@ -61,9 +61,10 @@ class KubeConfiguration(Record):
 
     @property
     def texts(self) -> frozenset[str]:
-        """The profiles' scheduler names, and all strings in their plugin arguments.
+        """The scheduler name of each profile, and all strings in the plugin arguments.
 
-        The strings can include node labels, so redaction of a snapshot must not change them.
+        These strings can refer to node labels. They must therefore stay unchanged when a snapshot
+        is redacted.
         """
         texts = {profile.scheduler_name for profile in self.profiles}
         return frozenset(texts.union(*(_texts(profile.args) for profile in self.profiles)))

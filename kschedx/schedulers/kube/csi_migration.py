@@ -54,9 +54,9 @@ PORTWORX: Final = InTreePlugin("kubernetes.io/portworx-volume", "pxd.portworx.co
 
 BY_NAME: Final = {plugin.name: plugin for plugin in (EBS, GCE_PD, CINDER, AZURE_DISK, PORTWORX)}
 NEVER_MIGRATED: Final = frozenset({"kubernetes.io/azure-file", "kubernetes.io/vsphere-volume"})
-"""In-tree plugins whose volumes never count towards a CSI driver's volume limit.
+"""In-tree volume plugins whose volumes never count towards a CSI driver's volume limit.
 
-That is so even though their volumes can be translated to CSI volumes.
+Their volumes can still be translated to CSI volumes.
 """
 
 
@@ -182,9 +182,10 @@ def _has_values(terms: tuple[NodeSelectorTerm, ...], key: str) -> bool:
 
 
 def _zone_key(volume: PersistentVolume, terms: tuple[NodeSelectorTerm, ...]) -> str:
-    """Return the key of the zone label that the volume uses, either the current or the beta one.
+    """Return the key of the zone label that the volume uses.
 
-    The volume's node affinity is checked first, then its labels. Upstream: getTopologyLabel.
+    This is either the current label key or its deprecated beta form. The volume's node affinity is
+    checked first, then its labels. Upstream: getTopologyLabel.
     """
     keys = {e.key for term in terms for e in term.match_expressions}
     for used in (keys, volume.labels):
@@ -197,9 +198,10 @@ def _zone_key(volume: PersistentVolume, terms: tuple[NodeSelectorTerm, ...]) -> 
 def driver_affinity(
     volume: PersistentVolume, plugin: InTreePlugin
 ) -> tuple[NodeSelectorTerm, ...] | None:
-    """Return the node affinity that the volume has after migration, or None if it has none.
+    """Return the volume's node affinity after CSI migration, or None if it has none.
 
-    Zones become the driver's own topology label. Upstream: translateTopologyFromInTreeToCSI.
+    Migration replaces the standard zone label with the CSI driver's own topology label. Upstream:
+    translateTopologyFromInTreeToCSI.
     """
     affinity = volume.spec.node_affinity
     required = affinity.required if affinity is not None else None

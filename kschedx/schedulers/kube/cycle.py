@@ -40,7 +40,7 @@ from kschedx.schedulers.kube.scoring import nodes_sought, score_nodes, top_score
 from kschedx.schedulers.kube.wording import NO_NODES, fit_error, text_of, texts_of
 
 TESTED_MINORS: Final = range(34, 39)
-"""Minor versions whose verdicts are tested against the real scheduler."""
+"""The Kubernetes minor versions for which kschedx is tested against the real scheduler."""
 
 
 class KubeScheduler(PodByPodScheduler):
@@ -55,10 +55,11 @@ class KubeScheduler(PodByPodScheduler):
         configuration: KubeConfiguration | None = None,
         other_names: Iterable[KubeBasedName] = (),
     ) -> None:
-        """Build the scheduler's profiles from `configuration` and `other_names`.
+        """Build the scheduler's profiles from `configuration`.
 
-        `other_names` are further schedulerNames to serve. If both have the same name, the profile
-        from `configuration` is used. Raises KschedxError for invalid plugin arguments.
+        `other_names` lists further `schedulerName` values that also get a profile. A name that
+        already has a profile in `configuration` keeps that profile. Raises KschedxError for invalid
+        plugin arguments.
         """
         configuration = configuration or KubeConfiguration()
         self.release = release
@@ -83,7 +84,10 @@ class KubeScheduler(PodByPodScheduler):
         return self.profiles.get(pod.pod.spec.scheduler_name)
 
     def hold_verdict(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
-        """Return why the pod is kept out of the queue, or None. Upstream: PreEnqueue."""
+        """Return why the pod may not enter the scheduling queue, such as a scheduling gate.
+
+        Returns None if it may enter. Upstream: PreEnqueue.
+        """
         profile = self.profile_for(pod)
         if profile is None:
             served = tuple(sorted(self.profiles))
@@ -216,10 +220,10 @@ class KubeScheduler(PodByPodScheduler):
     def _with_other_nodes(
         self, attempt: Attempt, filters: Filters, cluster: ClusterView, *, every_rule: bool
     ) -> Attempt:
-        """Add filter results and scores for the other nodes, when the pod fits its nominated node.
+        """Add filter results and scores for all nodes besides the pod's nominated node.
 
-        The real scheduler does not check the other nodes in that case. The results are only for
-        reports, so errors are ignored.
+        This is used when the pod fits its nominated node. The real scheduler then checks no other
+        node. The added results are only for reports, so errors are ignored.
         """
         traces = {
             name: filters.trace_or_failure(filters.states, node, every=every_rule)

@@ -30,11 +30,17 @@ from kschedx.snapshot.snapshot import Snapshot
 Nominated = Mapping[str, Sequence[PodView]]
 """Nominated pods by node name."""
 _Rejection = tuple[str, frozenset[str], Outcome]
-"""Why a node rejects a pod, as (plugin name, the `subject` of each cause, outcome)."""
+"""The reason why a node rejects a pod, as a tuple.
+
+It holds the name of the rejecting plugin, the `subject` of each cause, and the filter's outcome.
+"""
 _FITS: Final[_Rejection] = "", frozenset(), Outcome.FITS
 _SLICE: Final = 32
 _MAX_CACHED_VIEWS: Final = 2048
-"""Maximum number of cached PodViews or NodeViews, in addition to the current cluster's."""
+"""Maximum number of extra entries in a cache keyed by PodView or NodeView.
+
+The cache may hold this many entries on top of one per waiting pod or node of the current cluster.
+"""
 
 
 class _State(Record):
@@ -55,7 +61,7 @@ class _State(Record):
 
 
 _Changes = tuple[Sequence[NodeView], Sequence[NodeView]]
-"""The nodes that have changed, as (old views, new views)."""
+"""The nodes that have changed, as (NodeViews before the change, NodeViews after it)."""
 
 
 class _Differences:
@@ -102,9 +108,10 @@ def _changed_indexes(old: Sequence[NodeView], new: Sequence[NodeView]) -> list[i
 
 
 class _Rejections:
-    """A cache of each node's filter result for one pod spec, with a count for each rejection.
+    """A cache of each node's filter result for one pod spec.
 
-    All pods with that spec share the cache.
+    It also counts how many nodes reject the pod for each reason. All pods with that spec share the
+    cache.
     """
 
     def __init__(self, filters: Filters) -> None:
@@ -126,7 +133,10 @@ class _Rejections:
     def update(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView], changes: _Changes
     ) -> int:
-        """Filter the changed nodes again and return how many there were. Raises CycleError."""
+        """Run the filters again on the nodes that have changed, and return the number of nodes.
+
+        Raises CycleError if the scheduling cycle fails.
+        """
         old, changed = changes
         before = self.filters.nominated
         if before or cluster.nominated:
@@ -223,7 +233,7 @@ _DryRun = Candidate | NodeTrace | None
 
 
 class _Shape:
-    """The cache entry for a group of pods that are so alike that they get the same decision."""
+    """The cache entry for a group of similar pods that all get the same scheduling decision."""
 
     def __init__(self) -> None:
         self.state: _State | None = None
@@ -232,7 +242,7 @@ class _Shape:
         self.spec = ""
         """The key under which the filter results for these pods are cached.
 
-        Empty if the results cannot be cached, so that the pods need a full scheduling cycle.
+        Empty if the results cannot be cached. The pods then need a full scheduling cycle.
         """
 
 
@@ -321,8 +331,8 @@ class DecisionCache(Decisions):
     ) -> _Rejections | None:
         """Update and return the cached filter results for a pod spec.
 
-        Returns None if the results cannot be cached. They can be cached only if they depend on
-        nothing but the pod spec, the node and its nominated pods.
+        Returns None if the results cannot be cached. Caching requires that a node's result depends
+        only on the pod spec, that node and the pods nominated to it.
         """
         try:
             if spec not in self._rejections:
@@ -354,9 +364,10 @@ class DecisionCache(Decisions):
     def _place(
         self, pod: PodView, cluster: ClusterView, rejections: _Rejections
     ) -> Decision | None:
-        """Choose a node for a pod that fits at least one node, and return the decision.
+        """Choose a node for the pod from cached filter results, and return the decision.
 
-        Returns None if that takes a full scheduling cycle.
+        The pod must fit at least one node. Returns None if the choice needs a full scheduling
+        cycle.
         """
         if len(rejections.fits) == 1:
             return Decision(tuple(rejections.fits), node_count=len(cluster.nodes))

@@ -42,9 +42,15 @@ class DeviceResources(Record):
     """The resources in a pod's requests that DRA devices may provide."""
 
     backed: frozenset[str] = frozenset()
-    """Resources that a DeviceClass provides. Devices supply them on nodes that report none."""
+    """The resources that a DeviceClass provides.
+
+    If a node does not list such a resource as allocatable, the pod must get it from DRA devices.
+    """
     unknown: frozenset[str] = frozenset()
-    """Resources that a DeviceClass might provide, when the snapshot has no DeviceClasses."""
+    """The resources for which it is unknown whether a DeviceClass provides them.
+
+    This happens when the snapshot contains no DeviceClasses.
+    """
 
 
 NO_DEVICES: Final = DeviceResources()

@@ -148,9 +148,10 @@ class Filters(PluginRules):
         return found
 
     def reuse_for(self, pod: PodView, cluster: ClusterView) -> Filters:
-        """Return a copy of the filters for another pod that is identical to this one.
+        """Return a copy of these filters for another, identical pod.
 
-        `cluster` may differ from the original cluster only in its nominated pods.
+        `cluster` must be the cluster that the filters were prepared for, except that its nominated
+        pods may differ.
         """
         equal = copy.copy(self)
         equal.pod = pod

@@ -30,17 +30,18 @@ _ONLY_NEW: Final = frozenset(
 )
 """Plugins that requeue a rejected pod when a node is added, but not when a node changes.
 
-Upstream's plugins also react to some other changes, but no simulation makes those changes.
+In the real scheduler, these plugins also react to some other changes. kschedx never simulates those
+changes.
 """
 
 
 def wakes_after_node_change(
     rejected_by: Iterable[str], event: NodeEvent, waiting: PodView, release: Release
 ) -> str | None:
-    """Return the name of a plugin that requeues the pod after a node event, or None.
+    """Return the name of a plugin that requeues the pod `waiting` after a node event.
 
-    Only the plugins in `rejected_by` are asked. If several would requeue the pod, the first by name
-    is returned.
+    Only the plugins in `rejected_by` are asked, in alphabetical order. Returns None if none of them
+    requeues the pod.
     """
     if not release.enabled("SchedulerQueueingHints"):
         # Every plugin has registered for nodes. The node itself is checked first.
@@ -100,8 +101,9 @@ def _has_grown(pod: PodView, old: Node, new: Node) -> bool:
 def _affects_spread(event: NodeEvent, waiting: PodView) -> bool:
     """Return whether a node event affects the pod's DoNotSchedule spread constraints.
 
-    Only nodes that have all topology keys of those constraints matter. The event must add or remove
-    such a node, or change its taints. Gaining or losing one of the keys counts as well.
+    A node takes part in spreading only if it has all topology keys of those constraints. The result
+    is true if such a node is added or removed, or if its taints change. It is also true if a label
+    change makes a node start or stop taking part.
     """
     keys = {
         constraint.topology_key

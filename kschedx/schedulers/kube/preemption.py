@@ -78,15 +78,16 @@ class DryRunBudgets:
 
     def __init__(self, budgets: Iterable[PodDisruptionBudget], release: Release) -> None:
         self.first_violation_only = release.since(37)
-        """Whether an eviction is not counted against further budgets once it violates one.
+        """Whether an eviction counts only up to the first PodDisruptionBudget it violates.
 
-        This is true from Kubernetes 1.37 on.
+        If true, the pod's remaining budgets are not charged. This is the case from Kubernetes 1.37
+        on.
         """
         self.labels_needed = not release.since(38)
-        """Whether a budget needs labels to cover a pod, as it does before Kubernetes 1.38.
+        """Whether the two label rules from before Kubernetes 1.38 apply.
 
-        If true, a budget with an empty selector covers no pod, and a pod without labels is covered
-        by no budget.
+        First, a PodDisruptionBudget with an empty selector covers no pod. Second, no budget covers
+        a pod that has no labels.
         """
         self._by_namespace = by_namespace(budgets)
 
@@ -196,7 +197,7 @@ DryRun = Callable[[Filters, NodeView, DryRunBudgets], Candidate | NodeTrace | No
 
 
 def _latest_start(candidate: Candidate) -> float:
-    """Return the earliest start time among a candidate's highest-priority victims.
+    """Return when the first of the highest-priority victims on a candidate node started.
 
     Preemption prefers the node for which this time is latest.
     """

@@ -131,13 +131,19 @@ class Profile(Record):
         return tuple(name for name, at in self.unknown.items() if not at.isdisjoint(points))
 
     def reads(self, pod: PodView) -> Reads:
-        """Return what the profile's plugins read: the whole pod, or only namespace and spec."""
+        """Return how much of the pod the profile's plugins read.
+
+        That is either the whole pod, or only its namespace and `spec`.
+        """
         plugins = (*self.filter, *(plugin for plugin, _ in self.score))
         return max((plugin.reads(pod) for plugin in plugins), default=Reads.SPEC)
 
     @property
     def not_modelled(self) -> tuple[str, ...]:
-        """Unmodelled plugins and extenders that affect the decision for a single pod."""
+        """Unmodelled plugins and extenders that affect how one pod is scheduled.
+
+        They may reject the pod, score nodes or change which pods preemption evicts.
+        """
         return self.unmodelled_at(*_REFUSING, *_EVICTING, *_SCORING)
 
     @property
@@ -158,7 +164,7 @@ class Profile(Record):
 
     @property
     def may_refuse(self) -> tuple[str, ...]:
-        """Unmodelled plugins and extenders that may reject a pod that otherwise fits a node."""
+        """Unmodelled plugins and extenders that could reject a pod even if it fits a node."""
         return self.unmodelled_at(*_REFUSING)
 
     @property
@@ -197,8 +203,8 @@ def _merge(default: PluginSet, custom: PluginSet) -> PluginSet:
 def _expand(point: PluginSet, multi_point: PluginSet, serving: frozenset[str]) -> tuple[str, ...]:
     """Return the plugins of one extension point, including those enabled through MultiPoint.
 
-    Plugins listed in both `point` and `multi_point` come first, then those only in `multi_point`,
-    then those only in `point`. `serving` names the plugins that implement the extension point.
+    The order is: plugins listed in both `point` and `multi_point`, plugins only in `multi_point`,
+    plugins only in `point`. `serving` names the plugins that implement the extension point.
     """
     enabled = [name for name, _ in point.enabled]
     if "*" in point.disabled:

@@ -167,6 +167,9 @@ class SchedulingQueue(PriorityQueue):
         return min((moment for moment in moments if moment is not None), default=None)
 
     def next_backoff_end(self) -> int | None:
-        """Return the second at which the next back-off ends, or None if no pod is in back-off."""
+        """Return the time, in whole seconds, by which the next back-off has ended.
+
+        Returns None if no pod is in back-off.
+        """
         first = self._backoff.first()
         return None if first is None else math.floor(self.expiry(first)) + 1

@@ -33,18 +33,21 @@ REGISTERED: Final = {
     ),
     Change.ADDED: frozenset({"PodTopologySpread", "InterPodAffinity"}),
 }
-"""The plugins that react to each event."""
+"""For each kind of pod event, the plugins that may requeue a pod they have rejected."""
 ALWAYS_REQUEUE: Final = frozenset({"NodeResourcesFit"})
-"""Plugins whose queueing hint always requeues the pod, whichever node or resource changed."""
+"""Plugins that requeue a rejected pod after every event that they are registered for.
+
+They do not check which node or resource the event concerns.
+"""
 
 
 def wakes(
     rejected_by: Iterable[str], event: PodEvent, waiting: PodView, release: Release
 ) -> str | None:
-    """Return the plugin that makes the scheduler retry the pod `waiting` after a pod event.
+    """Return the name of a plugin that requeues the pod `waiting` after a pod event.
 
     Only the plugins in `rejected_by` are asked, in alphabetical order. Returns None if none of them
-    wants a retry.
+    requeues the pod.
     """
     registered = REGISTERED[event.change]
     for plugin in sorted(rejected_by):
@@ -81,7 +84,10 @@ def _hint(plugin: str, event: PodEvent, waiting: PodView, release: Release) -> b
 
 
 def _disks(pod: PodView) -> set[str]:
-    """Return the IDs of the pod's in-tree disks that only one pod per node may mount."""
+    """Return the IDs of the pod's inline GCE PD, EBS, iSCSI and RBD disks.
+
+    Two pods on the same node may conflict over such a disk.
+    """
     disks: set[str] = set()
     for volume in pod.pod.spec.volumes:
         if volume.gce_persistent_disk is not None:

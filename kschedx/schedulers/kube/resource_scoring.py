@@ -82,10 +82,11 @@ def usages(
     *,
     stand_ins: bool,
 ) -> list[ResourceUsage]:
-    """Return the node's usage of each resource that counts towards the pod's score, in order.
+    """Return the node's usage of each of `resources`, in the same order.
 
-    `requests` holds the pod's request for each resource. With `stand_ins`, pods on the node that
-    request no cpu or memory count with a default amount.
+    Resources that do not affect the score, such as those the node lacks, are left out. `requests`
+    holds the pod's request for each resource. If `stand_ins` is true, a missing cpu or memory
+    request of a pod on the node counts as a default amount.
     """
     allocatable = node.allocatable
     counted = []

@@ -275,7 +275,10 @@ _VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
     devices.PodLevelTooSmall: lambda cause, _: _pod_level(cause),
     devices.CapacityNotCountable: lambda cause, _: _uncountable(cause),
 }
-"""Functions that build the messages which contain details of the cause or vary by version."""
+"""Functions that build the scheduler messages whose text is not fixed.
+
+Such a message contains details of the cause, or differs between versions.
+"""
 
 
 def text_of(cause: Cause, release: Release) -> str:
@@ -297,11 +300,11 @@ def fit_error(
     absent: Sequence[str] = (),
     tail: str = "",
 ) -> str:
-    """Build the "0/3 nodes are available: ..." message of the event and the pod's condition.
+    """Build the scheduler's "0/3 nodes are available: ..." message.
 
-    `per_node` holds the reasons for each node that was checked, and `absent` the reasons that all
-    other nodes share. `prefilter` is the reason that rejects all nodes at once. `tail` is the text
-    that preemption adds.
+    `per_node` holds the rejection reasons of each node that was checked. `absent` holds the reasons
+    for the nodes that were not checked. `prefilter` is a reason that rejects all nodes at once, and
+    replaces the other two. `tail` is the text that preemption appends.
     """
     text = f"0/{node_count} nodes are available:"
     if prefilter:

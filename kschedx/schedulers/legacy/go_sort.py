@@ -20,9 +20,10 @@ _LONG: Final = 40
 """The range length above which the pivot is the median of nine elements."""
 
 _FEW: Final = 5
-"""The threshold at which quicksort assumes that a range has many duplicates.
+"""A threshold for detecting many duplicates during quicksort.
 
-It assumes so if fewer than this many elements are greater than the pivot.
+If fewer than this many elements of a range are greater than the pivot, many elements are assumed to
+equal the pivot.
 """
 
 

@@ -51,7 +51,7 @@ MANDATORY: Final = frozenset({"CheckNodeCondition"})
 """Predicates that run even if a policy leaves them out."""
 
 _WITH_ARGUMENT: Final = frozenset({NodeLabelPresence.name, ServiceAffinity.name})
-"""Predicates that a policy can enable only by giving an argument."""
+"""Predicates that a Policy can enable only through an entry with an `argument` field."""
 _NEVER_RUN: Final = "PodFitsPorts"
 """An old predicate name that the scheduler accepts in a policy but never runs."""
 _NAME: Final = re.compile("[a-zA-Z0-9][-a-zA-Z0-9]*[a-zA-Z0-9]", re.ASCII)
@@ -60,7 +60,10 @@ _DEFAULT_PREDICATES: Final = tuple(p for p in PREDICATES if p.name in DEFAULT)
 
 
 class ResolvedPolicy(Record):
-    """The predicates, priorities and extenders of a scheduler; by default the DefaultProvider's."""
+    """The predicates, priorities and extenders that a 1.11 scheduler runs.
+
+    The defaults are those of upstream's DefaultProvider, which applies when there is no Policy.
+    """
 
     predicates: tuple[FilterPlugin, ...] = _DEFAULT_PREDICATES
     """The predicates, in the order in which they run on a node."""
@@ -115,8 +118,9 @@ def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPol
 def _predicates(written: Sequence[PredicatePolicy] | None) -> tuple[FilterPlugin, ...]:
     """Return the predicates that a policy lists plus the mandatory ones, in upstream's order.
 
-    If a name is repeated, the last entry wins. A predicate with an argument runs only if its name
-    appears in upstream's fixed order.
+    If a name is repeated, the last entry wins. A policy may give any name to a predicate that has
+    an `argument`. However, that predicate runs only if the name is one of the built-in predicate
+    names.
     """
     if written is None:
         return _DEFAULT_PREDICATES

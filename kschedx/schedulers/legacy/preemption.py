@@ -35,16 +35,17 @@ CRITERIA: Final[tuple[Criterion, ...]] = (
     *COMMON_CRITERIA,
 )
 _UNRESOLVABLE_CONDITIONS: Final = ("Ready", "NetworkUnavailable")
-"""Node conditions that eviction cannot fix, so preemption skips a node rejected for them.
+"""Node conditions that evicting pods cannot fix.
 
-Preemption is still tried for conditions that report a shortage, such as OutOfDisk.
+Preemption skips a node that was rejected because of one of them. It still tries nodes whose
+condition reports a shortage, such as OutOfDisk.
 """
 
 
 def might_help(cause: Cause) -> bool:
-    """Return whether 1.11 tries preemption on a node rejected for this cause.
+    """Return whether kube-scheduler 1.11 tries preemption on a node rejected for this cause.
 
-    It does so for some causes that no eviction can fix.
+    It sometimes tries even though eviction cannot help, such as for unmet pod affinity.
     """
     if isinstance(cause, UnhealthyNode):
         return cause.condition not in _UNRESOLVABLE_CONDITIONS
@@ -56,8 +57,8 @@ def might_help(cause: Cause) -> bool:
 class ExhaustedBudgets:
     """The PodDisruptionBudgets that currently allow no disruption.
 
-    Preemption in 1.11 considers only these. A budget that allows one disruption is not violated,
-    however many of its pods are evicted.
+    Preemption in kube-scheduler 1.11 considers only these. If a budget allows even one disruption,
+    any number of its pods can be evicted without counting as a violation.
     """
 
     def __init__(self, budgets: Iterable[PodDisruptionBudget]) -> None:

@@ -52,4 +52,7 @@ class LegacyQueue(PriorityQueue):
         )
 
     def requeue(self, key: str, now: Seconds) -> None:
-        """Do nothing, as 1.11 does not retry a pod whose status changed. Upstream: isPodUpdated."""
+        """Do nothing, because kube-scheduler 1.11 does not retry a pod after a status change.
+
+        Upstream: isPodUpdated.
+        """

@@ -25,14 +25,20 @@ _OF_SPEC: Final[Mapping[str, Callable[[PodSpec], object]]] = {
         t.operator in ("Lt", "Gt") for t in spec.tolerations
     ),
 }
-"""For each PodSpec field unknown to 1.11, a test for whether it would affect scheduling."""
+"""The PodSpec fields that Kubernetes 1.11 does not know, each with a test function.
+
+The function tells whether a pod uses the field in a way that affects scheduling in later versions.
+"""
 
 _OF_TERM: Final[Mapping[str, Callable[[PodAffinityTerm], object]]] = {
     "namespaceSelector": lambda term: term.namespace_selector is not None,
     "matchLabelKeys": lambda term: term.match_label_keys,
     "mismatchLabelKeys": lambda term: term.mismatch_label_keys,
 }
-"""For each field of a pod affinity term that is unknown to 1.11, a test for whether it is set."""
+"""The pod affinity term fields that Kubernetes 1.11 does not know, each with a test.
+
+The test tells whether a term sets the field.
+"""
 
 
 def unknown_fields(pod: Pod) -> Iterator[str]:

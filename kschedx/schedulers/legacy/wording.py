@@ -20,7 +20,10 @@ from kschedx.schedulers.legacy.predicates.service_affinity import ServiceElsewhe
 
 NO_NODES: Final = "no nodes available to schedule pods"
 _AFFINITY: Final = "node(s) didn't match pod affinity/anti-affinity"
-"""The general reason that 1.11 reports along with each specific inter-pod affinity reason."""
+"""The generic message for any pod affinity or anti-affinity failure in 1.11.
+
+The scheduler reports it together with a more specific message.
+"""
 _NEIGHBOURS: Final[Mapping[type[Cause], str]] = {
     neighbours.RepelledByPod: "node(s) didn't satisfy existing pods anti-affinity rules",
     neighbours.AffinityLabelMissing: "node(s) didn't match pod affinity rules",
@@ -80,7 +83,10 @@ _ERRORS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
 
 
 def error_in(verdict: Verdict | None) -> str:
-    """Return the error with which a verdict aborts the cycle, or "" for a normal rejection."""
+    """Return the error message if a verdict aborts the whole scheduling cycle.
+
+    Returns "" if the verdict only rejects a node.
+    """
     causes = verdict.causes if verdict is not None else ()
     return next((_text(cause, _ERRORS) for cause in causes if type(cause) in _ERRORS), "")
 
@@ -108,7 +114,10 @@ def texts_of(verdict: Verdict) -> list[str]:
 
 
 def fit_error(node_count: int, per_node: Iterable[Sequence[str]]) -> str:
-    """Build the "0/3 nodes are available: ..." message of the event and the pod's condition."""
+    """Build the scheduler's "0/3 nodes are available: ..." message.
+
+    It appears in the FailedScheduling event and in the pod's PodScheduled condition.
+    """
     histogram: Counter[str] = Counter()
     for texts in per_node:
         histogram.update(texts)

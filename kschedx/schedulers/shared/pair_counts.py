@@ -11,7 +11,10 @@ from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
 
 K = TypeVar("K", bound=str | tuple[str, ...])
-"""A topology key or value, or a tuple of them if several keys form one domain."""
+"""The type of a topology key or of its label value.
+
+It is a string, or a tuple of strings if several keys together define a domain.
+"""
 
 
 class Match(NamedTuple, Generic[K]):
@@ -89,10 +92,10 @@ def conflicts(
     keys: Iterable[str],
     labels: Mapping[str, str],
 ) -> Iterator[Cause]:
-    """Yield a cause for each of the node's topology domains that has a conflicting pod.
+    """Yield a cause for each of the node's topology domains that has an anti-affinity conflict.
 
-    `labels` are the node's labels, and `keys` are the topology keys to check. `counts` holds the
-    pods that conflict through anti-affinity.
+    `cause` is the class of cause to create. `counts` holds the conflicting pods in each domain.
+    `keys` are the topology keys to check, and `labels` are the node's labels.
     """
     for key in keys:
         pair = (key, labels.get(key, ""))

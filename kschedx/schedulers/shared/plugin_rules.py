@@ -83,7 +83,10 @@ class PluginRules(Rules):
     def _with_nominated_pods(
         self, node: NodeView, states: States
     ) -> tuple[NodeView, States] | None:
-        """Return the node and states with its nominated pods added, or None if it has none."""
+        """Add the pods nominated for a node, and return the updated node and plugin states.
+
+        Returns None if no pod is nominated for the node.
+        """
         nominated = self.nominated.get(node.name)
         if not nominated:
             return None
@@ -110,7 +113,11 @@ class PluginRules(Rules):
         return self.trace_with(states, node, every=every)
 
     def trace_with(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
-        """Run the filters on a node like `trace`, but with plugin states returned by `after`."""
+        """Run the filters on a node using the given plugin states, and return their verdicts.
+
+        The states may come from `after`, which adds or removes pods. If `every` is true, the
+        filters continue after the first rejection.
+        """
         held = self._with_nominated_pods(node, states) if self.nominated else None
         if held is not None:
             with_nominated = self._verdicts(held[1], held[0], every=every)
@@ -121,7 +128,11 @@ class PluginRules(Rules):
         return NodeTrace(node.name, (*self.not_checked, *self._verdicts(states, node, every=every)))
 
     def trace_or_failure(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
-        """Run the filters like `trace_with`, but treat a plugin error as rejecting the node."""
+        """Run the filters on a node and return their verdicts.
+
+        Unlike `trace_with`, this does not raise a plugin's error. The error counts as a rejection
+        of the node instead.
+        """
         try:
             return self.trace_with(states, node, every=every)
         except CycleError as error:

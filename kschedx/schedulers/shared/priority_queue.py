@@ -59,10 +59,10 @@ class SortedPods(dict[str, QueuedPod]):
         return None
 
     def take_while(self, rejected_by: Rejects) -> list[tuple[QueuedPod, frozenset[str]]]:
-        """Remove and return the run of pods at the front of the queue that would be rejected.
+        """Remove pods from the front of the queue for as long as they would be rejected.
 
-        `rejected_by` returns the plugins that reject a pod. The last pod of the run stays in the
-        queue and is not returned.
+        `rejected_by` returns the plugins that reject a pod. The last of these consecutive rejected
+        pods stays in the queue. Returns the removed entries, each with the plugins that reject it.
         """
         taken = []
         for _, entry in self._places:

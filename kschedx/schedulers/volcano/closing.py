@@ -105,7 +105,8 @@ def fit_error(session: Session, job: JobInfo) -> str:
 def _reason(session: Session, task: Task) -> UnschedulableCondition:
     """Return the reason and message for the PodScheduled condition of a task's pod.
 
-    The message is empty if the task has none of its own. The job's message then applies.
+    The message is empty if there is nothing specific to say about this task. The message of the
+    task's job is then used instead.
     """
     now = task.last or TransactionContext(task.status, task.node, task.evicted)
     if now.status is TaskStatus.ALLOCATED:

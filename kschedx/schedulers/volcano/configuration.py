@@ -22,7 +22,10 @@ from kschedx.snapshot.volcano_configuration import configured_text
 
 
 class Switch(enum.Enum):
-    """A capability of a plugin. The value is the configuration key that turns it on or off."""
+    """An on/off setting of a Volcano plugin, such as `enableJobOrder`.
+
+    Each member's value is its key in the configuration.
+    """
 
     JOB_ORDER = "enableJobOrder"
     JOB_READY = "enableJobReady"
@@ -38,7 +41,7 @@ class Switch(enum.Enum):
     TARGET_JOB = "enableTargetJob"
     RESERVED_NODES = "enableReservedNodes"
     JOB_ENQUEUED = "enableJobEnqueued"
-    """The switch for both the JobEnqueued and the JobEnqueueable callback."""
+    """The setting that turns on two plugin callbacks, JobEnqueued and JobEnqueueable."""
     VICTIM = "enabledVictim"
     JOB_STARVING = "enableJobStarving"
     OVERUSED = "enabledOverused"
@@ -58,7 +61,7 @@ GANG: Final = "gang"
 These actions evict pods to make room for a whole PodGroup.
 """
 _OFF: Final = frozenset((Switch.CLUSTER_ORDER, Switch.HIERARCHY))
-"""Switches that are off unless the configuration turns them on."""
+"""Plugin settings that are off unless the configuration turns them on."""
 
 
 _HARMLESS: Final = frozenset(
@@ -125,7 +128,7 @@ class PluginOption(Record):
 
     name: str
     switches: Mapping[Switch, bool] = field(default_factory=dict)
-    """The switches that the configuration sets explicitly."""
+    """The plugin's on/off settings, such as `enableJobOrder`, that are set explicitly."""
     arguments: Arguments = field(default_factory=Arguments)
 
     def enabled(self, switch: Switch) -> bool:
@@ -176,7 +179,10 @@ class VolcanoConfiguration(Record):
 
     @property
     def may_refuse(self) -> tuple[str, ...]:
-        """Unmodelled actions and plugins that may keep a pod pending even if kschedx places it."""
+        """Unmodelled actions and plugins that could keep a pod pending.
+
+        If there are any, the real scheduler may not place a pod that kschedx places.
+        """
         return tuple(name for name in self.not_modelled if name not in _HARMLESS)
 
     @property
@@ -202,10 +208,10 @@ class _UnreadableError(Exception):
 def parse_configuration(
     value: object, source: str = "scheduler configuration"
 ) -> VolcanoConfiguration:
-    """Build a Configuration from parsed YAML, either the file itself or its ConfigMap.
+    """Build a VolcanoConfiguration from parsed YAML.
 
-    `source` names the file in errors. Raises KschedxError if the real scheduler would reject it
-    too.
+    `value` is either the configuration itself or the ConfigMap that contains it. `source` names the
+    file in errors. Raises KschedxError for a configuration that the real scheduler would reject.
     """
     try:
         if isinstance(value, Mapping) and value.get("kind") == "ConfigMap":
@@ -290,7 +296,11 @@ def _actions(value: object) -> tuple[str, ...]:
 
 
 def _plugin(value: object, place: str, ignored: list[str]) -> PluginOption:
-    """Parse one plugin entry, and append the keys that have no effect to `ignored`."""
+    """Parse one plugin entry of Volcano's configuration.
+
+    `place` is the entry's path, such as "tiers[0].plugins[1]". The paths of unknown keys are
+    appended to `ignored`.
+    """
     item = _mapping(value, place)
     by_key = {switch.value: switch for switch in Switch}
     switches = {}

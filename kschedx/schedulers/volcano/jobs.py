@@ -246,9 +246,9 @@ class JobInfo:
         return self.allocated.exceeding(self.min_resources or Resources())
 
     def without_gated(self, wanted: Resources) -> Resources:
-        """Return `wanted` minus the requests of the job's pods that have scheduling gates.
+        """Return `wanted` minus the resource requests of the job's gated pods.
 
-        A pod is not subtracted if Volcano's own queue gate is its only gate.
+        A pod is gated if it has a scheduling gate other than Volcano's own `queue-allocation-gate`.
         Upstream: DeductSchGatedResources.
         """
         rest = wanted.copy()
@@ -264,11 +264,11 @@ class JobInfo:
     def lacking_role(
         self, statuses: Iterable[TaskStatus], *, best_effort_too: bool = False
     ) -> str | None:
-        """Return a role, such as "worker", that has fewer tasks than its minimum, or None.
+        """Return a task role, such as "worker", that has too few tasks, or None.
 
-        Only tasks in these statuses count, plus pending tasks without requests if `best_effort_too`
-        is set. Roles are not checked if the PodGroup's minMember is below the sum of their
-        minimums.
+        Each role can have its own minimum. Only tasks with one of `statuses` count towards it. If
+        `best_effort_too` is true, pending tasks without resource requests count as well. Returns
+        None if the PodGroup's `minMember` is less than the sum of the roles' minimums.
         """
         if not self.role_min or self.min_available < self.role_total:
             return None

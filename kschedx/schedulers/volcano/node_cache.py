@@ -20,7 +20,8 @@ class SessionCache:
         self._known: dict[Hashable, tuple[int, dict[str, Any]]] = {}
         """The cached results by cache key, as (position in `_changes`, results by node name).
 
-        Nodes that were logged after that position must be evaluated again.
+        `_changes` lists the nodes whose pods have changed. Any node listed after the stored
+        position must be evaluated again.
         """
 
     def invalidate(self, node: NodeInfo) -> None:

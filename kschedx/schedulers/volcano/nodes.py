@@ -12,7 +12,10 @@ from kschedx.schedulers.volcano.resources import TOLERANCE, Resources
 
 
 class NodeInfo:
-    """A node and the tasks on it, pipelined ones included."""
+    """A node and its tasks during one Volcano session.
+
+    The tasks include "pipelined" ones, which have reserved resources that are not free yet.
+    """
 
     __slots__ = (
         "allocatable",

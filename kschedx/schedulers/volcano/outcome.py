@@ -175,7 +175,10 @@ def _member(task: Task, job: JobInfo, session: Session) -> GroupMember:
 
 
 def _causes(task: Task, status: TaskStatus, job: JobInfo, session: Session) -> Iterator[Cause]:
-    """Yield why an unbound task does not start, apart from rejections by individual nodes."""
+    """Yield the reasons why an unbound task does not start, such as a scheduling gate.
+
+    Rejections by individual nodes are not included.
+    """
     if task.node and task.status in HOLDING and task.status is not TaskStatus.ALLOCATED:
         return
     if task.status in (TaskStatus.SUCCEEDED, TaskStatus.FAILED, TaskStatus.RELEASING):
@@ -201,10 +204,11 @@ def _causes(task: Task, status: TaskStatus, job: JobInfo, session: Session) -> I
 
 
 def _blame_full_cluster(cause: Cause, session: Session) -> Cause:
-    """Return ClusterFull instead of a BeyondDeserved cause if the cluster is the real limit.
+    """Replace a BeyondDeserved cause with ClusterFull if the cluster is the real limit.
 
-    That is the case if the queue's deserved share of each lacking resource is the whole cluster.
-    Other causes are returned unchanged.
+    BeyondDeserved says that a queue would exceed its share of some resources. If each of those
+    shares is already the whole cluster, the queue is not to blame. Other causes are returned
+    unchanged.
     """
     if isinstance(cause, BeyondDeserved) and all(
         each.limit >= unit_amount(each.resource, session.total.get(each.resource))

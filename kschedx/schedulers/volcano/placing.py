@@ -24,7 +24,8 @@ Test = Callable[[Session, Task, NodeInfo], tuple[Verdict, ...]]
 class NodeSearch:
     """A search for the nodes that each task fits.
 
-    If a node rejects a task, it is assumed to reject all tasks with the same job and role.
+    Once a node rejects a task, it is assumed to reject the job's other tasks that have the same
+    role, such as "worker".
     """
 
     def __init__(self, session: Session, test: Test) -> None:
@@ -62,7 +63,10 @@ class NodeSearch:
 
 
 def filter_with_resources(session: Session, task: Task, node: NodeInfo) -> tuple[Verdict, ...]:
-    """Check the node's free resources for the task, and run the predicates if they suffice."""
+    """Return the verdicts that reject the task on the node, checking resources first.
+
+    The plugins' predicates run only if the node has enough free resources.
+    """
     lacking = node.lacks(task.request)
     if not lacking:
         return session.predicate(task, node)
@@ -74,12 +78,18 @@ def filter_with_resources(session: Session, task: Task, node: NodeInfo) -> tuple
 
 
 def filter_without_resources(session: Session, task: Task, node: NodeInfo) -> tuple[Verdict, ...]:
-    """Run the predicates without checking resources, for tasks that request none."""
+    """Return the verdicts that reject the task on the node, without checking resources.
+
+    This filter is for tasks that request no resources.
+    """
     return session.predicate(task, node)
 
 
 def filter_for_eviction(session: Session, task: Task, node: NodeInfo) -> tuple[Verdict, ...]:
-    """Run the predicates, but reject the node only if no eviction could make the task fit."""
+    """Return the verdicts that reject the task on the node, unless evictions could help.
+
+    The result is empty if evicting pods might resolve every rejection.
+    """
     verdicts = session.predicate(task, node)
     return verdicts if unresolvable(verdicts) else ()
 

@@ -1,7 +1,8 @@
 """The base class of Volcano plugins, with the callbacks that they can register.
 
 Upstream: pkg/scheduler/framework/interface.go, session_plugins.go, api/types.go (v1.15).
-Differences: a plugin registers a callback by defining its method, and yields causes.
+Differences: a plugin registers a callback by defining the method of that name. A rejection is
+reported as a cause object.
 """
 
 from __future__ import annotations
@@ -79,7 +80,10 @@ class VolcanoPlugin:
         raise NotImplementedError
 
     def preemptive(self, queue: Queue, task: Task) -> Cause | None:
-        """Return why the queue may not evict pods of other queues for the task; None if it may."""
+        """Return why the queue may not evict other queues' pods to make room for the task.
+
+        Returns None if the queue may evict them.
+        """
         raise NotImplementedError
 
     # Victims: those of the candidates that may be evicted; None abstains.
@@ -93,7 +97,7 @@ class VolcanoPlugin:
     # Nodes
 
     def pre_predicate(self, task: Task) -> Verdict | None:
-        """Prepare `predicate` for a task.
+        """Do the work that is needed once per task, before `predicate` checks each node.
 
         Returns a verdict if the task is rejected on every node, otherwise None.
         """
@@ -159,7 +163,10 @@ SWITCHES: Final[Mapping[str, Switch | None]] = {
     "allocated": None,
     "deallocated": None,
 }
-"""The switch that enables each callback; None for a callback that is always enabled."""
+"""The option in Volcano's configuration that enables each plugin callback.
+
+The value is None for a callback that is always enabled.
+"""
 
 
 def registers(plugin: VolcanoPlugin, callback: str) -> bool:

@@ -1,7 +1,7 @@
-"""The resource accounting of queues, shared by the proportion and capacity plugins.
+"""The resource accounting of queues, shared by the `proportion` and `capacity` plugins.
 
 Upstream: pkg/scheduler/plugins/proportion/proportion.go, capacity/capacity.go (v1.15).
-Differences: queues below other queues are not modelled.
+Differences: hierarchical queues are not modelled.
 """
 
 from __future__ import annotations
@@ -18,7 +18,10 @@ from kschedx.schedulers.volcano.world import OPEN, SessionState
 
 
 class QueueAccount:
-    """The allocated, requested and deserved resources and the limits of one queue."""
+    """The resource totals of one Volcano queue.
+
+    They include what its jobs hold and request, the queue's deserved share, and its limits.
+    """
 
     def __init__(self, queue: Queue, jobs: Sequence[JobInfo], others_left: Resources) -> None:
         """Add up the resources of the queue's jobs, and compute the queue's limit.
@@ -53,7 +56,10 @@ class QueueAccount:
                 self.inqueue.add(job.without_gated(job.min_resources.exceeding(job.allocated)))
 
     def admits(self, job: JobInfo) -> Cause | bool:
-        """Return True if the queue admits the job, else the cause. Upstream: JobEnqueueable."""
+        """Return True if the queue admits the job, or else the cause of the rejection.
+
+        Upstream: JobEnqueueable.
+        """
         if self.queue.status.state != OPEN:
             return QueueNotOpen(self.queue.name, self.queue.status.state)
         asked = job.min_resources

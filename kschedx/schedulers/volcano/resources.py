@@ -26,7 +26,10 @@ _HUGEPAGES: Final = "hugepages-"
 
 
 def is_tracked(resource: str) -> bool:
-    """Return whether Volcano tracks a resource other than cpu, memory and pods."""
+    """Return whether Volcano tracks this resource in addition to cpu, memory and pods.
+
+    It tracks ephemeral storage, huge pages and extended resources such as "nvidia.com/gpu".
+    """
     return (
         resource == EPHEMERAL_STORAGE
         or resource.startswith(_HUGEPAGES)
@@ -51,7 +54,7 @@ class Resources:
 
     @classmethod
     def of(cls, quantities: Mapping[str, Quantity]) -> Resources:
-        """Convert a Kubernetes resource list, such as a node's allocatable."""
+        """Build Resources from a Kubernetes resource list, such as a node's `allocatable`."""
         found = cls()
         for name, quantity in quantities.items():
             if name == CPU:
@@ -66,7 +69,10 @@ class Resources:
 
     @classmethod
     def of_request(cls, thousandths: Amounts) -> Resources:
-        """Convert one pod's total requests, given in thousandths, and add one pod slot."""
+        """Build Resources from the total requests of one pod, with a pod count of 1.
+
+        The input amounts are in thousandths of a unit, such as millicores.
+        """
         scalars = {name: float(value) for name, value in thousandths.items() if is_tracked(name)}
         memory = -(-thousandths.get(MEMORY, 0) // 1000)
         return cls(float(thousandths.get(CPU, 0)), float(memory), {PODS: 1.0, **scalars})
@@ -125,7 +131,7 @@ class Resources:
         )
 
     def without_zeros(self) -> Resources:
-        """Return a copy without the scalar resources whose amount is 0."""
+        """Return a copy without the resources whose amount is 0. CPU and memory are kept."""
         return Resources(self.cpu, self.memory, {n: v for n, v in self.scalars.items() if v})
 
     def within(self, other: Resources) -> bool:
@@ -136,7 +142,10 @@ class Resources:
         return all(value < have.get(name, 0.0) + TOLERANCE for name, value in self.scalars.items())
 
     def beyond(self, other: Resources) -> list[str]:
-        """Return the names of the resources that exceed `other`, in upstream's order."""
+        """Return the names of the resources whose amount exceeds that in `other`.
+
+        The names are in the order in which Volcano lists them.
+        """
         return [name for name, value in self.items() if not value < other.get(name) + TOLERANCE]
 
     def lacking(self, limit: Resources, request: Resources) -> list[str]:
@@ -216,16 +225,20 @@ def unit_amount(name: str, value: float) -> int:
 
 
 def share(part: float, whole_amount: float) -> float:
-    """Return `part / whole_amount`, where 0 / 0 is 0 and any other division by 0 is 1."""
+    """Return `part / whole_amount`.
+
+    If `whole_amount` is 0, the result is 1. If both are 0, the result is 0.
+    """
     if whole_amount == 0:
         return 0.0 if part == 0 else 1.0
     return part / whole_amount
 
 
 def largest_share(taken: Resources, of: Resources, names: Iterable[str] | None = None) -> float:
-    """Return the dominant share, which is the largest ratio `taken / of` of any resource.
+    """Return the dominant share: the largest fraction of any one resource that is in use.
 
-    If `names` is given, only these resources are compared.
+    `taken` holds the used amounts, and `of` holds the totals. If `names` is given, only these
+    resources are compared.
     """
     shares = [share(taken.get(name), of.get(name)) for name in (names or of.names)]
     return max(shares, default=0.0)

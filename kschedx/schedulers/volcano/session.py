@@ -77,7 +77,10 @@ class Session(SessionState):
         The real scheduler picks one of them at random.
         """
         self.found_victims = False
-        """Whether any task has found pods to evict. Volcano chooses these partly at random."""
+        """Whether any task has found pods to evict.
+
+        The real Volcano chooses such pods partly at random.
+        """
         self.binds: dict[str, str] = {}
         self.evictions: list[tuple[Task, str, Task | None]] = []
         """The committed evictions, as (victim, reason, task that it was evicted for)."""
@@ -207,9 +210,10 @@ class Session(SessionState):
     # Victims
 
     def victims(self, callback: str, evictor: Task, candidates: Sequence[Task]) -> list[Task]:
-        """Return the candidates that the plugins allow to be evicted.
+        """Return the candidates that the plugins allow to be evicted for the task `evictor`.
 
-        `callback` is "preemptable" or "reclaimable". The first tier that allows any victim decides.
+        `callback` is "preemptable" or "reclaimable". Volcano's configuration groups the plugins
+        into tiers. The result comes from the first tier that allows any eviction.
         """
         for tier in self._tiers[callback]:
             found: list[Task] = []

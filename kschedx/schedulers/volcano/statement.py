@@ -1,4 +1,6 @@
-"""Statements, which apply steps to the session at once and can undo them together.
+"""Statements, which are Volcano's transactions of placements and evictions.
+
+Each step changes the scheduling session immediately. All steps can be undone together.
 
 Upstream: pkg/scheduler/framework/statement.go (v1.15).
 Differences: binding and evicting never fail.

@@ -1,7 +1,7 @@
-"""The pods that could be evicted for a waiting PodGroup, and what protects the others.
+"""The search for pods that could be evicted to make room for a waiting PodGroup.
 
-The rules are those of the preempt and reclaim actions. Each pod that cannot be evicted is reported
-with the first rule that protects it.
+It follows the rules of Volcano's `preempt` and `reclaim` actions. Each pod that cannot be evicted
+is reported with the first rule that protects it.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ from kschedx.schedulers.volcano.session import Session
 
 
 def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
-    """Yield the possible victims on the nodes where the job's next pod could run.
+    """Yield the pods that might be evicted to make room for the job's next pod.
 
-    Each comes with the rule that protects it, if any. `session` must not have run any action yet.
+    Only nodes on which that pod could run are searched. If a rule protects a pod from eviction, the
+    pod is yielded with that rule. `session` must not have run any action yet.
     """
     task = next((own for own in job.pending() if not own.gated and not own.best_effort), None)
     if task is None or session.pre_predicate(task) is not None:

@@ -27,7 +27,7 @@ def _texts(verdict: Verdict) -> list[str]:
 
 
 def pre_predicate_message(verdict: Verdict) -> str:
-    """Return Volcano's message for a task that a pre-predicate rejects on all nodes."""
+    """Return Volcano's message for a task that is rejected before any node is checked."""
     texts = ", ".join(texts_of(verdict, KUBERNETES))
     return f"plugin {verdict.plugin} pre-predicates failed {texts}"
 

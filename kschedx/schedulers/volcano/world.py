@@ -68,12 +68,18 @@ class SessionState:
             self.jobs[key] = JobInfo(group, queue, priority)
 
     def victims_in_order(self, evictor: Task, victims: Sequence[Task]) -> Heap[Task]:
-        """Return the victims as a heap that pops them in eviction order."""
+        """Return the victims as a heap that pops them in eviction order.
+
+        `evictor` is the task for which they would be evicted.
+        """
         raise NotImplementedError
 
 
 def pods_of(cluster: ClusterView) -> Iterable[PodView]:
-    """Yield all pods in snapshot order, including finished ones and those on missing nodes."""
+    """Yield all pods in the order of the snapshot.
+
+    This includes finished pods, and pods whose node is missing from the snapshot.
+    """
     known = cluster.pod_views()
     for key, pod in cluster.snapshot.all(Pod).items():
         view = known.pop(key, None)

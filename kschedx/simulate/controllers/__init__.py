@@ -1,1 +1,4 @@
-"""The simulated Kubernetes controllers, as far as they create, replace and delete pods."""
+"""The simulated Kubernetes controllers.
+
+Only the parts that create, replace and delete pods are simulated.
+"""

@@ -1,6 +1,7 @@
-"""The contract for controllers, which simulate the behaviour of a workload kind over time.
+"""The base class of simulated controllers, such as the one for Deployments.
 
-Facts about a kind that need no simulation are in `api/workloads/workload.py`.
+A controller simulates how one kind of workload behaves over time. Facts about a kind that need no
+simulation are in `api/workloads/workload.py`.
 """
 
 from __future__ import annotations
@@ -22,22 +23,26 @@ W = TypeVar("W", bound=Workload)
 
 
 class MissedDeadline(Record):
-    """A missed progress deadline of a rollout: the time at which it expired, and its length."""
+    """A progress deadline that a rollout has missed.
+
+    It holds the time at which the deadline expired, and how many seconds the deadline allowed.
+    """
 
     at: Seconds
     deadline_seconds: int
 
 
 class Controller(ABC, Generic[W]):
-    """Creates and deletes the pods of one workload in one simulation, and keeps its own state.
+    """The base class of controllers, which create and delete the pods of one workload.
 
-    Only `sync` is required. The controller of a kind with rollouts also tells which pods are new.
+    Each instance belongs to one simulation and keeps its own state. Subclasses must implement only
+    `sync`. If the workload kind has rollouts, they also report which pods have the newest template.
     """
 
     awaited_state: ClassVar[str] = "available"
-    """The state that a new pod must reach before the rollout goes on, as reports name it.
+    """The state that a new pod must reach before the rollout continues.
 
-    It is "available" or "Ready".
+    It is "available" or "Ready". Reports show this word.
     """
     assumption: ClassVar[str] = ""
     """A sentence for reports that states what the simulation assumes about this controller.
@@ -58,11 +63,14 @@ class Controller(ABC, Generic[W]):
     def sync(self) -> None:
         """Take one step towards the workload's spec.
 
-        This is called whenever one of its pods changes.
+        This is called whenever one of the workload's pods changes.
         """
 
     def create_pod(self, template: PodTemplate, labels: Mapping[str, str]) -> bool:
-        """Create a pod with a generated name and these extra labels; False if a quota forbids it."""
+        """Create a pod from `template`, with a generated name and the extra `labels`.
+
+        Returns False if a quota forbids the pod.
+        """
         world, item = self.world, self.item
         name = f"{item.name}-{pod_suffix(world.admission.next_serial())}"
         pod = pod_from_template(template, item, name, labels, world.timestamp())
@@ -81,10 +89,10 @@ class Controller(ABC, Generic[W]):
         return True
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
-        """Describe the setting that keeps these old pods from being replaced; empty if none does.
+        """Describe the setting that keeps the pods in `old` from being replaced.
 
-        An example is "the Deployment is paused". `healthy` tells whether all desired pods exist and
-        are available.
+        An example is "the Deployment is paused". The result is empty if there is no such setting.
+        `healthy` tells whether all desired pods exist and are available.
         """
         return ""
 

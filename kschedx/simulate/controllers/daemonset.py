@@ -82,7 +82,10 @@ def _nodes_for(world: World, item: DaemonSet) -> list[str]:
 
 
 def _stays_on(world: World, item: DaemonSet, node: str) -> bool:
-    """Whether a pod that is on a node already may stay. Upstream: shouldContinueRunning."""
+    """Return whether an existing pod of the DaemonSet may stay on the node.
+
+    Upstream: shouldContinueRunning.
+    """
     view = world.cluster.nodes.get(node)
     spec = item.spec.template.spec
     return (
@@ -180,9 +183,9 @@ class _IncrementalSync:
         self.world.resync_when_available(self.owner, pods, self.item.spec.min_ready_seconds)
 
     def _manage(self) -> bool:
-        """Create missing pods and delete surplus ones, and return whether there were any.
+        """Create the DaemonSet's missing pods and delete its surplus pods.
 
-        Upstream: manage.
+        Returns whether any pod was missing or surplus. Upstream: manage.
         """
         nodes_needing_pod: list[str] = []
         to_delete: dict[str, str] = {}
@@ -239,9 +242,9 @@ class _IncrementalSync:
         return [live for live in pods if not self.outdated(live)], old
 
     def _update_states(self) -> None:
-        """Recompute the rolling-update states of the nodes in `due`.
+        """Recompute the rolling-update state of each node that is due for a sync.
 
-        A node stays in `due` while it has a Ready pod that is not yet available.
+        A node stays in the set `due` while it has a Ready pod that is not yet available.
         """
         due, self.due = self.due, set()
         for names in self.nodes_in.values():
@@ -274,7 +277,10 @@ class _IncrementalSync:
             yield _State.CANDIDATE if self.available(old[0]) else _State.URGENT
 
     def _old_pods_in(self, state: _State, limit: int | None = None) -> list[LivePod]:
-        """Return the old pod of each node in this state, sorted by node name."""
+        """Return the outdated pod of each node that is in this rolling-update state.
+
+        The pods are sorted by node name. At most `limit` are returned.
+        """
         return [self._by_revision(name)[1][0] for name in sorted(self.nodes_in[state])[:limit]]
 
     def _choose_pods_to_replace(self, allowed: int, *, beside: bool) -> list[LivePod]:
@@ -332,7 +338,10 @@ class _IncrementalSync:
 
 
 def _pin_to_node(node: str, affinity: Affinity | None) -> Affinity:
-    """Return the affinity with its required node terms replaced by the name of this node."""
+    """Return the affinity changed so that the pod can run only on this node.
+
+    The required node affinity is replaced by a match on the node's name.
+    """
     match = NodeSelectorRequirement("metadata.name", "In", (node,))
     required = NodeSelector((NodeSelectorTerm(match_fields=(match,)),))
     if affinity is None:

@@ -20,7 +20,7 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 MAX_EQUAL_PODS: Final = 32
-"""Maximum number of equal pods that are compared as candidates for deletion."""
+"""Maximum number of equally ranked pods that are compared when choosing one to delete."""
 MAX_WAITING_PODS: Final = 256
 """Maximum number of pending pods that are considered when choosing a pod to delete."""
 MAX_POD_SHAPES: Final = 16
@@ -31,7 +31,7 @@ Pods with the same requests and node affinity count as one.
 
 
 _FitsAfterDeletion = tuple[tuple[bool, ...], bool]
-"""The effect of deleting a pod: which pods would then fit its node.
+"""A pair that tells which pods would fit a node after one pod is deleted from it.
 
 The first item has one flag for each pending pod of other workloads. The second tells whether the
 deleted pod's replacement fits.
@@ -39,7 +39,7 @@ deleted pod's replacement fits.
 
 
 class DeletionOrder:
-    """Chooses which of a workload's equal pods is deleted first.
+    """Chooses which pod to delete first when a controller ranks several pods equally.
 
     An instance is valid only until the cluster changes.
     """
@@ -108,7 +108,11 @@ class _Shape(Record):
 
 
 def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:
-    """Return the distinct requirements of the pending pods outside this pod's workload."""
+    """Return the distinct requirements of the pending pods of other workloads.
+
+    The requirements are a pod's requests and required node affinity. The workload of `live` is left
+    out.
+    """
     owner = world.store.workload_of(live)
     shapes: dict[str, PodView] = {}
     for key, view in islice(world.cluster.waiting.items(), MAX_WAITING_PODS):

@@ -58,9 +58,9 @@ class _ReplicaSets:
     def new(self) -> ReplicaSet | None:
         """Return the ReplicaSet that has the Deployment's current pod template, or None.
 
-        Several may seem to have it, because kschedx does not read every template field. The one
-        with the same revision annotation as the Deployment is then preferred, or else the oldest.
-        Upstream: FindNewReplicaSet.
+        Several ReplicaSets may match, because kschedx does not read every template field. In that
+        case, the one whose revision annotation equals the Deployment's is chosen. If there is none,
+        the oldest is chosen. Upstream: FindNewReplicaSet.
         """
         wanted = without_hash(self.item.spec.template)
         same = [r for r in self.all() if without_hash(r.spec.template) == wanted]
@@ -82,7 +82,7 @@ class _ReplicaSets:
         )
 
     def scale(self, replica_set: ReplicaSet, size: int) -> bool:
-        """Set a ReplicaSet's replicas, and return whether they have changed."""
+        """Set the replica count of a ReplicaSet, and return whether the count has changed."""
         if replica_set.replicas == size:
             return False
         self.annotate(replica_set.with_replicas(size))
@@ -272,7 +272,10 @@ def _is_resized(sets: _ReplicaSets) -> bool:
 
 
 def _scale_proportionally(sets: _ReplicaSets) -> None:
-    """Distribute a change of replicas among the ReplicaSets with pods. Upstream: scale."""
+    """Distribute a change in the Deployment's replica count among its ReplicaSets.
+
+    Only ReplicaSets that have pods take part. Upstream: scale.
+    """
     every, new, wanted = sets.all(), sets.new(), sets.wanted
     active = [r for r in every if r.replicas > 0]
     if len(active) <= 1:

@@ -37,13 +37,14 @@ class DisruptionController:
         self._pods: dict[str, set[str]] = {}
         """The keys of the pods that each budget currently covers."""
         self._initial: dict[str, tuple[PodDisruptionBudget, Health | None]] = {}
-        """The object and health of each budget at the start, by budget key.
+        """Each disruption budget as it was at the start of the simulation, by budget key.
 
-        A budget is added when its status is first recomputed.
+        A value is the pair (PodDisruptionBudget, its Health). An entry is added when the budget's
+        status is first recomputed.
         """
 
     def sync(self) -> None:
-        """Update the budgets of all pods that have changed."""
+        """Update the disruption budgets that cover any changed pod."""
         world = self._world
         if not world.changed_pods:
             return
@@ -66,7 +67,10 @@ class DisruptionController:
             world.set_objects(changed)
 
     def recount(self, keys: Iterable[str]) -> None:
-        """Recompute the status of these budgets, which may be stale or missing in the snapshot."""
+        """Recompute the status of these disruption budgets.
+
+        The status in the snapshot may be stale or missing.
+        """
         world, initial = self._world, self._world.initial
         changed = []
         for key in keys:
@@ -115,7 +119,10 @@ def _with_status(budget: PodDisruptionBudget, counted: Health) -> PodDisruptionB
 def _health(
     budget: PodDisruptionBudget, pods: list[LivePod], workloads: Mapping[Owner, object]
 ) -> Health | None:
-    """Compute a budget's health from its pods; None if a controller's replica count is unknown."""
+    """Compute a disruption budget's pod counts, such as the number of healthy pods.
+
+    Returns None if the replica count of a pod's controller is unknown.
+    """
     spec, disrupted = budget.spec, budget.status.disrupted_pods
     healthy = sum(
         live.ready and not live.terminating and live.pod.name not in disrupted for live in pods
@@ -130,7 +137,11 @@ def _health(
 
 
 def _total_replicas(owners: Iterable[Owner], workloads: Mapping[Owner, object]) -> int | None:
-    """Sum the owners' replicas, counting each Deployment once. Upstream: getExpectedScale."""
+    """Return the total replica count of these pod owners, or None if a count is unknown.
+
+    A ReplicaSet of a Deployment stands for the whole Deployment, which is counted only once.
+    Upstream: getExpectedScale.
+    """
     sizes: dict[Owner, int] = {}
     for owner in owners:
         item = workloads.get(owner)

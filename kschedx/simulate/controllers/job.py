@@ -11,7 +11,11 @@ from kschedx.simulate.controllers.replicaset import ReplicaController
 
 
 class JobController(ReplicaController[Job]):
-    """Starts the pods of a new Job, and keeps the number of active pods of a running Job."""
+    """The simulated Job controller.
+
+    It starts the pods of a new Job. For a running Job, it replaces lost pods so that their number
+    stays the same.
+    """
 
     def desired_pods(self) -> int:
         if self.owner in self.world.new_workloads:

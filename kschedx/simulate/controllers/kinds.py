@@ -1,4 +1,7 @@
-"""The table of controllers by workload kind. A kind without one is reported as not checked."""
+"""The table of simulated controllers, by workload kind.
+
+A workload whose kind has no controller is reported as not checked.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +55,7 @@ class _MissingController(Controller[Workload]):
 
 
 def controller_of(world: World, owner: Owner) -> Controller[Workload]:
-    """Return the controller of a stored workload. It is made on first use."""
+    """Return the simulated controller of the workload `owner`, creating it on first use."""
     if owner not in world.controllers:
         kind = type(world.store.workloads[owner])
         world.controllers[owner] = CONTROLLERS.get(kind, _MissingController)(world, owner)

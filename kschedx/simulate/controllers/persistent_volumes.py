@@ -45,7 +45,8 @@ def bind_immediate_claims(
 ) -> list[Object]:
     """Bind the new claims whose StorageClass has the binding mode Immediate.
 
-    Returns all the claims, bound or not, and the volumes that they were bound to.
+    Returns all given claims, including those that stay unbound. Also returns the volumes that were
+    bound.
     """
     changed: list[Object] = []
     taken: set[str] = set()
@@ -59,7 +60,10 @@ def bind_immediate_claims(
 def _immediate_volume(
     claim: PersistentVolumeClaim, snapshot: Snapshot, release: Release, taken: set[str]
 ) -> PersistentVolume | None:
-    """Return an existing or newly provisioned volume for the claim; None if it has to wait."""
+    """Return an existing or newly provisioned volume for a PersistentVolumeClaim.
+
+    Volumes in `taken` are not used. Returns None if the claim has to wait.
+    """
     name = class_of(claim)
     storage_class = snapshot.get(StorageClass, name) if name else None
     if claim.spec.volume_name or (
@@ -76,7 +80,10 @@ def _immediate_volume(
 def bind_pod_claims(
     pod: PodView, labels: Mapping[str, str], snapshot: Snapshot, release: Release
 ) -> list[Object]:
-    """Bind the pod's unbound claims for a node with these labels. Return the changed objects."""
+    """Bind the pod's unbound PersistentVolumeClaims, and return the changed objects.
+
+    `labels` are the labels of the pod's node, which must be able to access the volumes.
+    """
     changed: list[Object] = []
     taken: set[str] = set()
     for volume in pod.pod.spec.volumes:
@@ -158,7 +165,10 @@ def _bind(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tuple[Objec
 
 
 def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
-    """Yield the claims for the pod's generic ephemeral volumes, which are deleted with the pod."""
+    """Yield a PersistentVolumeClaim for each generic ephemeral volume of the pod.
+
+    These claims are deleted with the pod.
+    """
     owner = OwnerReference("Pod", pod.name, pod.metadata.uid, "v1", controller=True)
     for volume in pod.spec.volumes:
         template = volume.ephemeral.volume_claim_template if volume.ephemeral is not None else None
@@ -171,7 +181,8 @@ def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:
 def delete_claims(pod: Pod, snapshot: Snapshot, store: ObjectStore) -> Snapshot:
     """Return the snapshot without the claims that disappear when this pod is removed.
 
-    These are the pod's ephemeral claims, and its terminating claims that no other pod uses.
+    The claims of the pod's ephemeral volumes disappear. So does any claim of the pod that is
+    already being deleted, unless another pod uses it.
     """
     for volume in pod.spec.volumes:
         key = f"{pod.namespace}/{claim_name(pod, volume)}"

@@ -12,7 +12,10 @@ MAX_SYNCS: Final = 100_000
 
 
 class EndlessSyncError(Exception):
-    """Raised when controllers keep undoing each other's changes. The message names the last one."""
+    """Raised when controllers keep undoing each other's changes.
+
+    The message names the controller that was synced last.
+    """
 
 
 def run(world: World) -> bool:

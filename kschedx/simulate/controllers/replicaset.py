@@ -2,7 +2,7 @@
 
 Upstream: pkg/controller/replicaset/replica_set.go, controller_utils.go ActivePodsWithRanks
 (v1.35.4).
-Differences: sidecars' restarts are not compared.
+Differences: the restart counts of sidecars are ignored when choosing which pod to delete.
 """
 
 from __future__ import annotations
@@ -29,7 +29,10 @@ _COST = "controller.kubernetes.io/pod-deletion-cost"
 
 
 class ReplicaController(Controller[W]):
-    """Base of the controllers that keep a number of pods with generated names."""
+    """The base class of controllers that keep a set number of pods, as a ReplicaSet does.
+
+    The pods get generated names.
+    """
 
     @property
     def template(self) -> PodTemplate | None:

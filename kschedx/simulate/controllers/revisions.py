@@ -30,9 +30,10 @@ class Revisions(Record):
     templates: dict[str, PodTemplate] = field(default_factory=dict)
 
     def with_template(self, name: str, template: PodTemplate) -> Revisions:
-        """Return a copy in which this template is the update revision, used for new pods.
+        """Return a copy of the revisions in which new pods are created from `template`.
 
-        A new template gets the revision name `name`. A known template keeps its existing name.
+        If a revision already has this template, it becomes the update revision. Otherwise a
+        revision called `name` is added and becomes the update revision.
         """
         same = [revision for revision, other in self.templates.items() if other == template]
         if same:
@@ -41,7 +42,10 @@ class Revisions(Record):
         return replace(self, update=name, templates={**self.templates, name: template})
 
     def with_update_completed(self) -> Revisions:
-        """Return the revisions after a completed rollout, with the update revision as current."""
+        """Return the revisions as they are after a completed rollout.
+
+        The revision that was rolled out becomes the current revision.
+        """
         return replace(self, current=self.update)
 
 

@@ -42,7 +42,10 @@ class SetSpec(Record):
     ordered: bool
     strategy: str
     partition: int
-    """The lowest pod index that a rolling update replaces. Index 0 is the ordinal `start`."""
+    """The lowest pod index that a rolling update replaces.
+
+    Indexes count from 0, even if the StatefulSet's `ordinals.start` is higher.
+    """
     rolling_update: RollingUpdateStatefulSet | None
     min_ready_seconds: int
     max_unavailable: int | None
@@ -115,7 +118,10 @@ class _Sync:
             else:
                 self.condemned.append(live)
         self.replicas = dict(sorted(replicas.items()))
-        """The existing pods by index. This is not a list because replicas may be two billion."""
+        """The StatefulSet's existing pods, by index.
+
+        This is not a list, because `spec.replicas` may be as large as two billion.
+        """
         missing = self.spec.replicas - len(replicas)
         self.may_create = world.cap_pods_to_create(self.owner, len(replicas), missing)
         self.condemned.sort(key=lambda live: -(live.ordinal or 0))
@@ -316,9 +322,9 @@ class _Sync:
     def _update_unavailable_first(self, targets: Sequence[int], limit: int) -> None:
         """Delete outdated pods for a rolling update, beginning with the unavailable ones.
 
-        Unavailable pods are deleted regardless of `limit` (maxUnavailable), and the others only
-        within it. From Kubernetes 1.37 on, a StatefulSet with podManagementPolicy Parallel does
-        this.
+        Unavailable pods are always deleted. Available pods are deleted only as far as `limit`
+        (maxUnavailable) allows. In Kubernetes 1.37 and later, this order applies to a StatefulSet
+        with podManagementPolicy Parallel.
         """
         broken = [
             live
@@ -335,7 +341,7 @@ class _Sync:
         self._roll(healthy, limit - missing)
 
     def _complete_update(self) -> None:
-        """Make the update revision the current one once all pods are updated and Ready.
+        """Record the new revision as the current one, once all pods are updated and Ready.
 
         Upstream: completeRollingUpdate; completeUpdate from 1.37 on.
         """
@@ -388,6 +394,9 @@ class StatefulSetController(RevisionController[StatefulSet]):
 
 
 def stateful_set_revisions(world: World, owner: Owner | None) -> Revisions | None:
-    """Return the revisions of a StatefulSet that has been synced; None for any other owner."""
+    """Return the revisions of the StatefulSet `owner`.
+
+    Returns None if `owner` is not a StatefulSet, or if its controller has not synced yet.
+    """
     controller = world.controllers.get(owner) if owner is not None else None
     return controller.revisions if isinstance(controller, StatefulSetController) else None

@@ -48,10 +48,10 @@ def claims_of(item: StatefulSet, pod_name: str) -> dict[str, str]:
 
 
 def ensure_claims(world: World, item: StatefulSet, pod_name: str) -> None:
-    """Create the claims that a StatefulSet pod lacks, and reuse the existing ones.
+    """Create the PersistentVolumeClaims that a StatefulSet pod lacks.
 
-    If the snapshot contains the StatefulSet but was taken without claims, no claim is created. The
-    claims may already exist in the real cluster.
+    Existing claims are reused. No claim is created if the StatefulSet comes from a snapshot that
+    was taken without claims, because the claims may already exist in the real cluster.
     """
     before = world.initial.snapshot
     existed = before.get(StatefulSet, f"{item.namespace}/{item.name}") is not None
@@ -106,8 +106,9 @@ def _set_owner_references(
 ) -> None:
     """Set the owner references of the pod's claims to `references`.
 
-    Only references to the StatefulSet or the pod are replaced; the others are kept. Claims that
-    another controller owns are left unchanged.
+    Only references to the StatefulSet or the pod are replaced; the others are kept. A claim is left
+    unchanged if another controller owns it. It is also left unchanged if it refers to an earlier
+    StatefulSet or pod of the same name.
     """
     ours = {(_SET, item.name): item.metadata.uid, (_POD, live.pod.name): live.pod.metadata.uid}
     changed = []

@@ -30,7 +30,10 @@ def without_hash(template: PodTemplate) -> PodTemplate:
 
 
 def pod_suffix(serial: int) -> str:
-    """Return the five characters at the end of a generated name, such as "aaaab" for 1."""
+    """Return the five-character suffix of a generated pod name.
+
+    For example, the serial number 1 gives "aaaab".
+    """
     letters = ""
     for _ in range(5):
         serial, digit = divmod(serial, 26)

@@ -39,18 +39,26 @@ from kschedx.simulate.world import SchedulingPolicy, World
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 MAX_LOOKS_FOR_FIX: Final = 500_000
-"""Maximum node evaluations when simulating the rollout of a fix (500 pods on 1,000 nodes)."""
+"""The work limit for simulating the rollout that a fix would start.
+
+It counts how often the scheduler checks a pod against a node. The limit is enough for 500 pods on
+1,000 nodes.
+"""
 
 
 class _TooLongError(Exception):
-    """Raised when a rollout exceeds its limit of node evaluations while still making progress."""
+    """Raised when a simulated rollout is still making progress, but takes too much work.
+
+    The work is measured in node evaluations: how often a pod is checked against a node.
+    """
 
 
 class _LimitedPolicy(SchedulingPolicy):
-    """A policy that aborts the simulation after a maximum number of node evaluations.
+    """A scheduling policy that aborts a simulation after too many node evaluations.
 
-    The limit no longer applies once a pod is preempted or a pod of another workload is bound. The
-    simulation must then finish to show the effect on those pods.
+    A node evaluation is one check of a pod against a node. The limit is lifted once a pod is
+    preempted, or once a pod of another workload is bound. The simulation must then finish to show
+    the effect on those pods.
     """
 
     max_evaluations: int
@@ -73,10 +81,11 @@ class _LimitedPolicy(SchedulingPolicy):
 def rolls_out(
     edits: Edits, pod: Pod, workload: Rollable, cluster: ClusterView, control_plane: ControlPlane
 ) -> bool | None:
-    """Return whether a rollout with these edits replaces the pod and leaves no more pods pending.
+    """Return whether applying `edits` to the workload gives a rollout that replaces the pod.
 
-    The edits change the pod template, so all pods of the workload are replaced. That is simulated
-    as in `simulate-upgrade`. Return None if the rollout is too long or cannot be simulated.
+    The edits change the pod template, so the whole rollout is simulated, as in `simulate-upgrade`.
+    The result is False if the rollout leaves more pods pending than before. It is None if the
+    rollout is too long or cannot be simulated.
     """
     if workload.paused:
         return False
@@ -106,10 +115,11 @@ def rolls_out(
 def simulate_recreation(
     pod: Pod, stateful_set: str, snapshot: Snapshot, control_plane: ControlPlane
 ) -> Outdated | None:
-    """Simulate deleting a StatefulSet pod that has an old revision, and return the result.
+    """Simulate deleting an outdated StatefulSet pod, so that it is recreated.
 
-    Return None if the pod's revision is current, if its StatefulSet replaces it anyway, or if the
-    recreated pod gets no node either.
+    A pod is outdated if it has an old revision. Return the result only if the deletion helps.
+    Return None if the pod is not outdated, if the StatefulSet would replace it anyway, or if the
+    new pod cannot be scheduled either.
     """
     revision = pod.labels.get(REVISION_LABEL, "")
     item = snapshot.get(StatefulSet, f"{pod.namespace}/{stateful_set}")
@@ -134,7 +144,11 @@ def simulate_recreation(
 
 
 def _index_of(pod: Pod, item: StatefulSet) -> int | None:
-    """Return the pod's position in its StatefulSet, which is what a partition counts."""
+    """Return the pod's ordinal minus the StatefulSet's first ordinal.
+
+    This is the number that is compared with `partition` in a rolling update. Return None if the pod
+    has no ordinal.
+    """
     number = ordinal(pod)
     return None if number is None else number - item.first_ordinal
 
@@ -159,10 +173,10 @@ def recreation_fix(outdated_pod: Outdated, pod: Pod, cluster: ClusterView) -> Fi
 def strategy_fix(
     deadlock: Deadlock, pod: Pod, cluster: ClusterView, control_plane: ControlPlane
 ) -> Fix | None:
-    """Return a fix that changes a stuck Deployment's update strategy so that the pod gets a node.
+    """Return a fix that unblocks a stuck Deployment by changing its update strategy.
 
-    If several strategies do that, choose the one that updates the most pods. Return None if none
-    does, or if the rollout is not stuck.
+    The new strategy must let the pod be scheduled. If several strategies do, choose the one that
+    updates the most pods. Return None if none does, or if the rollout is not stuck.
     """
     item = cluster.snapshot.get(
         Deployment, f"{deadlock.workload.namespace}/{deadlock.workload.name}"
@@ -193,7 +207,10 @@ def strategy_fix(
 def fixes_for_whole_rollout(
     pod: Pod, snapshot: Snapshot, control_plane: ControlPlane
 ) -> Fixes | None:
-    """Return fixes for the rollout of the pod's workload; None if that rollout is not stuck."""
+    """Return fixes for the stuck rollout that the pod is part of.
+
+    Return None if the rollout of the pod's workload is not stuck.
+    """
     item = rollable_owner(pod, snapshot)
     if item is None:
         return None

@@ -36,7 +36,7 @@ _CONDITION_TAINTS: Final[Mapping[tuple[str, str], tuple[str, tuple[str, ...]]]] 
     ("PIDPressure", "True"): ("pid-pressure", (NO_SCHEDULE,)),
     ("NetworkUnavailable", "True"): ("network-unavailable", (NO_SCHEDULE,)),
 }
-"""Taint name and effects for each node condition, by (condition type, status)."""
+"""The taints that node conditions cause: (condition type, status) to (name, effects)."""
 _TOLERATED_SECONDS: Final = 300
 _MAX_CANDIDATES_COMPARED: Final = 200
 """Maximum number of tolerations to compare pairwise, which takes quadratic time."""
@@ -223,8 +223,9 @@ def _with_missing_resources(
 
 
 def _default_tolerations(stated: Sequence[Toleration]) -> Iterator[Toleration]:
-    """Yield the five-minute tolerations for not-ready and unreachable that the pod lacks.
+    """Yield the default tolerations that the pod does not have yet.
 
+    They tolerate the `not-ready` and `unreachable` taints for five minutes.
     Upstream: defaulttolerationseconds.
     """
     for key in (f"{_TAINT_PREFIX}not-ready", f"{_TAINT_PREFIX}unreachable"):
@@ -272,8 +273,9 @@ def _covers(wide: Toleration, narrow: Toleration) -> bool:
 def with_label_keys(pod: Pod, server: Release) -> Pod:
     """Add `matchLabelKeys` and `mismatchLabelKeys` to the label selectors in the pod's spec.
 
-    Each key becomes a requirement on the value that the pod itself has for that label. Upstream:
-    mutatePodAffinity, mutateTopologySpreadConstraints.
+    Each key becomes a requirement that uses the pod's own label value. For example, the key "app"
+    in `matchLabelKeys` becomes "app In (web)" for a pod labelled app=web.
+    Upstream: mutatePodAffinity, mutateTopologySpreadConstraints.
     """
 
     def term(term: PodAffinityTerm) -> PodAffinityTerm:
@@ -320,8 +322,8 @@ def _extend_selector(
 ) -> LabelSelector | None:
     """Add an In requirement for each key in `match`, and a NotIn for each key in `mismatch`.
 
-    The values come from `labels`, and keys that it lacks are skipped. A selector of None stays
-    None.
+    The values come from `labels`. A key that is not in `labels` is skipped. If `selector` is None,
+    return None.
     """
     added = tuple(
         LabelSelectorRequirement(key, operator, (labels[key],))

@@ -1,8 +1,8 @@
 """The effect of applying a manifest to a stored workload with kubectl, Helm, Argo CD or Flux.
 
-Fields that scheduling ignores count too, because a changed environment variable starts a rollout. A
-file from `kschedx snapshot` lacks those fields, so their changes are found by comparing with the
-previously applied manifest.
+All fields matter here, even those that scheduling ignores. For example, a changed environment
+variable starts a rollout. A file from `kschedx snapshot` lacks such fields. Changes to them are
+then found by comparing the manifest with the previously applied one.
 """
 
 from __future__ import annotations
@@ -38,8 +38,8 @@ from kschedx.snapshot.snapshot import Snapshot, key_of
 CHANGED_FIELDS: Final = "kschedx.io/changed-fields"
 """Annotation that lists the changed fields of a pod template.
 
-It makes the template differ from the old one even if only fields that scheduling ignores have
-changed.
+The model drops fields that scheduling ignores, such as `env`. If only those change, this annotation
+still makes the new template differ from the old one.
 """
 
 _SERVER_DEFAULTS: Final = {
@@ -47,10 +47,10 @@ _SERVER_DEFAULTS: Final = {
     "updateStrategy": {"rollingUpdate": {"partition": 0, "maxUnavailable": 1, "maxSurge": 0}},
     "completions": 1,
 }
-"""Default values that an apply treats differently if a manifest once set them.
+"""Fields that the API server fills in by default, with their default values.
 
-Suppose that the new manifest omits such a field. If no earlier manifest set it, the stored value
-stays. If one did, the value is removed.
+They need special care when a new manifest omits them. If an earlier manifest set the field,
+applying the new one removes the value. Otherwise the stored value stays.
 """
 _JOB_LABELS: Final = ("controller-uid", "job-name")
 _NOT_FROM_MANIFESTS: Final = {
@@ -67,9 +67,9 @@ _NOT_FROM_MANIFESTS: Final = {
         }
     },
 }
-"""Fields that are assumed not to come from a manifest when field owners are unknown.
+"""Fields that usually come from an autoscaler, kubectl or the API server.
 
-They usually come from an autoscaler, kubectl or the API server.
+If the field owners of an object are unknown, kschedx assumes that no manifest set these fields.
 """
 
 
@@ -77,13 +77,19 @@ class Update(Record):
     """The result of applying a manifest to a stored workload."""
 
     item: Object
-    """The workload after the apply, with defaults. If nothing changes, it is the stored object."""
+    """The workload after the apply, with defaults.
+
+    If the apply changes nothing, this is the stored workload itself.
+    """
     fields: frozenset[str] = frozenset()
     """Names of the fields in the workload's spec that change, such as "template"."""
     template_fields: tuple[str, ...] = ()
     """Names of the fields in the pod template that change, such as "env"."""
     overwrites: tuple[str, ...] = ()
-    """Paths of the fields that other managers set and that the manifest overwrites."""
+    """Paths of the fields where the manifest overwrites a value from another field manager.
+
+    An example is `replicas` after an autoscaler has set it.
+    """
     owners: FieldOwners = field(default_factory=FieldOwners)
 
 
@@ -145,12 +151,11 @@ class Applier(Record):
         return spec
 
     def _applied_last(self, live: Value, owners: FieldOwners, last: Value | None) -> Fields:
-        """Return the fields that earlier applies set.
+        """Return the fields that earlier applies have set.
 
-        A new manifest removes those that it omits.
-
-        This includes the fields recorded in the snapshot (`owners`) and those of the previous
-        manifest (`last`), because the snapshot may be older than that manifest.
+        If a new manifest omits one of these fields, the field is removed. The result combines the
+        fields recorded in the snapshot (`owners`) with those of the previous manifest (`last`).
+        Both are needed because the snapshot may be older than that manifest.
         """
         own, with_defaults = owners.own, owners.with_defaults
         if own and with_defaults:
@@ -179,9 +184,10 @@ def _saved_spec(item: Object) -> Value:
 
 
 def _with_empty_fields(saved: Any, stated: Any) -> Any:
-    """Copy the empty values (null, 0, false) that the manifest sets from `stated` to `saved`.
+    """Return `saved` with the empty values (null, 0, false) from `stated` added back.
 
-    Saving drops such values, but a manifest uses them to reset a field.
+    `stated` is a spec as written in a manifest, and `saved` is that spec as a snapshot file would
+    store it. Snapshot files drop empty values, but a manifest uses them to reset a field.
     """
     if isinstance(stated, list) and isinstance(saved, list) and len(saved) == len(stated):
         return list(map(_with_empty_fields, saved, stated))
@@ -199,7 +205,10 @@ def _with_empty_fields(saved: Any, stated: Any) -> Any:
 
 
 def _changes(item: Object, old: Value, new: Value) -> tuple[set[str], set[str]]:
-    """Return the fields that differ between two specs, as (outside the pod template, inside)."""
+    """Return the fields that differ between two specs of a workload.
+
+    The result is a pair: the fields outside the pod template, and the fields inside it.
+    """
     quantity = nano if isinstance(item, Workload) and item.compares_amounts else canonical
     inner = changed_fields(old.get("template") or {}, new.get("template") or {}, quantity)
     one, other = normalize_spec(old), normalize_spec(new)

@@ -105,13 +105,17 @@ def _each(items: tuple[T, ...], change: Callable[[T], T]) -> tuple[T, ...]:
 
 
 def _or_from(stated: Mapping[str, Quantity], fallback: Mapping[str, Quantity]) -> Any:
-    """Return `stated`, with missing resources filled in from `fallback`."""
+    """Return the quantities in `stated`, plus those in `fallback` for resources it lacks."""
     missing = {name: value for name, value in fallback.items() if name not in stated}
     return {**stated, **missing} if missing else stated
 
 
 def pod_defaults(pod: Pod, server: Release) -> Pod:
-    """Apply a pod's defaults, such as requests from limits, host ports and pod-level requests."""
+    """Apply the API server's defaults to a pod.
+
+    For example, missing resource requests are copied from the limits. Host ports and pod-level
+    requests also get defaults.
+    """
     spec = pod.spec
     if not _has_defaults(spec):
         pod = _set(pod, spec=_pod_spec(spec, host_network=spec.host_network, in_pod=True))
@@ -142,10 +146,11 @@ def _has_defaults(spec: PodSpec) -> bool:
 
 
 def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
-    """Fill in missing pod-level requests from the containers' requests or the pod-level limits.
+    """Fill in missing pod-level resource requests.
 
-    Normally this happens only if the pod has pod-level limits. With `without_limits`, pod-level
-    requests alone are enough, as in Kubernetes 1.37.
+    They come from the containers' requests, or else from the pod-level limits. Normally this
+    happens only if the pod has pod-level limits. With `without_limits`, it also happens if the pod
+    has only pod-level requests, as in Kubernetes 1.37.
     """
     stated = pod.spec.resources
     if stated is None or not (stated.limits or stated.requests):
@@ -168,9 +173,10 @@ def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
 
 
 def _aggregate(pod: Pod, field: str) -> dict[str, Quantity]:
-    """Return the highest total of the pod's containers that run at the same time, by resource.
+    """Return the peak total of the containers' requests or limits, for each resource.
 
-    `field` is "requests" or "limits". Upstream: AggregateContainerRequests, ...Limits.
+    Only containers that run at the same time are added up. `field` is "requests" or "limits".
+    Upstream: AggregateContainerRequests, ...Limits.
     """
     running, sidecars = Counter[str](), Counter[str]()
     moments = [running]
@@ -194,7 +200,11 @@ def _amounts(container: Container, field: str) -> dict[str, int]:
 
 
 def _as_quantity(amount: int) -> str:
-    """Format an amount in units of 10^-9 with the largest suffix that needs no fraction."""
+    """Format an amount as a Kubernetes quantity, such as "500m".
+
+    `amount` is given in billionths of a unit. The result uses the largest suffix that keeps the
+    number whole.
+    """
     return next(f"{amount // unit}{suffix}" for unit, suffix in _UNITS if amount % unit == 0)
 
 

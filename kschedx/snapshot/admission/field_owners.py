@@ -33,13 +33,13 @@ class FieldOwners(Struct, frozen=True):
     """The owners of the fields in the spec of one object."""
 
     by: str = ""
-    """Code of the tool that applied the object; empty if unknown."""
+    """Identifier of the deploy tool, such as Helm, that applied the object; empty if unknown."""
     server_side: bool | None = None
     """Whether the object was applied server-side; None if unknown."""
     own: Fields | None = None
     """The fields that the last apply set; None if unknown."""
     with_defaults: bool = False
-    """Whether `own` also includes the fields that the API server defaulted."""
+    """Whether the fields of the last apply (`own`) include those that the API server defaulted."""
     others: Fields = {}  # noqa: RUF012 - msgspec copies it
     """The fields that other managers, such as an autoscaler, have set since the last apply."""
     kept: bool = False

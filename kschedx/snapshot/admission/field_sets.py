@@ -67,9 +67,10 @@ def within(fields: Fields, value: Any) -> Fields:
 
 
 def without_values(fields: Fields, value: Any, values: Mapping[str, Any]) -> Fields:
-    """Return the field paths in `fields`, except those where `value` matches `values`.
+    """Return the field paths in `fields`, except those that have certain values.
 
-    For example, `values={"replicas": 1}` drops the path "replicas" if `value` has 1 replica. An
+    `value` is the object that the paths refer to, and `values` has the values to look for. For
+    example, `values={"replicas": 1}` drops the path "replicas" if the object has 1 replica. An
     ellipsis (...) in `values` matches anything.
     """
     kept = dict(fields)
@@ -87,10 +88,10 @@ def without_values(fields: Fields, value: Any, values: Mapping[str, Any]) -> Fie
 
 
 def _parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, Any, Any]]:
-    """Yield a triple for each field or list item of `value`.
+    """Pair each field or list item of `value` with its counterpart in another value, `twin`.
 
-    The triple has its managedFields key, its value, and the corresponding value in `twin`. The last
-    is None if `twin` has no such field or item.
+    Yield (managedFields key, part of `value`, part of `twin`). The third element is None if `twin`
+    has no counterpart.
     """
     if isinstance(value, dict):
         twins = twin if isinstance(twin, dict) else {}
@@ -140,7 +141,10 @@ def with_keys_of_maps(fields: Fields, live: Any) -> Fields:
 def overwritten_fields(
     fields: Fields, live: Any, new: Any, path: Sequence[str] = ()
 ) -> Iterator[str]:
-    """Yield the paths in `fields`, such as "replicas", to which `new` gives a different value."""
+    """Yield the paths in `fields` whose value the manifest `new` changes, such as "replicas".
+
+    `live` holds the stored values.
+    """
     for key, part, stated in _parts(fields, live, new):
         name = key.removeprefix("f:")
         is_stated = isinstance(new, dict) and name in new

@@ -30,9 +30,9 @@ MERGE_KEYS: Final[Mapping[str, tuple[str, ...]]] = {
     "hostAliases": ("ip",),
     "topologySpreadConstraints": ("topologyKey", "whenUnsatisfiable"),
 }
-"""Lists that are merged item by item, with the fields that identify an item.
+"""The lists that are merged item by item, each with the fields that identify an item.
 
-Others are replaced.
+All other lists are replaced as a whole.
 """
 _RETAIN_KEYS: Final = frozenset({"strategy", "volumes", "resourceClaims"})
 """Fields in which a client-side apply drops every key that the manifest omits."""
@@ -43,8 +43,8 @@ ATOMIC_MAPS: Final = frozenset({"nodeSelector", "selector"})
 def merge_manifest(new: Any, live: Any, field: str = "", *, client_side: bool) -> Any:
     """Merge the manifest's value `new` into the stored value `live`.
 
-    A null removes a field. The exception is a server-side apply, which ignores a null for a map or
-    list that it merges item by item.
+    A null in `new` removes the field. There is one exception: a server-side apply ignores the null
+    if the field is a map or list that is merged item by item.
     """
     if new is None and not client_side and has_parts(live, field):
         return live

@@ -25,9 +25,15 @@ _CONTAINER: Final = {
 }
 _FILES: Final = {"defaultMode": 0o644}
 _POD: Final = "pod"
-"""Name under which the tables in this module list the `spec` of a pod template."""
+"""Placeholder field name for the `spec` of a pod template.
+
+It is used as a key in this module's tables of defaults.
+"""
 _WORKLOAD: Final = "workload"
-"""Name under which the tables in this module list the `spec` of a workload of any kind."""
+"""Placeholder field name for the `spec` of any workload, such as a Deployment.
+
+It is used as a key in this module's tables of defaults.
+"""
 _DEFAULTS: Final[Mapping[str, Mapping[str, Any]]] = {
     _POD: {
         "dnsPolicy": "ClusterFirst",
@@ -84,11 +90,12 @@ _PARTS: Final = frozenset({"metadata", "spec", _POD, "containers", "initContaine
 def changed_fields(
     old: Mapping[str, Any], new: Mapping[str, Any], quantity: Callable[[Any], Any] = nano
 ) -> list[str]:
-    """Return the fields, such as "env", in which two pod templates differ once stored.
+    """Return the fields, such as "env", in which two pod templates differ.
 
-    `quantity` normalizes quantities for the comparison. A Deployment compares amounts. A
-    StatefulSet and a DaemonSet compare `canonical` strings, so they roll out if 1Gi becomes
-    1073741824.
+    The templates are compared as the API server would store them. The function `quantity`
+    normalizes each quantity first. For a Deployment, it should return the amount. For a StatefulSet
+    or DaemonSet, pass `canonical`: these compare strings, so changing 1Gi to 1073741824 starts a
+    rollout.
     """
     stored = (normalize_template(template, quantity) for template in (old, new))
     return sorted(set(_changed_names("template", *stored)))
@@ -111,7 +118,10 @@ def _changed_names(field: str, old: Any, new: Any) -> Iterator[str]:
 
 
 def normalize_template(template: Mapping[str, Any], quantity: Callable[[Any], Any] = nano) -> Any:
-    """Normalize a pod template, so that templates which are stored alike compare equal."""
+    """Normalize a pod template for comparison.
+
+    Two normalized templates are equal if the API server would store them identically.
+    """
     return {
         "metadata": _normalize(template.get("metadata"), "metadata", quantity),
         "spec": _normalize(template.get("spec") or {}, _POD, quantity),

@@ -37,15 +37,19 @@ DEFAULT_NAMESPACE: Final = "default"
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
 """Kinds that are skipped without a note, because every cluster dump contains them."""
 _OWN: Final = re.compile(r"kschedx\.io/")
-"""Pattern for kschedx's own annotations on a List.
+"""Pattern for the keys of kschedx's own annotations.
 
-They show that kschedx saved the List, so its objects do not have all their fields.
+If a List has such an annotation, kschedx saved it. The objects in that List then lack some of their
+fields.
 """
 _VERSION: Final = re.compile(r"v?(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?")
 
 
 class SnapshotBuilder:
-    """Collects objects into a Snapshot. An object replaces an earlier one of equal kind and key."""
+    """Collects objects into a Snapshot.
+
+    If two objects have the same kind, namespace and name, the later one wins.
+    """
 
     def __init__(
         self, namespace: str = DEFAULT_NAMESPACE, extra_kinds: Iterable[Kind] = ()
@@ -70,10 +74,15 @@ class SnapshotBuilder:
         self.reads_dumps = False
         """Whether the input is a cluster dump rather than manifests.
 
-        In a dump, an unquoted YAML value such as 1.10 keeps its spelling if the field is a string.
+        In a dump, unquoted YAML values in string fields are read as strings. For example, 1.10
+        becomes "1.10".
         """
         self.table_limit: Limit | None = None
-        """Size limit for the objects in pod and node tables. If None, tables are skipped."""
+        """Size limit for expanding a PodTable or NodeTable into objects.
+
+        These tables are the compact format of large snapshots. If the limit is None, they are
+        skipped.
+        """
 
     def __len__(self) -> int:
         return len(self._sources)
@@ -112,9 +121,10 @@ class SnapshotBuilder:
                 self._annotations[key] = value
 
     def add(self, kind: Kind, item: Object, source: Source, original: Original) -> None:
-        """Add an object, along with its `original`, which has all its fields.
+        """Add an object to the snapshot.
 
-        Raises KschedxError if the object has no name.
+        `original` is the same object as it was read, with all its fields. Raises KschedxError if
+        the object has no name.
         """
         metadata = item.metadata
         if kind.only and metadata.name not in kind.only:
@@ -156,9 +166,10 @@ class SnapshotBuilder:
     def add_value(
         self, kind: Kind, value: Any, source: Source, *, as_written: bool = False
     ) -> None:
-        """Convert plain values to an object and add it. Raises KschedxError for wrong types.
+        """Convert decoded JSON or YAML to an object, and add it to the snapshot.
 
-        With `as_written`, string fields keep YAML scalars verbatim (see written_scalars.py).
+        With `as_written`, an unquoted value such as 1.10 keeps its spelling in a string field (see
+        written_scalars.py). Raises KschedxError if a value has the wrong type.
         """
         metadata = value.get("metadata") if isinstance(value, dict) else None
         name = metadata.get("name") if isinstance(metadata, dict) else None

@@ -27,7 +27,10 @@ _KINDS: Final[Mapping[tuple[str, str], Kind]] = {
 """Kinds by (API group, plural resource name)."""
 _GROUPS: Final = frozenset(group for group, _ in _KINDS)
 _BY_PLURAL: Final = {kind.plural: kind for kind in reversed(list(_KINDS.values()))}
-"""Kinds by plural name. If several share one, such as "jobs", the first wins, as in kubectl."""
+"""Kinds by plural resource name.
+
+If several kinds have the same plural, such as "jobs", the first one defined is used, as in kubectl.
+"""
 _OTHER_WORDS: Final[Mapping[str, str]] = {
     "pod-disruption-budgets": "poddisruptionbudgets",
     "pvcs": "persistentvolumeclaims",
@@ -48,7 +51,10 @@ class BundleEntry(NamedTuple):
 
 
 Layout = Callable[[tuple[str, ...]], BundleEntry | None]
-"""A function from a file's path to its kind and namespace, or None if the file is irrelevant."""
+"""A function that derives the kind and namespace from a file's path in a support bundle.
+
+It returns None if the file is irrelevant.
+"""
 
 
 def _stem(file: str) -> str:
@@ -181,10 +187,11 @@ class Tree:
         return None if self._layout is None else self._layout(self._parts[path])
 
     def content(self, path: str, text: bytes) -> bytes:
-        """Return the text to parse for a file of the bundle, which is usually `text` itself.
+        """Return the text to parse for a file of the support bundle.
 
-        The file with the cluster's version becomes an empty List with a version annotation. A file
-        of ConfigMaps becomes empty if kschedx needs none of them.
+        This is usually `text` itself, with two exceptions. The cluster's version file is converted
+        to an empty List with a version annotation. A file of ConfigMaps is treated as empty if
+        kschedx needs none of them.
         """
         place = self.place(path)
         only = place.kind.only if place is not None else ()

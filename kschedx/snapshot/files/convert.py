@@ -87,9 +87,10 @@ def field_types(cls: Any) -> Mapping[str, types.Type]:
 
 
 def _fit(value: Any, wanted: types.Type, path: str) -> Any:
-    """Check a value against the type `wanted`, and return it in a form that fits that type.
+    """Check a value against the type `wanted`, and convert it where needed.
 
-    A null becomes the type's zero value. In a boolean field, "yes" and "no" become booleans.
+    A null becomes the type's zero value, such as 0 or "". In a boolean field, "yes" and "no" become
+    booleans.
     """
     if isinstance(wanted, types.UnionType):
         return _fit_union(value, wanted, path)

@@ -22,7 +22,7 @@ _WITHOUT_PODS: Final = frozenset(("kube-node-lease", "kube-public"))
 
 
 def missing_nodes(snapshot: Snapshot) -> str:
-    """Return a note about nodes that have pods but were not read, or "" if there are none."""
+    """Return a note if pods are bound to nodes that are missing from the snapshot, else ""."""
     nodes = snapshot.all(Node)
     if snapshot.complete or not nodes:
         return ""
@@ -51,10 +51,11 @@ def missing_node_pools(snapshot: Snapshot) -> str:
 
 
 def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
-    """Mark the device (DRA) kinds as unread if pods use ResourceClaims but the snapshot has none.
+    """Mark the DRA kinds, such as ResourceClaim, as unread if the input evidently omits them.
 
-    This applies even to a file that is declared complete, because its author may have forgotten
-    these kinds.
+    That is the case if pods use ResourceClaims, but the snapshot contains no ResourceClaim. It
+    applies even to a file that is declared complete, because its author may have forgotten these
+    kinds.
     """
     if snapshot.all(ResourceClaim) or not any(
         pod.spec.resource_claims and (pod.spec.node_name or pod.status.resource_claim_statuses)
@@ -67,7 +68,8 @@ def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
 def missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
     """Return a note if the pods of some namespaces seem to be missing, otherwise "".
 
-    `listed_in` has the namespaces for which a support bundle has a list of pods, even an empty one.
+    `listed_in` names the namespaces whose pods a support bundle lists. A namespace with an empty
+    list counts too.
     """
     nodes = snapshot.all(Node).values()
     if snapshot.complete or not nodes:

@@ -1,4 +1,4 @@
-"""Custom resources in manifests that create pods or, like KEDA's, scale a workload."""
+"""Custom resources that create pods or scale a workload, such as a KEDA ScaledObject."""
 
 from __future__ import annotations
 

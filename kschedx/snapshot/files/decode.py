@@ -41,11 +41,17 @@ _LIST: Final = "List"
 _ITEM_HEAD: Final = re.compile(
     rb'\s*\{\s*"apiVersion"\s*:\s*"([^"\\]*)"\s*,\s*"kind"\s*:\s*"([^"\\]*)"\s*,'
 )
-"""Pattern for the apiVersion and kind with which kubectl and kschedx begin each List item."""
+"""Pattern for the start of a JSON List item: its `apiVersion`, followed by its `kind`.
+
+Both kubectl and kschedx write items in this order.
+"""
 _MAX_DIGITS: Final = 300
 _MAX_UNCLOSED: Final = 10_000
 _LONG_LIST_BYTES: Final = PART_BYTES
-"""Size above which a List is read in parts, without recording the lines of its objects."""
+"""Size above which a JSON List is read in parts.
+
+The line numbers of its objects are then not recorded.
+"""
 _OTHER_LIST: Final = re.compile(rb'"kind"\s*:\s*"(?!List")')
 _POD_TABLE: Final = b'"PodTable"'
 """Text that shows that a file contains a PodTable, the compact format for large snapshots.
@@ -197,9 +203,10 @@ def _item_type(text: msgspec.Raw | memoryview, at: int = 0) -> tuple[str, str]:
 def _item_decoder(
     builder: SnapshotBuilder, implied: tuple[str, str]
 ) -> Callable[[msgspec.Raw], tuple[Kind, Object] | None]:
-    """Return a function that decodes a JSON item directly into its type.
+    """Return a function that decodes one JSON List item directly into its API type.
 
-    The function returns None if the item needs the slower, lenient conversion.
+    `implied` is the (apiVersion, kind) for items that do not begin with their own. The function
+    returns None if the item needs the slower, lenient conversion.
     """
 
     @cache
@@ -227,9 +234,9 @@ def _item_decoder(
 
 
 def read_long_file(path: str, max_bytes: int, builder: SnapshotBuilder) -> bool:
-    """Stream a large JSON List from a file, which may be gzipped, into the builder.
+    """Stream a large JSON List from a file into the builder. The file may be gzipped.
 
-    Adds nothing and returns False if the source is not such a List or has to be read in one piece.
+    Return False, with nothing added, if the file is not such a List or cannot be streamed.
     """
     if path == STDIN or path.startswith(EXAMPLE):
         return False
@@ -260,12 +267,10 @@ def _read_in_parts(
     builder: SnapshotBuilder,
     max_bytes: int = DEFAULT_MAX_BYTES,
 ) -> bool:
-    """Add the objects of a large List part by part.
+    """Read a large JSON List in parts, and add its objects to the builder.
 
-    Return False if it must be read in one piece.
-
-    If the result is False, no object has been added. The exception is text that is not UTF-8, which
-    cannot be read in one piece either.
+    Return False if the List must be read in one piece instead. No object has then been added,
+    unless the text is not valid UTF-8. In that case, reading it in one piece fails too.
     """
     first = next(blocks, b"")
     if len(first) < _LONG_LIST_BYTES or _POD_TABLE in first:
@@ -299,9 +304,10 @@ def _read_in_parts(
 
 
 _ListItem = tuple[Kind, Object, bytes] | bytes
-"""A List item: (kind, object, raw JSON), or only its raw JSON if it was not decoded.
+"""One item of a JSON List, decoded or not.
 
-In the tuple, the raw JSON is empty unless it will be compared with a manifest.
+A decoded item is a tuple (kind, object, raw JSON). Its raw JSON is empty unless the object will be
+compared with a manifest. An item that is not decoded is just its raw JSON.
 """
 
 
@@ -378,7 +384,10 @@ def _after_logs(text: str, at: int) -> int:
 
 
 def _type_from_path(document: Document) -> tuple[str, str]:
-    """Return the default apiVersion and kind that a bundle's file path implies for its objects."""
+    """Return the apiVersion and kind that the file's path in a support bundle implies.
+
+    They are the defaults for the objects in the file. Both are "" if the path implies none.
+    """
     place = document.place
     return ("", "") if place is None else (place.kind.api_version, place.kind.kind)
 
@@ -488,7 +497,7 @@ class _Values:
     ) -> None:
         """Prepare to read values that begin at position `start` in the document.
 
-        `places` has the line and column of individual values, by their id().
+        `places` maps the id() of a value to its line and column.
         """
         self._discovered = document.discovered
         self._implied = _type_from_path(document)

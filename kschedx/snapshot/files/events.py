@@ -48,10 +48,10 @@ EVENT: Final = Kind(Event, ("",), "events", ("ev",))
 
 
 def with_messages(pods: Mapping[str, Pod], events: Iterable[Event]) -> dict[str, Pod]:
-    """Copy the message of each pending pod's latest FailedScheduling event into its status.
+    """Copy the scheduler's message from FailedScheduling events into the status of pods.
 
-    The message is added as a PodScheduled condition. Pods that already have this condition are
-    skipped. Only the changed pods are returned.
+    Each pending pod gets the message of its latest event, as a PodScheduled condition. Pods that
+    already have this condition are skipped. Only the changed pods are returned.
     """
     found: dict[str, Pod] = {}
     failed = [event for event in events if event.reason == _FAILED]

@@ -42,7 +42,10 @@ class Hook(Record):
     """Whether the hook runs before the other manifests are applied, rather than after."""
     order: int
     alone: bool
-    """Whether the hook runs alone, as in Helm. Argo CD runs the hooks of a wave together."""
+    """Whether no other hook runs at the same time.
+
+    Helm runs hooks one by one. Argo CD runs the hooks of one sync wave together.
+    """
     keeps_earlier_run: bool = False
     """Whether the hook's object from an earlier run is kept. By default it is deleted first."""
 
@@ -58,7 +61,7 @@ class HookRules(Record):
 
     deploy_tool: DeployTool = UNKNOWN
     upgrades: bool = False
-    """Whether the release is known to be installed already.
+    """Whether the Helm release is known to be installed already.
 
     If False, both its install hooks and its upgrade hooks are assumed to run.
     """
@@ -71,7 +74,7 @@ class HookRules(Record):
         return next((key for key in self.deploy_tool.hooks if key in item.metadata.annotations), "")
 
     def _due(self, item: Object) -> list[str]:
-        """Return the hook's events, such as "pre-upgrade", that occur in this deployment.
+        """Return the hook's events, such as "pre-upgrade", that occur in the current deploy.
 
         Install events do not occur in an upgrade. The exception is Argo CD, which treats installs
         and upgrades alike.
@@ -80,7 +83,7 @@ class HookRules(Record):
         return [event for event in self.events(item) if event not in past]
 
     def hooks(self, items: Iterable[Object]) -> list[Hook]:
-        """Return the hooks among `items` that this deployment runs, in the order of execution."""
+        """Return the hooks among `items` that run in the current deploy, in order of execution."""
         hooks = []
         for item in items:
             for before, moment in ((True, _BEFORE), (False, _AFTER)):
@@ -107,7 +110,10 @@ class HookRules(Record):
         return self.stays(item) or not (_BEFORE | _AFTER).isdisjoint(self._due(item))
 
     def stays(self, item: Object) -> bool:
-        """Return whether the object is applied together with the manifests that are not hooks."""
+        """Return whether the object is applied with the ordinary manifests.
+
+        This is False for a hook that runs before or after them, or that does not run at all.
+        """
         due = self._due(item)
         if not self.events(item) or not _BESIDE.isdisjoint(due):
             return True

@@ -21,10 +21,10 @@ MAX_FILES: Final = 1_000_000
 
 _READ_BYTES: Final = 1 << 20
 BYTES_PER_VALUE: Final = 16
-"""Number of bytes of the input size limit that allow for one JSON value.
+"""Divisor that turns the input size limit in bytes into a limit on the number of JSON values.
 
-This limits the number of values, because input like "{},{},{}" takes 20 times its size in memory.
-Real objects have more text than this per value.
+The second limit is needed because input like "{},{},{}" takes 20 times its size in memory. Real
+objects have more bytes per value than this, so it does not affect them.
 """
 
 

@@ -47,10 +47,13 @@ def read_files(
 ) -> Snapshot:
     """Read the objects in files into a Snapshot, without defaults or admission.
 
-    See `sources.documents` for `sources` and `max_bytes`. Objects in later sources replace earlier
-    ones. `complete` declares that the files hold every object of the cluster. Set `added_to` to the
-    default namespace if the files only add to another snapshot; notes about missing objects are
-    then left out. Raises KschedxError if there is no object to read.
+    Objects in later sources replace earlier ones. `sources` and `max_bytes` are described in
+    `sources.documents`. `complete` declares that the files hold every object of the cluster.
+
+    Pass `added_to` if the files only add objects to another snapshot. Its value is the namespace
+    for objects that have none. Notes about missing objects are then left out.
+
+    Raises KschedxError if there is no object to read.
     """
     builder = SnapshotBuilder(added_to or DEFAULT_NAMESPACE, extra_kinds=(EVENT,))
     builder.reads_dumps = added_to is None
@@ -80,7 +83,10 @@ def read_files(
 
 
 def _without_events(snapshot: Snapshot) -> Snapshot:
-    """Copy the scheduler's messages from Events to pods that lack one, and drop the Events."""
+    """Copy the scheduler's messages from Events into pods, then drop the Events.
+
+    Pods that already have a message keep it.
+    """
     events = snapshot.all(Event)
     if not events:
         return snapshot
@@ -100,10 +106,11 @@ def apply_what_if(  # noqa: PLR0913 - each is an option
     *,
     namespace: str = DEFAULT_NAMESPACE,
 ) -> Snapshot:
-    """Return the snapshot with objects from `with_sources` added and `without` removed.
+    """Return the snapshot with objects added and removed, as `--with` and `--without` ask.
 
-    Call it before server defaults are applied, so that the added objects get them too. Raises
-    KschedxError if an object to remove does not exist.
+    `with_sources` are the files to add, and `without` names the objects to remove. Call this before
+    applying server defaults, so that the added objects get them too. Raises KschedxError if an
+    object to remove does not exist.
     """
     if with_sources:
         added = read_files(with_sources, max_bytes=max_bytes, added_to=namespace, on_read=on_read)

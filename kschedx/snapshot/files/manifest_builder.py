@@ -158,7 +158,10 @@ def _texts(value: Any) -> Iterator[str]:
 
 
 def _missing(spec: PodSpec) -> str:
-    """Return why the pod spec is incomplete, as in a patch, or "" if it is complete."""
+    """Return why the pod spec is incomplete, or "" if it is complete.
+
+    An incomplete spec suggests that the file is a patch rather than a manifest.
+    """
     if not spec.containers:
         return "it has no containers"
     containers = (*spec.containers, *spec.init_containers)

@@ -1,7 +1,7 @@
 """Manifests that are to be applied, such as the output of `helm template` or `kustomize build`.
 
-They are read like a snapshot, plus CronJobs, autoscalers and custom resources, which matter only
-here.
+They are read in the same way as a snapshot. In addition, CronJobs, autoscalers and custom resources
+are read, which snapshots do not need.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class Manifests(Record, dict=True):
 
     @cached_property
     def objects(self) -> Snapshot:
-        """The objects that are applied together, without hooks, CronJobs and autoscalers."""
+        """The objects that are applied together. Hooks, CronJobs and autoscalers are left out."""
         extra = {kind.type for kind in EXTRA_KINDS}
         objects = {
             kind: {key: item for key, item in by_key.items() if self.hook_rules.stays(item)}
@@ -110,10 +110,9 @@ class Manifests(Record, dict=True):
         )
 
     def with_stdin_as(self, file: str) -> Manifests:
-        """Return a copy in which objects from standard input have `file` as their source.
+        """Return a copy in which the objects from standard input appear to come from `file`.
 
-        All of these sources point to line 1 of `file`, because its line numbers differ from those
-        of the input.
+        They all point to line 1, because the lines of `file` do not match those of the input.
         """
 
         def move_source(source: Source) -> Source:
@@ -148,12 +147,14 @@ def read_manifests(  # noqa: PLR0913 - each is an option of check
     skip_others: bool = False,
     on_read: OnRead = lambda _: None,
 ) -> Manifests:
-    """Read manifests from files, folders or standard input ("-"). Later objects win.
+    """Read manifests from files, folders or standard input ("-").
 
-    `namespace` is the default for objects without one. See `sources.documents` for `max_bytes`.
-    `allow_empty` accepts empty files and folders. `skip_others` skips patches, and files that are
-    not plain manifests. Raises KschedxError with the location of anything that cannot be read, and
-    for templates and patches.
+    If an object occurs twice, the later one is used. `namespace` is the default for objects without
+    one. `max_bytes` is described in `sources.documents`. `allow_empty` accepts empty files and
+    folders.
+
+    Raises KschedxError, with the location, for unreadable input, unrendered templates and patches.
+    With `skip_others`, patches and files that are not plain manifests are skipped instead.
     """
     found = _documents(paths, max_bytes, on_read, allow_empty=allow_empty)
     if not skip_others:

@@ -1,8 +1,8 @@
 """Streaming of a large JSON List in parts, so that its whole text is never in memory.
 
-A part starts at an item and is accepted only if it is a valid JSON list by itself, so it always
-ends where an item ends. Input that does not look like a List from kubectl, an API server or kschedx
-is rejected, and has to be read in one piece.
+Each part starts at an item. It is accepted only if it parses as a JSON list, which ensures that it
+does not end inside an item. Only Lists as written by kubectl, an API server or kschedx can be
+streamed. Other input has to be read in one piece.
 """
 
 from __future__ import annotations
@@ -34,7 +34,10 @@ T = TypeVar("T")
 
 
 class NotInPartsError(Exception):
-    """Signal that the text must be read in one piece, which also reports any syntax error."""
+    """Raised when a JSON List cannot be streamed in parts.
+
+    The caller must then read the text in one piece. Any syntax error is reported at that point.
+    """
 
 
 class Parts(Generic[T]):
@@ -84,9 +87,10 @@ class Parts(Generic[T]):
     def _part(
         self, text: bytearray, beginning: bytes, second: bytes | None
     ) -> tuple[T, bytearray] | None:
-        """Decode the complete items in `text`, and return them with the remaining text.
+        """Decode the complete List items in `text`, and return them with the remaining text.
 
-        Items start with `beginning`, and have `second` as their second key if it is known.
+        The start of an item is recognised by its first bytes, `beginning`, and by its second JSON
+        key, `second`. Return None if no boundary between items is found.
         """
         at, tries = len(text), 0
         while tries < _MAX_SPLIT_ATTEMPTS and (at := text.rfind(beginning, 1, at)) > 0:

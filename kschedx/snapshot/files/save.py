@@ -1,4 +1,7 @@
-"""Saving of a Snapshot as a List that kubectl can read, with the fields that affect scheduling."""
+"""Saving of a Snapshot as a List that kubectl can read.
+
+Only the fields that affect scheduling are saved.
+"""
 
 from __future__ import annotations
 
@@ -89,8 +92,9 @@ def _items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
 def with_short_digests(snapshot: Snapshot) -> Snapshot:
     """Shorten the image digests in the status of nodes, to make the saved file smaller.
 
-    An image keeps its full digest if a pod or workload uses it, or if two shortened names would be
-    equal. Digests do not compress, so they would otherwise make up most of a compressed file.
+    Digests do not compress, so they would otherwise make up most of a compressed file. An image
+    keeps its full digest if a pod or workload uses the image. It also keeps it if shortening would
+    give two images the same name.
     """
     used: set[str] = set()
 

@@ -24,9 +24,9 @@ STDIN_NAME: Final = "standard input"
 EXAMPLE: Final = "example:"
 
 KUSTOMIZATION: Final = "Kustomization"
-"""The name of a kustomization file without a suffix.
+"""The one file name without a suffix that kustomize accepts for a kustomization.
 
-All other files in a folder are read only if they have a JSON or YAML suffix.
+In a folder, files with any other name are read only if they have a JSON or YAML suffix.
 """
 _EXAMPLES: Final = Path(__file__).parents[2] / "examples"
 _SUFFIXES: Final = (".json", ".yaml", ".yml")
@@ -84,7 +84,7 @@ def documents(
 def _documents_in(
     content: bytes, name: str, limit: Limit, *, manifests: bool
 ) -> Iterator[Document]:
-    """Yield the content as one document or, if it is an archive, one for each file in it."""
+    """Yield the content as one document. For an archive, yield one document per file."""
     if not archives.is_archive(content, name):
         yield Document(name, _text(content, name, limit))
         return
@@ -164,7 +164,10 @@ def _unreadable(error: OSError, name: str) -> KschedxError:
 
 
 def _read(path: Path, limit: Limit, *, discovered: bool = False) -> bytes:
-    """Read a file. A pipe is read only if the user named it, because it may never end."""
+    """Read a file.
+
+    A pipe may never end, so it is read only if the user named it explicitly.
+    """
     try:
         mode = path.stat().st_mode
         if stat.S_ISCHR(mode) and not path.samefile(os.devnull) and not _is_terminal(path):

@@ -25,20 +25,30 @@ from kschedx.snapshot.kinds import BY_TYPE, Kind
 GROUP: Final = "kschedx.io/"
 API_VERSION: Final = f"{GROUP}v1"
 KINDS: Final = {"PodTable": BY_TYPE[Pod], "NodeTable": BY_TYPE[Node]}
-"""The Kind of the objects in a table, by the table's own kind name."""
+"""Maps the name of each table kind, such as "PodTable", to the Kind of its objects."""
 
 _Numbers = list[Annotated[int, msgspec.Meta(ge=0, lt=1 << 31)]]
 _Uses = list[int] | None
-"""Number of times that the objects use each row of a column. None means once each."""
+"""For each row of a table column, how many times its value appears in the decoded objects.
+
+None means that every value appears once.
+"""
 _OBJECT_BYTES: Final = 512
-"""Bytes that each pod or node counts towards the size limit, in addition to its values."""
+"""Fixed number of bytes that is charged to the size limit for each pod or node.
+
+The size of its values is charged on top of this.
+"""
 _NO_VALUES: Final = msgspec.Raw(b"[]")
 _encode: Final = msgspec.json.Encoder().encode
 _fields: Final = cache(msgspec.structs.fields)
 
 
 class _Column(msgspec.Struct, omit_defaults=True, forbid_unknown_fields=True):
-    """A table column, which has either `values`, or `fields`, or `lengths` and `items`."""
+    """A column in the compact table format of snapshots.
+
+    It has one of three forms. Plain values are in `values`. Objects are split into `fields`. Lists
+    are stored as `lengths` and `items`.
+    """
 
     values: msgspec.Raw = _NO_VALUES
     fields: dict[str, _Column] = {}
@@ -50,7 +60,10 @@ class _Column(msgspec.Struct, omit_defaults=True, forbid_unknown_fields=True):
     `lengths` has each list's length.
     """
     picks: _Numbers | None = None
-    """Index of each row's value, if the column stores each distinct value only once."""
+    """For each row, the index of its value among the column's distinct values.
+
+    None if the column stores a separate value for every row.
+    """
 
 
 class _Table(msgspec.Struct, rename="camel"):

@@ -37,10 +37,11 @@ class Unrendered(Record):
 
 
 def split(documents: Iterable[Document]) -> tuple[list[Document], list[Unrendered]]:
-    """Separate plain manifests from kustomizations and charts, and return both lists.
+    """Separate plain manifests from kustomizations and Helm charts, and return both lists.
 
-    Files that a kustomization references are not plain manifests. A kustomization that another one
-    includes is not listed separately. Raises KschedxError for a kustomization that is not YAML.
+    Files that a kustomization references do not count as plain manifests. If one kustomization
+    includes another, only the outer one is listed. Raises KschedxError if a kustomization is not
+    valid YAML.
     """
     found = [(*_place(document.name), document) for document in documents]
     charts = {folder for folder, file, _ in found if file == _CHART_FILE}

@@ -1,7 +1,8 @@
-"""Reading of unquoted YAML scalars in a cluster dump as strings, where the field is a string.
+"""Lenient reading of cluster dumps, in which YAML strings may lack their quotes.
 
-Some programs omit quotes that Kubernetes' YAML parser needs. For example, PyYAML writes the label
-value 455343e38 without quotes.
+An unquoted value in a string field is read as a string. This is needed because some programs omit
+quotes that Kubernetes' YAML parser requires. For example, PyYAML writes the label value 455343e38
+without quotes, so it looks like a number.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ def was_stored(value: dict[str, Any]) -> bool:
 
 
 def as_kubectl_reads(value: Any) -> Any:
-    """Resolve YAML scalars as kubectl does, where numbers and booleans never become strings."""
+    """Resolve YAML scalars as kubectl does: numbers and booleans never become strings."""
     return _resolve(value, None)
 
 

@@ -54,7 +54,10 @@ _INT64: Final = 2**63
 _MAX_DIGITS: Final = 64
 """Maximum number of digits that a 64-bit integer can have in any base."""
 _LARGEST_PLAIN_FLOAT: Final = 1e21
-"""Smallest whole float that Go writes with an exponent, so that it stays a float in JSON."""
+"""Threshold from which Go writes whole floats with an exponent in JSON.
+
+Whole floats below it are written without one, and so turn into integers.
+"""
 
 _PLACES_TO_DEPTH: Final = 3
 """Nesting depth up to which line numbers are recorded. API objects never start deeper."""
@@ -139,9 +142,10 @@ def documents(
 ) -> Iterator[YamlDocument]:
     """Yield the YAML documents in `text`. `name` is the file name for error messages.
 
-    With `unique_keys`, a duplicate key is an error, as in upstream's strict mode; otherwise the
-    last one wins. With `as_written`, keys keep their spelling and values may be `Written`. Raises
-    KschedxError with the line of anything that is not valid.
+    By default, the last of several duplicate keys wins. With `unique_keys`, a duplicate key is an
+    error, as in upstream's strict mode. With `as_written`, unquoted keys such as 1.10 keep their
+    spelling, and unquoted values may be returned as `Written` objects. Raises KschedxError with the
+    line of anything that is not valid.
     """
     reader = _Reader(text, name, unique_keys=unique_keys, as_written=as_written)
     try:
@@ -277,7 +281,10 @@ class _Reader:
         self._put(value, size, event)
 
     def _put(self, value: Any, size: int, event: yaml.Event, anchor: str | None = None) -> None:
-        """Add a complete value to the collection around it: an item, a key or a key's value."""
+        """Add a fully parsed value to the enclosing YAML list or mapping.
+
+        In a mapping, the value becomes either the next key or the value of the current key.
+        """
         if anchor is not None:
             self._anchors[anchor] = (value, size)
         if not self._open:

@@ -85,14 +85,17 @@ def _target(options: ClusterOptions) -> ResolvedContext:
 
 
 def _own_server() -> str:
-    """Return the in-cluster URL of the API server, or "" if this does not run in a pod."""
+    """Return the in-cluster URL of the API server, or "" if kschedx is not running in a pod."""
     host = os.environ.get("KUBERNETES_SERVICE_HOST")
     port = os.environ.get("KUBERNETES_SERVICE_PORT")
     return f"https://{f'[{host}]' if ':' in host else host}:{port}" if host and port else ""
 
 
 def _own_cluster() -> ResolvedContext:
-    """Return the in-cluster server and service account. Raises KschedxError without them."""
+    """Return the in-cluster API server and the credentials of the pod's service account.
+
+    Raises KschedxError if they are not available.
+    """
     if not _own_server():
         raise KschedxError(
             "no-cluster",

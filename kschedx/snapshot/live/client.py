@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from urllib3 import BaseHTTPResponse, HTTPHeaderDict
 
 CONNECTIONS: Final = 6
-"""The number of lists that are read at the same time."""
+"""The number of list requests that are sent to the API server in parallel."""
 MAX_ANSWER_BYTES: Final = 2**34
 """Maximum size of one response. It can be large because long responses are streamed."""
 _PIECE_BYTES: Final = 64 << 10
@@ -187,9 +187,10 @@ class Cluster:
             raise self._no_answer(error) from None
 
     def _no_answer(self, error: Exception) -> NoAnswerError:
-        """Convert a connection error to one with a safe message. TLS errors are raised at once.
+        """Convert a connection error to a NoAnswerError whose message is safe to show.
 
-        The original message is never passed on, because it may contain the request's credentials.
+        The original message is never used, because it may contain the request's credentials. For a
+        TLS error, an exception is raised instead of returned, because a retry would not help.
         """
         from urllib3 import exceptions
 

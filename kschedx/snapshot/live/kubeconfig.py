@@ -34,7 +34,10 @@ _REPLACES: Final[dict[str, dict[str, Any]]] = {
     "client_key": {"client_key_data": ""},
     "token": {"token_file": ""},
 }
-"""For each command-line option, the other kubeconfig fields that it resets."""
+"""The kubeconfig fields that each command-line option clears.
+
+For example, `--token` clears the token file.
+"""
 
 
 class EnvironmentVariable(Struct, frozen=True):
@@ -196,7 +199,11 @@ T = TypeVar("T", bound=_Named)
 
 
 class Kubeconfig:
-    """Merged kubeconfig files. The first file that defines a name or a current context wins."""
+    """Several kubeconfig files, merged into one.
+
+    If several files define the same cluster, user or context, the first file wins. The same applies
+    to the current context.
+    """
 
     def __init__(self, paths: Sequence[Path]) -> None:
         files = [_read(path) for path in paths]
@@ -278,9 +285,9 @@ def _first(items: Iterable[T]) -> Mapping[str, T]:
 
 
 def _read(path: Path) -> _File:
-    """Read one kubeconfig file.
+    """Read one kubeconfig file. Raises KschedxError if it cannot be read.
 
-    Raises KschedxError without the parser's message, which may quote a password.
+    The error leaves out the parser's message, which may quote a password.
     """
     try:
         text = in_utf_8(path.read_bytes(), str(path)).decode()

@@ -44,9 +44,15 @@ MAX_OBJECTS: Final = 1_000_000
 MAX_TRIES: Final = 8
 """Maximum number of attempts to get one page before the server counts as unavailable."""
 MAX_FIRST_TRIES: Final = 3
-"""Maximum number of attempts while the server has never responded, as it may not exist."""
+"""Maximum number of attempts for a request if the API server has not yet responded at all.
+
+Such a server may not exist.
+"""
 MAX_CUSTOM_TRIES: Final = 3
-"""Maximum number of attempts for custom kinds, whose conversion webhook may stay broken."""
+"""Maximum number of attempts to list a kind of custom resource.
+
+It is a separate limit because a broken conversion webhook can make every attempt fail.
+"""
 MAX_TIMEOUTS: Final = 3
 MAX_DELAY_SECONDS: Final = 60.0
 
@@ -75,7 +81,7 @@ _METADATA_ONLY: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=me
 
 T = TypeVar("T")
 Names = Sequence[tuple[str, str]]
-"""Namespace and name of several objects; the namespace is "" for cluster-scoped ones."""
+"""A sequence of (namespace, name) pairs. The namespace is "" for cluster-scoped objects."""
 
 
 class Transport(Protocol):
@@ -220,10 +226,10 @@ class Lister:
         return ListResult(kind, None, reason)
 
     def _without_list(self, kind: Kind, reason: str) -> ListResult:
-        """Return the result for a custom kind that could not be listed.
+        """Return the result for a kind of custom resource that could not be listed.
 
-        The result is an empty list if the kind is not installed. This is checked through API
-        discovery, because a server may answer "forbidden" even for a kind that does not exist.
+        If the kind is not installed, the result is an empty list. API discovery is used to check
+        this, because a server may answer "forbidden" even for a kind that does not exist.
         """
         try:
             group = self._get(

@@ -39,7 +39,7 @@ _EXTENSION: Final = "client.authentication.k8s.io/exec"
 class PluginError(Exception):
     """Error for a failed credentials plugin.
 
-    The message is worded to follow the plugin's name in a sentence.
+    The message is a sentence without its subject. The caller puts the plugin's name in front of it.
     """
 
     def __init__(self, problem: str, hint: str = "") -> None:
@@ -164,9 +164,9 @@ def _end(process: subprocess.Popen[bytes], *, with_children: bool) -> None:
 
 
 class _Pipe(threading.Thread):
-    """A thread that reads a pipe and keeps the start or the end of its data.
+    """A thread that reads a pipe and keeps only the first or the last part of the data.
 
-    On Windows, only a thread can wait for a pipe with a timeout.
+    A thread is needed because Windows has no other way to wait for a pipe with a timeout.
     """
 
     def __init__(self, stream: IO[bytes] | None, *, keep_end: bool = False) -> None:

@@ -36,9 +36,9 @@ def read_cluster(
 ) -> Snapshot:
     """Read every object that affects scheduling, without applying kschedx's defaults.
 
-    Kinds that cannot be read are listed in `Snapshot.unread`. If listing all pods or nodes is
-    forbidden, the forbidden kinds are read in `namespaces` instead. Raises KschedxError if the
-    server cannot be used or an essential kind cannot be read.
+    Kinds that cannot be read are listed in `Snapshot.unread`. RBAC may forbid listing pods or nodes
+    cluster-wide. In that case, each forbidden kind is read only in `namespaces`. Raises
+    KschedxError if the server cannot be used, or if a kind in `essential` cannot be read.
     """
     lister = Lister(cluster, progress=progress)
     version, taken_at = lister.version()
@@ -73,9 +73,10 @@ def _config_maps(listed: _ByType) -> Iterator[str]:
 
 
 def _read_in(namespaces: Sequence[str], lister: Lister, whole: _ByType) -> Iterator[ListResult]:
-    """For the kinds that may not be listed cluster-wide, yield their lists in these namespaces.
+    """List objects namespace by namespace, for kinds that RBAC forbids listing cluster-wide.
 
-    `whole` holds the cluster-wide results. A namespace is skipped if its pods cannot be read.
+    `whole` holds the results of the cluster-wide attempts. Yield one result per kind and namespace.
+    A namespace is skipped if its pods cannot be read.
     """
     forbidden = [one.kind for one in whole.values() if one.reason == FORBIDDEN]
     for namespace in namespaces:
@@ -85,7 +86,10 @@ def _read_in(namespaces: Sequence[str], lister: Lister, whole: _ByType) -> Itera
 
 
 def _refusal(shown: str, listed: ListResult, tried: Sequence[str]) -> KschedxError:
-    """Return the error for a list that was denied cluster-wide and in the namespaces `tried`."""
+    """Return the error to raise when the API server has denied a list request.
+
+    `tried` names the namespaces that were tried after the cluster-wide request failed.
+    """
     plural, reason = listed.kind.plural, listed.reason
     if tried:
         return KschedxError(
@@ -123,8 +127,9 @@ def _add_lists(snapshot: Snapshot, listed: Sequence[ListResult]) -> Snapshot:
 def _mark_partial(snapshot: Snapshot, partly: Sequence[ListResult]) -> Snapshot:
     """Mark the snapshot as incomplete, because some kinds could be read only in some namespaces.
 
-    `partly` holds those lists. If pods are among them, the nodes are dropped, because they would
-    seem emptier than they are.
+    `partly` holds the results from those namespaces. If pods were read this way, all nodes are
+    dropped from the snapshot. Without the pods of other namespaces, the nodes would seem emptier
+    than they are.
     """
     known = snapshot.read_in or {}
     asked = {one.namespace for one in partly}

@@ -16,10 +16,16 @@ from kschedx.api.numbers import parse_integer
 from kschedx.snapshot.redact import public_words
 
 VALUE: Final = "value"
-"""The prefix of the pseudonyms for label values, which also names their role."""
+"""Prefix of the pseudonyms for label values.
+
+It is also the `role` argument that identifies a string as a label value.
+"""
 
 _GCE_ZONE: Final = re.compile(r"([a-z]+-[a-z]+\d+)-([a-z])")
-"""Pattern that splits a GCE zone name. The scheduler derives a volume's region from it."""
+"""Pattern that splits a GCE zone name, such as "us-central1-a", into region and letter.
+
+The scheduler derives a volume's region from the zone name.
+"""
 _NUMBERS_FROM: Final = 1_000_000
 _MAX_VALUE: Final = 63
 
@@ -33,7 +39,8 @@ class Names(Protocol):
     def text(self, text: str, role: str) -> str:
         """Return the replacement for a name or label value.
 
-        `role`, such as "node", only serves as a readable prefix of the replacement.
+        `role` says what the string stands for, such as "node". It is used only as a readable prefix
+        of the replacement.
         """
 
     def key(self, key: str) -> str:
@@ -52,13 +59,16 @@ class Collector:
     def __init__(self, roles: Iterable[str], kept: Collection[str] = ()) -> None:
         """Start with no collected strings.
 
-        `roles` lists what a string can stand for, from the most specific (such as "node") to the
-        least. `kept` holds further strings to leave unredacted, besides those in public_words.py.
+        `roles` lists what a string can stand for, such as "node" or "name", with the most specific
+        first. `kept` holds strings to leave unredacted, in addition to those in public_words.py.
         """
         self.kept = public_words.TEXTS | frozenset(kept)
         self._ranks = {role: rank for rank, role in enumerate(roles)}
         self.texts: dict[str, str] = {}
-        """The most specific role of each collected string, such as "node" or "name"."""
+        """Maps each collected string to what it stands for, such as "node" or "name".
+
+        If a string stands for several things, the most specific one is kept.
+        """
         self.values: set[str] = set()
         """The collected strings that are used as label values."""
         self.keys: set[str] = set()
@@ -192,9 +202,10 @@ def _assign_numbers(role: str, texts: Iterable[str], taken: set[str]) -> dict[st
 
 
 def _numbers(texts: Iterable[str]) -> dict[str, str]:
-    """Map integer strings to other integers in the same order.
+    """Map strings that are integers to other integers, keeping their numeric order.
 
-    Spellings of one number, such as "07" and "7", get different spellings of one new number.
+    If two strings spell the same number, such as "07" and "7", so do their replacements. The two
+    spellings still differ.
     """
     by_value: dict[int, list[str]] = {}
     for text in texts:
@@ -214,7 +225,7 @@ def _numbers(texts: Iterable[str]) -> dict[str, str]:
 
 
 def _as_invalid(value: str, pseudonym: str) -> str:
-    """Return the pseudonym, made invalid if the label value that it replaces is invalid.
+    """Return the pseudonym for a label value, made invalid if the original value is invalid.
 
     For example, a value that is too long gets a pseudonym that is too long.
     """

@@ -111,9 +111,9 @@ KEY_DOMAINS: Final = frozenset(
         "topology.kubernetes.io",
     }
 )
-"""Domains that are kept in label and taint keys.
+"""Domains in label and taint keys that redaction does not replace.
 
-The scheduler treats all taints in node.kubernetes.io alike.
+For example, node.kubernetes.io must stay, because the scheduler recognises taints by that domain.
 """
 
 DRIVERS: Final = frozenset(
@@ -189,7 +189,10 @@ _COMPARING_FUNCTIONS: Final = """
     isQuantity isSemver major minor orValue patch quantity semver sign sub
 """
 COMPARING_FUNCTIONS: Final = frozenset(_COMPARING_FUNCTIONS.split())
-"""CEL functions in device selectors that do not inspect the content of strings."""
+"""CEL functions that never look inside a string, in contrast to functions like `startsWith`.
+
+A device selector that uses only these still works after its strings are redacted.
+"""
 _DEVICE_WORDS: Final = """
     allowMultipleAllocations architecture attributes brand capacity cel cores cudaComputeCapability
     cudaDriverVersion device driver driverVersion false healthy in index invalid memory model

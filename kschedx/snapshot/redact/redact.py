@@ -46,7 +46,10 @@ _NATIVE: Final = "kubernetes.io/"
 _HUGEPAGES: Final = "hugepages-"
 _PREFIXES: Final = ("requests.", "limits.", "count/", _HUGEPAGES, "attachable-volumes-")
 _INVALID: Final = "!/"
-"""Marker added to the pseudonym of an invalid resource name, so that it is invalid too."""
+"""Marker that makes the pseudonym of a resource name invalid.
+
+It is added if the original name is invalid.
+"""
 _KUBERNETES: Final = ".k8s.io"
 _OTHER_DOMAIN: Final = ".example"
 _JOINTS: Final = (_STORAGE_QUOTA, _DEVICE_CLASS, *_PREFIXES, _INVALID, "__", "/", ",")
@@ -90,8 +93,8 @@ def _value(names: Names, text: str) -> str:
 def _group(names: Names, text: str) -> str:
     """Redact an API group, which may be followed by a version.
 
-    If the group is a domain name, so is its pseudonym. That distinguishes its kinds from the
-    built-in kinds.
+    A group that is a domain name, such as "example.com", gets a domain name as its pseudonym. This
+    keeps custom kinds distinguishable from built-in kinds.
     """
     group, slash, version = text.partition("/")
     if public_words.API_VERSION.fullmatch(group):
@@ -204,7 +207,8 @@ class Redaction:
     def __init__(self, snapshot: Snapshot, kept: Collection[str] = ()) -> None:
         """Redact the snapshot.
 
-        The strings in `kept` are not replaced, such as labels that a scheduler configuration names.
+        The strings in `kept` are left unchanged. An example is a label that the scheduler
+        configuration refers to.
         """
         plain = selectors.precompute_selectors(_with_group_labels(trim_snapshot(snapshot)))
         roles = {kind.type: _role(kind) for kind in kinds.ALL}
@@ -238,7 +242,10 @@ class Redaction:
         """The redacted snapshot, with the objects in their original order."""
 
     def with_messages(self, messages: Mapping[str, str]) -> Snapshot:
-        """Return the redacted snapshot with these PodScheduled messages set, by pod key."""
+        """Return the redacted snapshot with new messages in the pods' PodScheduled conditions.
+
+        `messages` maps each pod's key to its message.
+        """
         pods = self.snapshot.all(Pod)
         return self.snapshot.with_objects(
             _with_message(pods[key], message) for key, message in messages.items()
@@ -319,7 +326,10 @@ def _with_message(pod: Pod, message: str) -> Pod:
 
 
 def _composed_names(snapshot: Snapshot) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """Yield the names that controllers build from others, such as data-db-0, with their parts."""
+    """Yield each name that a controller builds from other names, together with its parts.
+
+    For example, a StatefulSet builds the claim name "data-db-0" from "data", "db" and an ordinal.
+    """
     for pod in snapshot.all(Pod).values():
         owner = pod.metadata.controller
         parts: tuple[str, ...] = (pod.name,)
@@ -348,7 +358,10 @@ def _composed_names(snapshot: Snapshot) -> Iterator[tuple[str, tuple[str, ...]]]
 
 
 def _with_group_labels(snapshot: Snapshot) -> Snapshot:
-    """Label the nodes with their node groups, which their redacted names will not reveal."""
+    """Add a label with the node group's name to each node.
+
+    After redaction, a node's name no longer shows which group it belongs to.
+    """
     nodes = dict(snapshot.all(Node))
     for item in snapshot.all(ConfigMap).values():
         status = read_status(item.data)

@@ -1,8 +1,9 @@
 """Redaction of CEL device selectors, so that they still match the same devices.
 
-Identifiers and string literals get their pseudonyms. That is enough if strings are only compared as
-a whole. An expression that inspects strings, such as with startsWith, is first evaluated for every
-device, and then replaced by an attribute that holds the result.
+Identifiers and string literals are replaced by their pseudonyms. That is enough if the selector
+only compares whole strings. A selector that looks inside strings, such as with `startsWith`, needs
+more. It is evaluated for every device before redaction, and the result is stored in a new device
+attribute. The selector is then changed to read that attribute.
 """
 
 from __future__ import annotations
@@ -69,7 +70,12 @@ def names_and_texts(expression: str) -> Iterator[str]:
 
 
 def precompute_selectors(snapshot: Snapshot) -> Snapshot:
-    """Replace each device selector that inspects strings with a precomputed device attribute."""
+    """Replace the device selectors that would stop working after redaction.
+
+    These selectors look inside strings, such as with `startsWith`. Each one is evaluated for every
+    device, and the result is stored in a new device attribute. The replacement selector reads that
+    attribute.
+    """
     minor = parse_release(snapshot.version or f"1.{DEFAULT}").minor
     asked: dict[str, CelSelector] = {}
 
@@ -97,7 +103,10 @@ def precompute_selectors(snapshot: Snapshot) -> Snapshot:
 
 
 def _only_compares(expression: str) -> bool:
-    """Return whether the expression only compares whole strings, without inspecting them."""
+    """Return whether the CEL expression uses strings only by comparing them as a whole.
+
+    For example, `==` qualifies, but `startsWith` does not.
+    """
     rest = _TOKEN.sub("", expression)
     return not rest and public_words.COMPARING_FUNCTIONS.issuperset(_CALL.findall(expression))
 
@@ -113,9 +122,10 @@ def _with_answers(item: ResourceSlice, asked: Mapping[str, CelSelector]) -> Reso
 def _answers(
     item: ResourceSlice, device: Device, asked: Mapping[str, CelSelector]
 ) -> Iterator[tuple[str, DeviceAttribute]]:
-    """Evaluate each selector in `asked` on the device, and yield the result as an attribute.
+    """Evaluate CEL selectors on a device, and yield each result as a device attribute.
 
-    Selectors that raise an error are skipped.
+    `asked` maps the name of each new attribute to its selector. Selectors that raise an error are
+    skipped.
     """
     seen = to_selector_device(item.spec.driver, device)
     for attribute, selector in asked.items():

@@ -1,1 +1,4 @@
-"""The DRA allocator, which picks devices for a pod's claims on a node as upstream does."""
+"""The DRA allocator, which picks devices on a node for a pod's ResourceClaims.
+
+It makes the same choices as the real scheduler.
+"""

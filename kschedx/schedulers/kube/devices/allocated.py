@@ -27,7 +27,10 @@ class Allocated(Record, eq=False):
     shares: Mapping[DeviceId, tuple[ResourceClaim, ...]]
     """The claims that hold a share of each shared device."""
     consumed: Mapping[DeviceId, Mapping[str, int]]
-    """The consumed amount of each capacity of each shared device, in units of 10^-9."""
+    """The capacity that is already in use, by shared device and by capacity name.
+
+    Amounts are integers in units of 10^-9.
+    """
 
     def holders(self, device: DeviceId) -> tuple[ResourceClaim, ...]:
         """Return the claims that hold the device or a share of it."""

@@ -31,9 +31,9 @@ from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 
 
 def claims_once_bound(pod: Pod, devices: PodDevices, node: NodeView) -> Iterator[ResourceClaim]:
-    """Yield the pod's claims, allocated and reserved, as they are after binding to the node.
+    """Yield the pod's ResourceClaims in the state they have once the pod is bound to the node.
 
-    The pod must fit the node.
+    In that state, they are allocated and reserved for the pod. The pod must fit the node.
     """
     user = ResourceClaimConsumerReference("", "pods", pod.name, pod.metadata.uid)
     for placed in devices.placed:
@@ -79,7 +79,10 @@ def _allocate(
 
 
 def _node_selector(chosen: Sequence[ChosenDevice], node: NodeView) -> NodeSelector | None:
-    """Return a selector for the nodes that can use all the devices, or None for every node."""
+    """Return a node selector for the nodes that can access all of the chosen devices.
+
+    Returns None if every node can access them.
+    """
     for each in chosen:
         spec = each.device.slice.spec
         if not (spec.all_nodes or spec.node_selector or each.device.spec.all_nodes):

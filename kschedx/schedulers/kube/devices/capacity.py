@@ -1,4 +1,4 @@
-"""Consumable capacity: the amount of each capacity of a device that a request consumes.
+"""Computes how much of a shared device's capacity, such as memory, a request consumes.
 
 Upstream: dynamic-resource-allocation structured/internal/incubating/consumable_capacity.go
 (v0.36.8, v0.37.3).
@@ -23,9 +23,9 @@ _BEYOND: Final = "capacity request cannot be represented in the device's range a
 
 
 class NotCountableError(Exception):
-    """A capacity amount that the scheduler cannot compute, which aborts the attempt.
+    """The scheduler cannot compute an amount of device capacity, such as on an overflow.
 
-    The message is upstream's.
+    This error aborts the scheduling attempt. Its message is the same as the real scheduler's.
     """
 
     def __init__(self, capacity: str, problem: str) -> None:
@@ -40,7 +40,7 @@ class Share(Record):
     nano: int
     text: str
     allowed: bool = True
-    """Whether the device's request policy allows this amount."""
+    """Whether the `requestPolicy` of the device's capacity allows this amount."""
 
 
 def shares(
@@ -86,9 +86,11 @@ def _amount_and_text(quantity: Quantity) -> tuple[int, str]:
 def _round_into_range(
     name: str, request: Quantity, valid: CapacityRequestPolicyRange, features: Features
 ) -> tuple[int, str]:
-    """Round a requested amount up to the minimum of the range `valid`, or to its next step.
+    """Round a requested amount of device capacity up to a value that the range `valid` allows.
 
-    Returns the rounded amount twice: as an integer in units of 10^-9, and as text.
+    An amount below the range's `min` becomes `min`. Any other amount is rounded up to the next
+    `step`, if the range has one. Returns the result as a pair: an integer in units of 10^-9, and
+    the same amount as text.
     """
     least = valid.min or 0
     if nano(request) < nano(least):
@@ -146,7 +148,10 @@ def _in_thousandths(valid: CapacityRequestPolicyRange) -> bool:
 
 
 def _allows(policy: CapacityRequestPolicy, taken: int, features: Features) -> bool:
-    """Return whether the request policy allows this amount. Upstream: violatesPolicy."""
+    """Return whether a capacity's `requestPolicy` allows the amount `taken`.
+
+    Upstream: violatesPolicy.
+    """
     if policy.default is not None and nano(policy.default) == taken:
         return True
     valid = policy.valid_range

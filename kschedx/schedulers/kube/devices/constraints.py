@@ -13,7 +13,10 @@ from kschedx.cel.selector import Version
 from kschedx.schedulers.kube.devices.published import PublishedDevice
 
 Attribute = bool | int | str | Version | None
-"""The value of a device attribute. None stands for an unknown type and equals nothing."""
+"""The value of a device attribute.
+
+None stands for a value of an unknown type. It never compares equal to any value.
+"""
 Request = tuple[str, str]
 """A device request as (request name, subrequest name or "")."""
 
@@ -28,12 +31,18 @@ def _concerns(requests: Collection[str], request: Request) -> bool:
 
 
 def _equal(one: Attribute, other: Attribute) -> bool:
-    """Return whether two attributes have the same type and value, so True does not equal 1."""
+    """Return whether two attributes have the same type and the same value.
+
+    Unlike in Python, True does not equal 1.
+    """
     return one is not None and type(one) is type(other) and one == other
 
 
 class Constraint:
-    """A constraint of a claim, which tracks the devices chosen so far in one search."""
+    """A constraint on the devices of a ResourceClaim, such as `matchAttribute`.
+
+    It tracks the devices that have been chosen so far in one search.
+    """
 
     attribute: str
     distinct: bool

@@ -50,10 +50,10 @@ class DeadEnds:
             self._comparable = False  # the order in which devices were chosen matters, too
 
     def steps(self, where: tuple[int, ...], start: int) -> int:
-        """Return how many steps the search took to fail from this state, or 0 if it is not cached.
+        """Return how many steps the device search spent on this state before it failed.
 
-        `where` identifies the next request to allocate. `start` is the index of the first device
-        that is still a candidate for that request.
+        Returns 0 if the state is not cached. `where` identifies the next request to allocate.
+        `start` is the index of the first device that is still a candidate for that request.
         """
         return self._steps.get(self._state_key(where, start), 0) if self._steps else 0
 

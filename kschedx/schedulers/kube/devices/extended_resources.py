@@ -1,4 +1,6 @@
-"""The claim that the scheduler creates for extended resources that a DeviceClass provides.
+"""Builds the ResourceClaim through which DRA devices provide a pod's extended resources.
+
+The scheduler creates this claim when a DeviceClass provides such a resource.
 
 Upstream: plugins/dynamicresources/extendeddynamicresources.go (v1.36.3, v1.37.2).
 Differences: none.
@@ -28,7 +30,10 @@ from kschedx.schedulers.kube.devices.requests import WantedClaim, wanted_claim
 
 
 def earlier_claim(pod: Pod, claims: Mapping[str, ResourceClaim]) -> ResourceClaim | None:
-    """Return the claim that an earlier attempt created for the pod's extended resources."""
+    """Return the ResourceClaim for the pod's extended resources, if it already exists.
+
+    An earlier scheduling attempt may have created it.
+    """
     for claim in claims.values():
         if claim.metadata.annotations.get(EXTENDED_RESOURCE_CLAIM) == "true":
             owners = claim.metadata.owner_references
@@ -41,7 +46,10 @@ def earlier_claim(pod: Pod, claims: Mapping[str, ResourceClaim]) -> ResourceClai
 
 
 class ExtendedResources(Record, eq=False):
-    """The extended resources that a pod requests, when DRA devices may provide some of them."""
+    """The extended resources that a pod requests.
+
+    This class is used only if DRA devices may provide some of them.
+    """
 
     pod: Pod
     amounts: Mapping[str, int]
@@ -55,8 +63,8 @@ class ExtendedResources(Record, eq=False):
     def by_devices(self, node: NodeView) -> tuple[str, ...] | ResourceNotOffered:
         """Return the sorted names of the resources that DRA devices must provide on this node.
 
-        Returns a ResourceNotOffered instead if neither the node nor a DeviceClass offers one of the
-        pod's resources.
+        A resource may be offered neither by the node nor by a DeviceClass. In that case, a
+        ResourceNotOffered is returned instead of the names.
         """
         found = []
         for name in sorted(self.amounts):
@@ -94,9 +102,10 @@ class ExtendedResources(Record, eq=False):
 def _requests(pod: Pod, resource: str, device_class: str) -> Iterator[DeviceRequest]:
     """Yield the device requests that provide an extended resource to the pod's containers.
 
-    Each regular container and sidecar that needs the resource gets one request. Other init
-    containers reuse the devices of containers that start later. If some need more devices than
-    that, only the one that lacks the most gets a request.
+    Each regular container or sidecar that needs the resource gets one request. Ordinary init
+    containers reuse the devices of the containers that start after them. Those devices may not be
+    enough. In that case, one more request is added for the init container with the largest
+    shortfall.
     """
     spec = pod.spec
     steps = len(spec.init_containers)

@@ -23,34 +23,37 @@ class Features(Record):
     taint_rules: bool
     binding_conditions: bool
     shares: bool
-    """Whether requests can ask for capacity and claims can share a device.
+    """Whether several claims can share a device, each requesting part of its capacity.
 
     Upstream: DRAConsumableCapacity.
     """
     optional_operations: bool
-    """Whether a device with `skipNodeOperations` needs a node that declares support for it.
+    """Whether a device with `skipNodeOperations` can be used only on some nodes.
 
-    Upstream: DRAOptionalNodeOperations.
+    Those are the nodes that declare support for that field. Upstream: DRAOptionalNodeOperations.
     """
     thousandths: bool
     """Whether capacity is counted in thousandths. Upstream: DRAFractionalCapacityRange."""
     node_resources: bool
     """Whether devices can consume node resources. Upstream: DRANodeAllocatableResources."""
     returns_counters: bool
-    """Whether the search releases the shared counters it reserved for a device that it rejects."""
-    shares_keep_counters: bool
-    """Whether a shared device counts against its pool's counters as soon as any claim holds it.
+    """Whether the device search releases a device's shared counters when it rejects the device.
 
-    Otherwise it counts only once a claim consumes some of its capacity.
+    The search reserves the counters before it has finished checking the device.
+    """
+    shares_keep_counters: bool
+    """Whether a shared device uses up its pool's counters as soon as any claim holds it.
+
+    If false, the device uses them up only once a claim consumes some of its capacity.
     """
     counts_strictly: bool
     """Whether a capacity that is negative or overflows 64 bits aborts the attempt."""
     distinct: bool
     """Whether the distinctAttribute constraint is supported."""
     combinations: bool
-    """Whether the search tries each set of devices only once, instead of in every order.
+    """Whether the device search tries each set of devices only once, not in every order.
 
-    Releases that do so also keep separate selector results for each subrequest.
+    If true, the results of device selectors are also stored separately for each subrequest.
     """
     only_complete: bool
     """Whether the allocator skips pools that are incomplete or invalid."""
@@ -71,11 +74,12 @@ class Features(Record):
     Otherwise it compares the new device only with the last one chosen.
     """
     limit_by_request: bool
-    """Whether the error about too many devices names the request."""
+    """Whether the error for a claim with too many devices says which request exceeds the limit."""
     whole_capacity: bool
-    """Whether `allocationMode: All` looks at a device's total capacity, not at what is left.
+    """Whether `allocationMode: All` selects devices by total capacity, not remaining capacity.
 
-    If so, the request includes devices that have too little capacity left, and therefore fails.
+    If true, a request can select a device that has too little capacity left. The request then
+    fails.
     """
 
 

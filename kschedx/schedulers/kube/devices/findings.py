@@ -76,7 +76,10 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
 
 
 class _Findings:
-    """A helper that finds why a request cannot get each device, at one point in a search."""
+    """A helper that explains, for each device, why a device request cannot get it.
+
+    The explanation is based on the current state of a device search.
+    """
 
     def __init__(self, search: DeviceSearch) -> None:
         self.search = search
@@ -204,7 +207,8 @@ class _Findings:
 class _DeepestDeadEnd:
     """A device search that finds the request at which the allocation gets stuck.
 
-    Of all failed attempts, it takes the one that had allocated the most devices.
+    The search may fail with many combinations of devices. It reports the failure at which the most
+    devices had been allocated.
     """
 
     def __init__(self, state: PodDevices, node: NodeView, wanted: Sequence[WantedClaim]) -> None:
@@ -245,7 +249,11 @@ def _format_attribute(value: Attribute) -> str:
 
 
 def _format_amount(value: int, like: Quantity = "1Gi") -> str:
-    """Format an amount in units of 10^-9, with a binary or decimal suffix as in `like`."""
+    """Format `value` as a Kubernetes quantity, such as "2Gi".
+
+    `value` is an integer in units of 10^-9. A whole amount uses binary suffixes if the quantity
+    `like` has one, and decimal suffixes otherwise.
+    """
     if value % NANO:
         return canonical(f"{value}n")
     binary = str(like).endswith("i")

@@ -67,9 +67,9 @@ class Holdings:
         self.constraints: list[list[Constraint]] = [[] for _ in range(claims)]
         self._pools = {pool.id: pool for pool in supply.pools}
         self._taken: dict[DeviceId, list[int]] = defaultdict(list)
-        """For each device, the indexes of the pod's claims that hold it.
+        """The indexes of the pod's claims that hold each device.
 
-        Shared devices are left out.
+        Devices that can be shared between claims are left out.
         """
         self._taken_as_admin = (
             defaultdict(list) if features.admin_access_not_exclusive else self._taken
@@ -93,7 +93,7 @@ class Holdings:
     def fits(self, request: WantedRequest, device: PublishedDevice) -> bool:
         """Return whether the device has enough capacity left for the request.
 
-        Raises AbortedError.
+        Raises AbortedError if an amount cannot be computed.
         """
         needed = shares_of(request, device, self.features)
         return needed is not None and all(
@@ -108,9 +108,9 @@ class Holdings:
         return device.capacities[name] - consumed - own
 
     def counters_left(self, pool: PoolId) -> dict[Counter, int]:
-        """Return the remaining amount of a pool's counters in units of 10^-9.
+        """Return how much is left of each shared counter of a device pool.
 
-        It can be negative.
+        Amounts are integers in units of 10^-9, and can be negative.
         """
         left = self._counters.get(pool)
         if left is None:
@@ -123,9 +123,9 @@ class Holdings:
         return left
 
     def needs_counters(self, device: PublishedDevice) -> bool:
-        """Return whether allocating the device consumes counters.
+        """Return whether allocating the device consumes shared counters of its pool.
 
-        A shared device consumes them only for its first share.
+        A device that several claims share consumes the counters only once, for the first claim.
         """
         if not device.counters:
             return False

@@ -41,7 +41,10 @@ Amounts = Counter[str]
 def check_node_resources(
     pod: Pod, devices: PodDevices, node: NodeView, accounting: Accounting
 ) -> Iterator[Cause]:
-    """Yield the reasons why the node's resources do not suffice for the pod plus its devices."""
+    """Yield the reasons why the node lacks resources for the pod.
+
+    The CPU, memory and huge pages that the pod's DRA devices consume are included.
+    """
     taken = _DeviceUsage(pod, devices, node)
     for placed in devices.placed:
         users = placed.claim.status.reserved_for
@@ -80,7 +83,10 @@ class _DeviceUsage:
         self.by_container: dict[str, Amounts] = {}
         """The per-container overhead of the devices, by container name."""
         self.mapped: set[str] = set()
-        """Keys of the claims that have a device which represents node resources, such as CPUs."""
+        """Keys of the claims with a device that stands for the node's own resources.
+
+        An example is a device that represents some of the node's CPUs.
+        """
         for claim in claims_once_bound(pod, devices, node):
             allocation = claim.status.allocation
             for result in allocation.devices.results if allocation is not None else ():
@@ -126,7 +132,7 @@ class _DeviceUsage:
 
     @property
     def containers(self) -> Pod:
-        """A copy of the pod with the overhead of devices added to the containers that use them.
+        """A copy of the pod in which each container also requests the overhead of its devices.
 
         The copy has no pod-level resources and no `spec.overhead`.
         """

@@ -1,4 +1,4 @@
-"""Checks of the nodes on which a pod can use a claim that is already allocated.
+"""Checks whether a pod on a given node can use a ResourceClaim that is already allocated.
 
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.36.3, v1.37.2), Filter,
 isClaimReadyForBinding, isClaimTimeout.

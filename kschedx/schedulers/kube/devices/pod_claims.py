@@ -78,7 +78,10 @@ def _owns(pod: Pod, claim: ResourceClaim) -> bool:
 def problems(
     claim: ResourceClaim, classes: Mapping[str, DeviceClass], features: Features
 ) -> Iterator[Cause]:
-    """Yield the problems in the requests of an unallocated claim. Upstream stops at the first."""
+    """Yield all problems in the device requests of an unallocated ResourceClaim.
+
+    The real scheduler reports only the first problem.
+    """
     key = f"{claim.namespace}/{claim.name}"
     for request in claim.spec.devices.requests:
         if request.exactly is not None:

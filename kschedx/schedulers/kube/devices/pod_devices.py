@@ -34,7 +34,10 @@ from kschedx.schedulers.kube.devices.search import DeviceSearch, OnDeadEnd
 Allocation = tuple[tuple[ChosenDevice, ...], ...]
 """The devices chosen for each unallocated claim, in the order of the pod's claims."""
 Result = tuple[tuple[Cause, ...], Allocation]
-"""The result for one node: the causes that reject it, or else the devices chosen on it."""
+"""The result of a device search on one node.
+
+If the search fails, this is the reasons why. Otherwise it is the chosen devices.
+"""
 EarlierResults = dict[str, tuple[Node, tuple[object, ...], Result]]
 """Cached results of device searches, by node name.
 
@@ -59,7 +62,10 @@ class PodDevices(Record, eq=False, dict=True):
     earlier: EarlierResults
     """Cached results from earlier scheduling attempts for the same pod."""
     results: dict[str, tuple[Node, Result]] = field(default_factory=dict)
-    """Cached results by node name. Dry runs reuse them, because preemption frees no devices."""
+    """Cached results of device searches, by node name.
+
+    Preemption dry runs reuse them, because evicting pods frees no devices.
+    """
 
     @cached_property
     def classes(self) -> tuple[str, ...]:
@@ -102,11 +108,13 @@ class PodDevices(Record, eq=False, dict=True):
         return known[1][1] if known is not None and known[0] is node.node else ()
 
     def claims_to_free(self, pod: PodView, traces: Iterable[NodeTrace]) -> tuple[str, ...]:
-        """Return the sorted keys of the claims that the scheduler may free after a failed attempt.
+        """Return the sorted keys of the claims that may be freed after the pod fails to schedule.
 
         The scheduler frees one of them. A claim qualifies if no other pod uses it and its devices
-        are unavailable on some node. If none qualifies, the result is the claim that an earlier
-        attempt created for extended resources, if there is one.
+        are unavailable on some node.
+
+        If no claim qualifies, the result is the pod's claim for extended resources. That claim
+        exists only if an earlier scheduling attempt created it.
         """
         unavailable = {
             cause.claim
@@ -129,7 +137,11 @@ class PodDevices(Record, eq=False, dict=True):
 def post_filter_text(
     devices: PodDevices | None, given_back: Sequence[str], release: Release
 ) -> str:
-    """Return the message that the PostFilter of DynamicResources gives for the pod's claims."""
+    """Return the message of the DynamicResources plugin in the PostFilter phase.
+
+    An example is "deallocation of ResourceClaim completed". `given_back` has the keys of the claims
+    that the scheduler may free.
+    """
     if devices is not None and given_back:
         kept = {placed.key for placed in devices.placed}
         what = "deallocation" if given_back[0] in kept else "deletion"

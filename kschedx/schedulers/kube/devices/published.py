@@ -66,7 +66,11 @@ class PublishedDevice:
         return "/".join(self.id)
 
     def matches(self, selector: CelSelector) -> bool:
-        """Return whether a selector matches. Raises EvaluationError or NotEvaluatedError."""
+        """Return whether a CEL selector matches the device.
+
+        Raises EvaluationError if the selector fails, and NotEvaluatedError if kschedx cannot
+        evaluate it.
+        """
         answer = self._answers.get(selector)
         if answer is None:
             try:
@@ -118,9 +122,10 @@ class PublishedDevice:
         return attributes[own]
 
     def reaches(self, node: NodeView) -> bool:
-        """Return whether the device's own node selection allows this node.
+        """Return whether the node can access the device, according to the device's own fields.
 
-        Always true if the device's ResourceSlice does not set `perDeviceNodeSelection`.
+        Those fields, such as `nodeName`, apply only if the ResourceSlice sets
+        `perDeviceNodeSelection`. Otherwise the result is always true.
         """
         if not self.slice.spec.per_device_node_selection:
             return True
@@ -128,7 +133,10 @@ class PublishedDevice:
 
 
 def _value(attribute: DeviceAttribute) -> bool | int | str | Version | None:
-    """Return an attribute's value, or None for lists and other types unknown to the scheduler."""
+    """Return the value of a device attribute.
+
+    Returns None if the scheduler does not know the value's type, such as for a list.
+    """
     if attribute.version_value is not None:
         return Version(attribute.version_value)
     if attribute.string_value is not None:
@@ -280,7 +288,10 @@ class Inventory:
         )
 
     def _pool(self, pool: PoolId, node_slices: Sequence[_Slice]) -> Pool | None:
-        """Build a pool from the node's slices, or return None if a newer generation exists."""
+        """Build a device pool from the ResourceSlices that are available to one node.
+
+        Returns None if those slices are incomplete and the pool has a newer generation.
+        """
         expected = node_slices[0].item.spec.pool.resource_slice_count
         every: Sequence[_Slice] = node_slices
         if len(node_slices) != expected and self.features.only_complete:
@@ -365,9 +376,9 @@ def _repeated_device(devices: Iterable[PublishedDevice]) -> str:
 
 
 def _read_counters(slices: Iterable[_Slice], counters: dict[Counter, int]) -> str:
-    """Fill `counters` from the slices.
+    """Add the `sharedCounters` values of the ResourceSlices to `counters`.
 
-    Returns an error message if a counter set appears twice, otherwise "".
+    Returns an error message if two counter sets have the same name, otherwise "".
     """
     sets: set[str] = set()
     for known in slices:

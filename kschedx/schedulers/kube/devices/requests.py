@@ -53,7 +53,10 @@ class WantedRequest(Record, eq=False, dict=True):
     minor: int
     """The scheduler's minor version, which decides the CEL features that selectors can use."""
     resource: str = ""
-    """The extended resource that the request was created for; empty for an ordinary request."""
+    """The extended resource, such as "example.com/gpu", that this request stands for.
+
+    Empty for an ordinary device request.
+    """
     _matches: dict[PublishedDevice, bool | AbortedError] = field(default_factory=dict)
     _shares: dict[PublishedDevice, dict[str, Share] | None] = field(default_factory=dict)
 
@@ -64,7 +67,10 @@ class WantedRequest(Record, eq=False, dict=True):
 
     @property
     def names(self) -> tuple[str, str]:
-        """The pair (request name, subrequest name or ""), by which constraints refer to it."""
+        """The names by which a claim's constraints refer to this request.
+
+        The pair is (parent name, own name) for a subrequest, and (own name, "") otherwise.
+        """
         return (self.parent, self.name) if self.parent else (self.name, "")
 
     @property
@@ -168,9 +174,10 @@ class WantedClaim(Record, eq=False):
     key: str
     """The claim's key, "namespace/name"."""
     requests: tuple[tuple[WantedRequest, ...], ...]
-    """The claim's requests, each as a tuple of its alternatives, the most preferred first.
+    """The claim's device requests. Each is a tuple of options, the most preferred first.
 
-    A request without `firstAvailable` has exactly one alternative.
+    The options are the subrequests in `firstAvailable`. A request without that field has exactly
+    one option.
     """
     constraints: tuple[DeviceConstraint, ...] = ()
 
@@ -181,9 +188,10 @@ def wanted_claim(
     minor: int,
     resources: Mapping[str, str] | None = None,
 ) -> WantedClaim:
-    """Prepare an unallocated claim for the device search.
+    """Prepare an unallocated ResourceClaim for the device search.
 
-    `resources` maps a request's name to the extended resource that it was created for.
+    Some device requests stand for an extended resource, such as "example.com/gpu". `resources` maps
+    the names of those requests to their extended resources.
     """
     key = f"{claim.namespace}/{claim.name}"
     requests = tuple(

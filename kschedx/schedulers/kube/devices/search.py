@@ -119,7 +119,11 @@ class DeviceSearch:
         return end is _End.FOUND
 
     def _check(self, place: int, claim: WantedClaim) -> None:
-        """Count the claim's devices and read its constraints. Raises AbortedError."""
+        """Check that a claim does not ask for too many devices, and set up its constraints.
+
+        `place` is the index of the claim. Raises AbortedError if the claim cannot be allocated as
+        written.
+        """
         total = 0
         for alternatives in claim.requests:
             number = min(self._device_counts(alternatives))
@@ -145,7 +149,10 @@ class DeviceSearch:
         raise AbortedError(ConstraintNotSupported(claim, index))
 
     def _device_counts(self, alternatives: Sequence[WantedRequest]) -> list[int]:
-        """Return the number of devices that each alternative of a request needs."""
+        """Return the number of devices needed by each option of a device request.
+
+        The options are the subrequests in `firstAvailable`, or else the request itself.
+        """
         numbers = []
         matches: list[dict[PublishedDevice, bool]] = [{} for _ in alternatives]
         for index, request in enumerate(alternatives):
@@ -232,9 +239,10 @@ class DeviceSearch:
         return _End.TOO_MANY if ends == {_End.TOO_MANY} else _End.NOTHING
 
     def _devices(self, place: int, index: int, choice: int, had: int, start: int) -> _Steps:
-        """Search for the next device of a request that already has `had` devices.
+        """Search for one more device for a request.
 
-        `place`, `index` and `choice` are the indexes of the claim, the request and its alternative.
+        `place` is the index of the claim, `index` that of the request, and `choice` that of the
+        subrequest being tried. `had` is the number of devices that the request already has.
         Candidate devices before index `start` are skipped.
         """
         where, before = (place, index, choice, had), self.steps

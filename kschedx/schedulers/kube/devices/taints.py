@@ -19,7 +19,11 @@ EQUAL: Final = "Equal"
 
 
 def tolerates(toleration: DeviceToleration, taint: DeviceTaint) -> bool:
-    """Return whether a toleration matches a taint. An empty key or effect matches any."""
+    """Return whether a toleration matches a device taint.
+
+    A toleration with an empty key matches every key. Likewise, an empty effect matches every
+    effect.
+    """
     return (
         toleration.effect in ("", taint.effect)
         and toleration.key in ("", taint.key)
@@ -33,9 +37,9 @@ def tolerates(toleration: DeviceToleration, taint: DeviceTaint) -> bool:
 def untolerated_taint(
     device: PublishedDevice, request: WantedRequest
 ) -> tuple[DeviceTaint, str] | None:
-    """Return the first blocking taint that the request does not tolerate, or None.
+    """Return the first taint that keeps the request from using the device, or None.
 
-    The taint comes with the name of the DeviceTaintRule that adds it.
+    The result is (taint, name of the DeviceTaintRule that adds the taint).
     """
     for taint, rule in device.taints:
         if taint.effect in _BLOCKING and not any(

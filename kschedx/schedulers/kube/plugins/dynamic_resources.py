@@ -51,13 +51,16 @@ from kschedx.schedulers.kube.plugin import KubePlugin
 from kschedx.schedulers.kube.wording import text_of
 
 STEPS_PER_SECOND: Final = 1_000_000
-"""The number of devices that the real scheduler tries per second."""
+"""The assumed speed of the real scheduler's device search, in devices tried per second."""
 _MAX_ALTERNATIVES: Final = 8
 """Maximum number of subrequests in a request. Upstream: FirstAvailableDeviceRequestMaxSize."""
 
 
 class _AttemptCache(Record, eq=False):
-    """Cached results of the latest attempt, which stay valid while the devices are unchanged."""
+    """Cached results of the latest device allocation attempt.
+
+    They stay valid as long as the cluster's devices are unchanged.
+    """
 
     inventory: Inventory
     wanted: object
@@ -66,7 +69,10 @@ class _AttemptCache(Record, eq=False):
 
 
 class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
-    """The plugin that allocates DRA devices for a pod's claims and rejects nodes that lack them."""
+    """The plugin that allocates DRA devices for a pod's ResourceClaims.
+
+    It rejects nodes that cannot provide the devices.
+    """
 
     name: ClassVar[str] = "DynamicResources"
     has_prefilter: ClassVar[bool] = True
@@ -251,9 +257,9 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
     ) -> PodDevices | None:
-        """Return the state for scoring, or None if no request has alternatives.
+        """Return the state for scoring, or None if no device request uses `firstAvailable`.
 
-        Only the choice among firstAvailable alternatives affects the score.
+        A node's score depends only on which `firstAvailable` subrequests the pod would get there.
         """
         if not self.release.enabled("DRAPrioritizedList"):
             return None
@@ -291,7 +297,10 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin):
 
 
 def _by_devices(state: PodDevices, node: NodeView) -> tuple[str, ...] | Cause:
-    """Return the extended resources that devices have to provide on this node."""
+    """Return the pod's extended resources that must come from DRA devices on this node.
+
+    Returns a LeftoverClaim cause instead if an earlier ResourceClaim for them still exists.
+    """
     if state.extended is None:
         return ()
     earlier = state.extended.earlier
@@ -301,9 +310,10 @@ def _by_devices(state: PodDevices, node: NodeView) -> tuple[str, ...] | Cause:
 
 
 def _unread(cluster: ClusterView) -> SnapshotLacks | None:
-    """Return a cause if the snapshot lacks the objects that show which devices are free.
+    """Return a SnapshotLacks cause if the snapshot cannot show which devices are free.
 
-    Those are ResourceSlices, DeviceClasses and ResourceClaims.
+    That happens if it does not include the ResourceSlices, DeviceClasses or ResourceClaims needed.
+    Otherwise, returns None.
     """
     snapshot = cluster.snapshot
     for kind, what in ((ResourceSlice, "the devices of the nodes"), (DeviceClass, "")):

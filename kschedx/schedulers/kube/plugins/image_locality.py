@@ -20,7 +20,7 @@ from kschedx.engine.plugin import MAX_NODE_SCORE, Reads, ScorePlugin
 from kschedx.schedulers.kube.plugin import KubePlugin
 
 MIN_BYTES: Final = 23 * 1024 * 1024
-"""The total image size on a node below which its score is 0."""
+"""A node scores 0 if the pod's images on it total fewer bytes than this."""
 MAX_BYTES_PER_IMAGE: Final = 1000 * 1024 * 1024
 
 
@@ -28,9 +28,10 @@ class Images(Record):
     """The pod's images and the nodes that have them."""
 
     images: tuple[tuple[int, frozenset[str]], ...]
-    """One entry for each use of an image by the pod, as (size, nodes that have the image).
+    """The pod's images, each as (weighted size, names of the nodes that have the image).
 
-    The size is in bytes, multiplied by the fraction of all nodes that have the image.
+    The weighted size is the size in bytes, multiplied by the fraction of all nodes that have the
+    image. An image that the pod uses twice appears twice.
     """
     max_bytes: int
 

@@ -32,9 +32,9 @@ from kschedx.schedulers.shared.node_affinity import NODE_NAME, mismatch, nearest
 
 
 def _named_nodes(required: NodeAffinityRules) -> frozenset[str] | None:
-    """Return the node names to which required node affinity restricts the pod.
+    """Return the names of the only nodes that the pod's required node affinity allows.
 
-    Returns None unless every term lists node names in `matchFields`.
+    The names come from `matchFields`. Returns None if any term does not list node names there.
     """
     terms = required.required.node_selector_terms if required.required is not None else ()
     union: frozenset[str] | None = None

@@ -24,10 +24,11 @@ from kschedx.schedulers.kube.resource_scoring import (
 
 
 def _balance(fractions: Sequence[float]) -> int:
-    """Return a balance score from 50 (one resource full, one empty) to 100 (all equally full).
+    """Return a score for how evenly a node's resources are used.
 
-    The floating point operations are done in the same order as upstream, so that truncation gives
-    the same integer. sum() would not keep that order.
+    `fractions` holds the used fraction of each resource. The score ranges from 50 (one resource
+    full, another empty) to 100 (all equally full). The floating point operations follow upstream's
+    order, so that the result is the same integer. sum() would not keep that order.
     """
     deviation = 0.0
     if len(fractions) == 2:  # upstream's short cut for cpu and memory

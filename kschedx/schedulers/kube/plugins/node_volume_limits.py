@@ -47,10 +47,16 @@ from kschedx.schedulers.kube.wording import text_of
 from kschedx.snapshot.snapshot import Snapshot
 
 _IN_NODE_STATUS: Final = "attachable-volumes-csi-"
-"""Prefix of the resources in which nodes reported their limits before 1.32."""
+"""Name prefix of the node resources that give a CSI driver's volume limit.
+
+They are used only before Kubernetes 1.32.
+"""
 
 Handle = tuple[str, str]
-"""The ID of a volume, (driver, volume handle). It counts once, however many pods use it."""
+"""The ID of a volume, as (driver, volume handle).
+
+A volume counts once towards a node's attachment limit, however many pods use it.
+"""
 
 
 class Attachable(Record):
@@ -64,7 +70,7 @@ class Attachable(Record):
 
 
 class FailingVolume(Record):
-    """A volume for which upstream's filter returns an error.
+    """A volume that makes the real NodeVolumeLimits filter fail with an error.
 
     An in-tree volume causes the error only on nodes where its plugin has migrated to CSI.
     """
@@ -226,15 +232,18 @@ class Limits(Record):
     attached: Mapping[str, set[Handle]]
     """The volumes attached to each node according to the VolumeAttachments."""
     anywhere: frozenset[Handle] | None
-    """Volumes that might be attached to any node; None if their number is unknown."""
+    """Volumes that might be attached to any node, such as those that no pod uses.
+
+    None if the snapshot does not show how many there are.
+    """
 
 
 @dataclass
 class Tally:
-    """The volumes counted on one node.
+    """The volumes that count towards the attachment limits of one node.
 
-    `known` has their IDs. `unknown` has an entry for each volume that the snapshot lacks the data
-    to identify.
+    `known` holds the IDs of the volumes that could be identified. `unknown` has one entry for each
+    volume that could not, because the snapshot lacks data.
     """
 
     known: set[Handle] = field(default_factory=set)
@@ -338,7 +347,11 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
             yield DriverNotInstalled(absent)
 
     def _is_required(self, driver: CSIDriver | None) -> bool:
-        """Return whether pods that use the driver can run only on nodes where it is installed."""
+        """Return whether a pod that uses this CSI driver needs a node where it is installed.
+
+        From 1.36 on, that depends on the driver's `preventPodSchedulingIfMissing`. Returns False if
+        there is no CSIDriver object.
+        """
         if driver is None:
             return False
         return self.release.minor <= 35 or bool(driver.spec.prevent_pod_scheduling_if_missing)
@@ -389,10 +402,10 @@ def _count(handles: Collection[Handle], driver: str) -> int:
 
 
 def _could_exceed(room: int, driver: str, state: Limits, used: Tally) -> list[SnapshotLacks]:
-    """Check whether volumes that the snapshot does not show could exceed the driver's limit.
+    """Return causes if gaps in the snapshot could hide that a volume limit is exceeded.
 
-    If so, return causes that name the missing data. `room` is the number of further volumes that
-    the driver can attach to the node.
+    Each cause names the missing data, such as VolumeAttachments. `room` is the number of further
+    volumes that the CSI driver can attach to the node.
     """
     if len(used.unknown) > room:
         return used.unknown

@@ -31,9 +31,10 @@ class ExclusiveVolumes(Record):
     claims: frozenset[str]
     """Names of the pod's ReadWriteOncePod claims."""
     uses: int
-    """How often other pods use this pod's ReadWriteOncePod claims.
+    """The number of times that other pods use this pod's ReadWriteOncePod claims.
 
-    As in upstream, each claim that is in use starts with a count of one, however many pods use it.
+    Like upstream, the initial count is one for each claim in use, even if several pods use that
+    claim.
     """
     users: Mapping[str, tuple[str, ...]]
     """The pods that use each ReadWriteOncePod claim, by the claim's "namespace/name"."""
@@ -42,7 +43,10 @@ class ExclusiveVolumes(Record):
 
 
 def claim_names(pod: PodView) -> Iterator[str]:
-    """Yield the claim name of each persistentVolumeClaim volume, but not of ephemeral volumes."""
+    """Yield the claim name of each of the pod's `persistentVolumeClaim` volumes.
+
+    The claims of ephemeral volumes are not included.
+    """
     for volume in pod.pod.spec.volumes:
         if volume.persistent_volume_claim is not None:
             yield volume.persistent_volume_claim.claim_name
@@ -62,7 +66,10 @@ def _users(
 
 
 class VolumeRestrictions(KubePlugin, ClaimFilter):
-    """The plugin that rejects nodes if an exclusive disk or ReadWriteOncePod claim is in use."""
+    """The plugin that rejects a node if another pod uses a volume that cannot be shared.
+
+    Such volumes are ReadWriteOncePod claims and some inline disks.
+    """
 
     name: ClassVar[str] = "VolumeRestrictions"
     has_prefilter: ClassVar[bool] = True

@@ -62,7 +62,8 @@ class VolumePlaces(Record):
 def _places(claim: str, volume: PersistentVolume) -> Iterator[VolumePlace]:
     """Yield the volume's zone and region labels.
 
-    A value can list several zones, such as "a__b". A label is skipped if one of these is empty.
+    A label value can list several zones, such as "a__b". A label with an empty entry, such as
+    "a__", is skipped.
     Upstream: getPVTopologies.
     """
     for label in LABELS:

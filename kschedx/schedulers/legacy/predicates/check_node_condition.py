@@ -25,9 +25,9 @@ _COMPLAINTS: Final = {
 
 
 class UnhealthyNode(Cause):
-    """A node condition, such as not being ready, keeps the pod off the node.
+    """A rejection cause: the node has a bad condition, such as `Ready=False`.
 
-    From Kubernetes 1.12 on, a taint has this effect instead.
+    From Kubernetes 1.12 on, a taint keeps pods off such a node instead.
     """
 
     code: ClassVar[str] = "unhealthy-node"

@@ -48,7 +48,10 @@ class Claims:
     everywhere: list[Cause] = field(default_factory=list)
     """Problems with the claims that apply to every node."""
     bound: list[tuple[str, str, tuple[NodeTerm, ...]]] = field(default_factory=list)
-    """(Claim key, volume name, node affinity terms) for each bound volume with node affinity."""
+    """The bound claims whose volumes have node affinity.
+
+    Each entry is (claim key, volume name, node affinity terms).
+    """
     waiting: list[tuple[PersistentVolumeClaim, Matches]] = field(default_factory=list)
     """WaitForFirstConsumer claims, smallest first, each with the volumes that it could get."""
 

@@ -32,7 +32,10 @@ Labels = Mapping[str, str]
 
 
 class MatchingPods(Record):
-    """The pods that match all required affinity terms, or all anti-affinity terms, of a pod."""
+    """The pods that match every term in one list of a pod's required terms.
+
+    The list holds either the pod's affinity terms or its anti-affinity terms.
+    """
 
     pod: PodView
     terms: tuple[AffinityTerm, ...]
@@ -42,7 +45,10 @@ class MatchingPods(Record):
     A domain here combines the topology keys of all terms, such as zone and hostname.
     """
     any: bool
-    """Whether a matching pod runs anywhere, or did before a dry run removed it."""
+    """Whether a matching pod runs anywhere in the cluster.
+
+    Pods that a preemption dry run has removed still count.
+    """
 
     @classmethod
     def of(
@@ -118,7 +124,7 @@ class Neighbours(Record):
     apart: MatchingPods
     """The pods that match the pod's required anti-affinity."""
     repelling: PairCounts[str]
-    """Counts of the pods whose required anti-affinity matches the pod."""
+    """Counts of the running pods that have required anti-affinity against the new pod."""
 
 
 class MatchInterPodAffinity(FilterPlugin):
@@ -130,10 +136,10 @@ class MatchInterPodAffinity(FilterPlugin):
         return Reads.SPEC
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether the result for a node can depend on the pods on other nodes.
+        """Return whether the result for one node can depend on pods that run elsewhere.
 
-        It can if the pod has affinity terms, or if the required anti-affinity of another pod may
-        select it.
+        It can if the pod has affinity terms. It also can if the required anti-affinity of another
+        pod may select the pod.
         """
         return pod.has_affinity or any(
             (not term.namespaces or pod.namespace in term.namespaces)
@@ -196,7 +202,10 @@ class MatchInterPodAffinity(FilterPlugin):
 
 
 def _excluding(owner: PodView, pod: PodView) -> tuple[AffinityTerm, ...]:
-    """Return the required anti-affinity terms of the running pod `owner` that select `pod`."""
+    """Return the required anti-affinity terms that select `pod`.
+
+    The terms are those of `owner`, a running pod.
+    """
     terms = owner.affinity.required_anti
     return tuple(term for term in terms if selects(term, owner.namespace, pod))
 

@@ -17,9 +17,9 @@ from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.engine.plugin import NodeFilter, Prepared
 
 ALWAYS: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
-"""Resources that are checked whenever a pod requests anything.
+"""Resources that are checked even if the pod requests only other resources.
 
-For example, memory is checked even if the pod requests only cpu.
+For example, memory is checked for a pod that requests only cpu.
 """
 
 

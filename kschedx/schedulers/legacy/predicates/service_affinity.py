@@ -19,9 +19,10 @@ from kschedx.engine.plugin import FilterPlugin, Prepared
 
 
 class ServiceElsewhere(Cause):
-    """The node's labels differ from those of the nodes that run the Service's other pods.
+    """A rejection cause: the node is labelled differently from those that run the Service.
 
-    The scheduler's policy names the labels that must be equal.
+    For example, the Service's other pods run in another zone. The scheduler's Policy names the node
+    labels that must be equal.
     """
 
     code: ClassVar[str] = "service-elsewhere"
@@ -29,7 +30,7 @@ class ServiceElsewhere(Cause):
     labels: tuple[tuple[str, str], ...]
     """The labels that the node must have, as (key, value) pairs."""
     partner: str
-    """The pod of the same Service whose node has the required labels.
+    """Another pod of the same Service. The required labels were taken from its node.
 
     Empty if all required labels come from the pending pod's nodeSelector.
     """
@@ -47,7 +48,7 @@ class ServicePods(Record):
     """The inputs from which CheckServiceAffinity derives the labels that a node must have."""
 
     selected: Mapping[str, str]
-    """The entries of the pod's nodeSelector whose keys the scheduler's policy lists."""
+    """The entries of the pod's nodeSelector, limited to the label keys named in the Policy."""
     partners: Sequence[tuple[PodView, NodeView]]
     """The pods that carry all labels of the pending pod, each with its node.
 

@@ -39,7 +39,11 @@ class InterPodAffinity(Record, PriorityFunction):
         return domains
 
     def _matches(self, pod: PodView, cluster: ClusterView) -> Iterator[tuple[NodeView, str, int]]:
-        """Yield (node of the running pod, topology key, weight) for each term that matches."""
+        """Yield (node, topology key, weight) for the affinity terms that affect the pod's score.
+
+        These are the pod's terms that select running pods, and the terms of running pods that
+        select the pod. The node is the one where the running pod is.
+        """
         for term, weight in _preferences(pod.affinity):
             for namespace in sorted(namespaces_of(term, pod.namespace)):
                 for name, pods in cluster.pods_in_namespace(namespace).items():
@@ -71,8 +75,8 @@ class InterPodAffinity(Record, PriorityFunction):
     def normalize(self, state: Domains, scores: Mapping[str, int]) -> Mapping[str, int]:
         """Scale the scores to the range 0 to 10 with upstream's floating point arithmetic.
 
-        The lowest raw score becomes 0 and the highest becomes 10. A raw score of 0 is always
-        included when these two are determined.
+        The lowest raw score becomes 0 and the highest becomes 10. If all raw scores are positive, 0
+        is used as the lowest. If all are negative, 0 is used as the highest.
         """
         lowest, highest = min(0, *scores.values()), max(0, *scores.values())
         if lowest == highest:

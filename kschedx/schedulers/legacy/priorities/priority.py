@@ -15,7 +15,10 @@ MAX_PRIORITY: Final = 10
 
 
 class PriorityFunction(ScorePlugin):
-    """A priority function, which scores nodes from 0 to 10 and never depends on the pod's name."""
+    """A priority function of kube-scheduler 1.11, which scores nodes from 0 to 10.
+
+    The score never depends on the pod's name.
+    """
 
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC

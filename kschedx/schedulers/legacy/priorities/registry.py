@@ -31,7 +31,7 @@ class WeightedPriority(NamedTuple):
     """A priority with the name and weight that a policy gives it. Upstream: PriorityConfig."""
 
     name: str
-    """The priority's name. For a priority with arguments, the policy chooses it."""
+    """The priority's name. A Policy can give any name to a priority that has an `argument`."""
     priority: PriorityFunction
     weight: int = 1
 

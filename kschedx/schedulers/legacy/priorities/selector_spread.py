@@ -28,7 +28,10 @@ _CONTROLLERS: Final[Sequence[type[_Controller]]] = (ReplicationController, Repli
 
 
 class SelectorSpreadState(Record):
-    """The selectors of the pods to spread, and the zones of the feasible nodes."""
+    """The scoring state of SelectorSpread.
+
+    It holds the selectors of the pods to spread, and the zone of each feasible node.
+    """
 
     namespace: str
     selectors: Sequence[Selector]

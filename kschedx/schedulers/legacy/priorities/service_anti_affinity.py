@@ -18,7 +18,11 @@ from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, Priority
 
 
 class Groups(Record):
-    """The selector of the pods to spread, and the group that each feasible node belongs to."""
+    """The scoring state of ServiceAntiAffinity.
+
+    It holds the selector of the pods to spread. It also holds each feasible node's value for the
+    label to spread by, such as its zone.
+    """
 
     namespace: str
     selector: Selector

@@ -19,7 +19,10 @@ from kschedx.schedulers.volcano.wording import pre_predicate_message
 
 
 def backfill(session: Session) -> None:
-    """Run the backfill action, which ignores both queue shares and node resources."""
+    """Run Volcano's backfill action, which places tasks that request no resources.
+
+    It checks neither the queue's share of the cluster nor the node's free resources.
+    """
     search = NodeSearch(session, filter_without_resources)
     for task in list(_tasks(session)):
         job = task.job

@@ -28,9 +28,10 @@ REASON: Final = "preempt"
 
 
 def preempt(session: Session) -> None:
-    """Run the preempt action.
+    """Run Volcano's preempt action.
 
-    Preemptors are only pipelined, and are bound after their victims have terminated.
+    A task that evicts others only reserves the freed resources (it is "pipelined"). It is bound
+    later, after its victims have terminated.
     """
     agenda = Agenda(session)
     starving: dict[str, list[JobInfo]] = {}
@@ -76,7 +77,11 @@ def _waiting(job: JobInfo) -> list[Task]:
 
 
 def may_evict(preemptor: Task, victim: Task, *, within_job: bool) -> bool:
-    """Return whether `victim` is eligible for preemption, before any plugin is consulted."""
+    """Return whether `victim` passes the basic checks for being evicted by `preemptor`.
+
+    Plugins are consulted separately. If `within_job` is true, both tasks must belong to the same
+    job. Otherwise, they must belong to different jobs in the same queue.
+    """
     job, preemptor_job = victim.job, preemptor.job
     if (
         job is None
@@ -118,8 +123,8 @@ def _preempt(
 def _candidate_node_test(session: Session, task: Task) -> Callable[[NodeInfo], bool]:
     """Return a function that tells whether preemption could place the task on a node.
 
-    A node qualifies if it runs evictable pods from the task's queue. It also qualifies if the task
-    fits there once terminating pods are gone, provided that the queue has room for the task.
+    A node qualifies if it runs evictable pods from the task's queue. If that queue has room for the
+    task, a node also qualifies if its terminating pods will free enough resources.
     """
     own = task.job.queue if task.job is not None else ""
     queues = session.cache.of_each_node(_queues_on, _queues_on)

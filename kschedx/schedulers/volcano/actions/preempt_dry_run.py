@@ -111,9 +111,10 @@ def _fits(session: Session, task: Task, node: NodeInfo) -> bool:
 
 
 def _rank(node: NodeInfo, victims: Sequence[Task]) -> tuple[float, ...]:
-    """Return a sort key that is highest for the least disruptive victims.
+    """Return a sort key for choosing the node to preempt on. The highest key is best.
 
-    Upstream has a copy of kube-scheduler's pickOneNodeForPreemption, without disruption budgets.
+    Volcano uses the criteria of kube-scheduler's pickOneNodeForPreemption, except that it ignores
+    PodDisruptionBudgets.
     """
     views = tuple(victim.view for victim in victims)
     return with_rank(Candidate(node.name, views, violations=0), CRITERIA).rank

@@ -20,9 +20,10 @@ REASON: Final = "reclaim"
 
 
 def reclaim(session: Session) -> None:
-    """Run the reclaim action.
+    """Run Volcano's reclaim action.
 
-    Reclaiming tasks are only pipelined, and are bound after their victims have terminated.
+    A task that evicts others only reserves the freed resources (it is "pipelined"). It is bound
+    later, after its victims have terminated.
     """
     agenda = Agenda(session)
     for job in session.jobs.values():
@@ -59,7 +60,11 @@ def _reclaim(session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Tas
 
 
 def may_evict(session: Session, reclaimer: Task, victim: Task) -> bool:
-    """Return whether `victim` is eligible for reclaim, before any plugin is consulted."""
+    """Return whether `victim` passes the basic checks for being evicted by `reclaimer`.
+
+    It must be running, be preemptable, and belong to another queue that is `reclaimable`. Plugins
+    are consulted separately.
+    """
     job, reclaimer_job = victim.job, reclaimer.job
     return (
         job is not None

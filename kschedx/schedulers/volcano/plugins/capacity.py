@@ -1,7 +1,9 @@
-"""capacity: each queue states its deserved resources, and may borrow up to its capability.
+"""capacity: each queue has a share of resources that is set in its `deserved` field.
+
+A queue may borrow more, up to the limit in its `capability` field.
 
 Upstream: pkg/scheduler/plugins/capacity/capacity.go (v1.15).
-Differences: queues below other queues are not modelled.
+Differences: hierarchical queues are not modelled.
 """
 
 from __future__ import annotations

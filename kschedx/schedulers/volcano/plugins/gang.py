@@ -45,7 +45,10 @@ class Gang(VolcanoPlugin):
         return job.starving
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task]:
-        """Return the candidates that can be evicted without taking a job below its minimum."""
+        """Return the candidates that can be evicted while their jobs keep enough pods.
+
+        Each job must keep its minimum number of pods.
+        """
         left: dict[str, int] = {}
         victims = []
         for victim in candidates:

@@ -30,7 +30,10 @@ from kschedx.schedulers.volcano.world import SessionState
 
 _GPU: Final = ScoredResource("nvidia.com/gpu")
 _Scores = tuple[tuple[str, int, ScorePlugin], ...]
-"""Score plugins as (name of the weight argument, default weight, plugin)."""
+"""A table of score plugins.
+
+Each row is (name of the argument that sets the weight, default weight, plugin).
+"""
 _NODE_SCORES: Final[_Scores] = (
     ("imagelocality.weight", 1, ImageLocality(KUBERNETES)),
     ("leastrequested.weight", 1, NodeResourcesFit(KUBERNETES)),
@@ -70,7 +73,11 @@ class NodeOrder(VolcanoPlugin):
         self._images: dict[Hashable, Any] = {}
         """A cache of ImageLocality states, which are slow to prepare, keyed by a pod's images."""
         self._of_all = 0.0
-        """The taint score that every node gets if no node has a PreferNoSchedule taint."""
+        """The TaintToleration score that is added for every node alike.
+
+        It is used only if no node has a PreferNoSchedule taint, because all nodes then score the
+        same.
+        """
         if not any(
             taint.effect == PREFER_NO_SCHEDULE
             for node in world.nodes.values()

@@ -122,7 +122,7 @@ class Predicates(VolcanoPlugin):
     def batch_node_order(self, task: Task, nodes: Sequence[NodeInfo]) -> Mapping[str, float]:
         """Return no scores, but raise CycleError if `pre_predicate` never ran for the task.
 
-        Upstream scores volumes here, which fails for such a task.
+        The real Volcano computes volume scores in this callback, and fails for such a task.
         """
         if self._reserves and task.uid not in self._states:
             raise CycleError("scoring volumes: not found")

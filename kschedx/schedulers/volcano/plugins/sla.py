@@ -1,4 +1,4 @@
-"""sla: a job that has waited long enough is admitted in any case.
+"""sla: a job that has waited longer than its time limit is always admitted to its queue.
 
 Upstream: pkg/scheduler/plugins/sla/sla.go (v1.15).
 Differences: none.
@@ -16,7 +16,10 @@ from kschedx.schedulers.volcano.times import go_duration, seconds_of
 from kschedx.schedulers.volcano.world import SessionState
 
 WAITING_TIME: Final = "sla-waiting-time"
-"""The name of the plugin argument and PodGroup annotation for the maximum waiting time."""
+"""The key that sets a job's maximum waiting time.
+
+It is used both as a plugin argument and as a PodGroup annotation.
+"""
 
 
 class Sla(VolcanoPlugin):

@@ -34,7 +34,10 @@ NEEDED_OPTION: Final = {
     BlockReason.LOCAL_DATA: "--delete-emptydir-data",
     BlockReason.DAEMON_SET: "--ignore-daemonsets",
 }
-"""The option that kubectl drain needs for each kind of pod that it otherwise refuses to delete."""
+"""The option, such as --force, that kubectl drain needs to evict certain pods.
+
+The key is the reason for which kubectl refuses the pod without that option.
+"""
 _REFUSED: Final = {
     BlockReason.NO_CONTROLLER: "no controller would recreate it",
     BlockReason.LOCAL_DATA: "emptyDir volumes, whose data would be lost",
@@ -241,7 +244,11 @@ class _Description:
         return owner or Owner.of(live.pod)
 
     def _workloads(self) -> Iterator[WorkloadReadiness]:
-        """Yield the Ready counts of all affected workloads, the largest loss first."""
+        """Yield the number of Ready pods of each workload that the drain affects.
+
+        Each item has the number before the drain, at its lowest and at the end. The workload that
+        lost the most Ready pods comes first.
+        """
         ready = {
             live.uid or live.key: self._workload(live)
             for live in self.world.initial.store.pods.values()
@@ -293,7 +300,7 @@ class _Description:
         )
 
     def _came_back(self) -> Iterator[str]:
-        """Yield the new pods that were scheduled onto drained nodes that are still cordoned."""
+        """Yield the new pods that were scheduled onto a drained node despite its cordon."""
         nodes = self.world.cluster.nodes
         for live in self.world.store.pods.values():
             new = self.simulated.is_new(live) and not is_one_per_node(live.pod)
@@ -303,7 +310,10 @@ class _Description:
     # Budgets
 
     def _budgets(self) -> Iterator[BudgetUse]:
-        """Yield the budgets that delayed or prevented evictions, the most pods affected first."""
+        """Yield the disruption budgets that delayed or prevented evictions.
+
+        The budget that affected the most pods comes first.
+        """
         first = self.world.initial
         refused: Counter[str] = Counter()
         for live in {event.pod.uid or event.pod.key: event for event in self._refusals()}.values():
@@ -332,7 +342,10 @@ class _Description:
     # Timeline
 
     def _timeline(self) -> Iterator[DrainEvent]:
-        """Yield node steps and pod events in order, merging similar events of the same moment."""
+        """Yield the events of nodes and pods in chronological order.
+
+        Similar events that happen at the same moment are merged into one.
+        """
         steps, events = list(self.simulated.steps), self.world.events
         seen: set[tuple[str, str]] = set()
         keys = list(self._merge_keys())
@@ -351,10 +364,10 @@ class _Description:
         yield from map(self._step, steps)
 
     def _merge_keys(self) -> Iterator[tuple[object, str, str] | None]:
-        """Yield for each event the key by which the timeline groups similar events.
+        """Yield one key per event, which the timeline uses to group similar events.
 
-        The key is None for events that are not shown. One example is the deletion of a preemption
-        victim, which the preemption event already mentions.
+        The key is None if the timeline hides the event. For example, it hides the deletion of a
+        preempted pod, because the preemption event already mentions that pod.
         """
         victims: set[tuple[Seconds, str]] = set()
         for event in self.world.events:

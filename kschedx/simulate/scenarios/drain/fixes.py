@@ -1,4 +1,7 @@
-"""Fixes for a drain or node upgrade that stops. Each set of edits is simulated."""
+"""The search for fixes for a drain or node upgrade that gets stuck.
+
+Each candidate fix is checked by simulating the drain with its edits.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +58,7 @@ class _DrainTrial(Trial, kw_only=True):
 
     plan: Maintenance
     preferred: _Remedy
-    """The remedy that is tried first whenever a pod blocks the drain, such as adding a node."""
+    """The remedy, such as adding a node, that is tried first whenever a pod blocks the drain."""
     used_preferred: bool = False
     """Whether the remedy in `preferred` has produced one of this trial's edits."""
     steps: tuple[Step, ...] = ()
@@ -92,9 +95,10 @@ _Remedy = Callable[[_DrainTrial, SimulatedMaintenance, UnevictedPod], Iterator[_
 def drain_fixes(
     simulated: SimulatedMaintenance, flags: Callable[[DrainOptions], Sequence[str]]
 ) -> tuple[tuple[Fix, ...], tuple[Fix, ...]]:
-    """Return the fixes that let a drain or node upgrade finish, as (recommended, harmful).
+    """Return the fixes that let a drain or node upgrade finish.
 
-    `flags` formats drain options as kubectl's command-line flags.
+    The result is the pair (recommended fixes, harmful fixes). `flags` is a function that formats
+    drain options as kubectl's command-line flags.
     """
     first = _first_blocked(simulated)
     if first is None:
@@ -118,11 +122,12 @@ def _first_blocked(simulated: SimulatedMaintenance) -> UnevictedPod | None:
 
 
 class _DrainProblem(FixProblem[_DrainTrial]):
-    """A blocked drain or node upgrade, as a problem for the fix search.
+    """The search for fixes for a blocked drain or node upgrade.
 
     The search builds one sequence of edits for each remedy, such as adding a node. Whenever a pod
-    blocks the drain, a sequence tries its own remedy first, and otherwise the first other remedy
-    that applies. Work is measured by how often the scheduler checks a pod against a node.
+    blocks the drain, a sequence tries its own remedy first. If that does not apply, it uses the
+    first other remedy that does. Work is measured by how often the scheduler checks a pod against a
+    node.
     """
 
     def __init__(
@@ -149,7 +154,10 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         )
         blocked = (each for node in stuck.drained for each in node.blocked)
         self.protected = {str(stuck.world.store.workload_of(b.pod)) for b in blocked if b.budgets}
-        """The workloads that have a pod which blocks the drain and has a disruption budget."""
+        """The workloads of the blocking pods that are covered by a disruption budget.
+
+        A blocking pod is one that the drain cannot remove from its node.
+        """
 
     def trials(self) -> Iterator[_DrainTrial]:
         for remedy in self.remedies:
@@ -217,7 +225,10 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     def _add_needed_options(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
-        """Add all options without which kubectl drain refuses to evict the blocked pods."""
+        """Add the kubectl drain options, such as --force, that the blocked pods require.
+
+        Without these options, kubectl refuses to evict the pods.
+        """
         here = [each for node in simulated.drained for each in node.blocked]
         needed = {each.why: NEEDED_OPTION[each.why] for each in here if each.why in NEEDED_OPTION}
         if not needed or first.why not in needed:
@@ -324,7 +335,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     def _reorder_nodes(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
-        """Move the node that cannot be drained to the end of the upgrade's order."""
+        """Change the upgrade's order so that the blocked node is drained last."""
         plan = trial.plan
         tried = [edit.nodes for edit in trial.edits if isinstance(edit, OrderNodes)]
         if (
@@ -346,7 +357,10 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     def _add_node(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
-        """Add a node like the one that cannot be drained, if replacement pods are pending."""
+        """Add a copy of the blocked node, so that pending replacement pods have room.
+
+        This applies only if replacements for evicted pods are pending.
+        """
         plan = trial.plan
         cluster = plan.control_plane.initial_state(plan.snapshot).cluster
         waiting = any(

@@ -1,8 +1,8 @@
 """Simulation of kubectl drain, which skips or refuses some pods and evicts the others.
 
-Upstream: kubectl pkg/cmd/drain/drain.go RunDrain, pkg/drain/filters.go, pkg/drain/drain.go evictPods,
-waitForDelete (v0.35.4).
-Differences: a call takes no time, unless the API server asks the client to come back later.
+Upstream: kubectl pkg/cmd/drain/drain.go RunDrain, pkg/drain/filters.go, pkg/drain/drain.go
+evictPods, waitForDelete (v0.35.4).
+Differences: an API request takes no time, unless the API server tells the client to retry later.
 """
 
 from __future__ import annotations
@@ -93,7 +93,11 @@ class DrainedNode(Record):
 
     @property
     def ending(self) -> str:
-        """The outcome: drained, refused (by kubectl), waits (forever) or not-drained (timeout)."""
+        """The outcome of the node's drain, as a code.
+
+        It is "drained", "refused" (kubectl does not start the drain), "waits" (kubectl waits
+        forever) or "not-drained" (kubectl times out).
+        """
         if self.drained:
             return "drained"
         if any(pod.why in REFUSED_BY_KUBECTL for pod in self.blocked):
@@ -109,7 +113,10 @@ def is_skipped(world: World, live: LivePod, options: DrainOptions) -> bool:
 
 
 def _daemon_set_of(live: LivePod) -> Owner | None:
-    """Return the pod's owner if it is a DaemonSet, the only kind that kubectl drain skips."""
+    """Return the DaemonSet that owns the pod, or None.
+
+    DaemonSet is the only kind of owner whose pods kubectl drain skips.
+    """
     return live.owner if live.owner is not None and live.owner.kind == "DaemonSet" else None
 
 
@@ -217,9 +224,9 @@ class _NodeDrain:
                 )
 
     def _poll(self, leaving: _PodEviction) -> None:
-        """Check whether an evicted pod is gone.
+        """Check whether an evicted pod is gone, and record when kubectl notices that.
 
-        It counts as gone only from the time of kubectl's next poll.
+        kubectl polls at intervals, so it notices only at its first poll after the pod's removal.
         """
         world = self._world
         if leaving.evicted_at is None or leaving.gone_at is not None or leaving.failed is not None:
@@ -257,7 +264,11 @@ class _NodeDrain:
         )
 
     def give_up(self) -> None:
-        """Mark all unfinished evictions as failed, and advance the clock to the timeout, if any."""
+        """Mark all unfinished evictions as failed.
+
+        If the drain has a timeout, the simulation's clock advances to the moment at which it
+        expires.
+        """
         self.for_ever = self._deadline is None
         if self._deadline is not None:
             self._world.now = max(self._world.now, self._deadline)

@@ -69,14 +69,21 @@ class Replacement(Record):
 
 
 class Maintenance(Record):
-    """A planned drain or upgrade: the nodes in the order of draining, and the options."""
+    """The plan for a drain or node upgrade.
+
+    It lists the nodes in the order in which they are drained, and holds options such as those of
+    kubectl drain.
+    """
 
     control_plane: ControlPlane
     snapshot: Snapshot
     nodes: tuple[str, ...]
     options: DrainOptions = field(default_factory=DrainOptions)
     replacement: Replacement | None = None
-    """The strategy for replacing the nodes; None for a single kubectl drain of all of them."""
+    """The strategy with which an upgrade replaces the nodes.
+
+    None means that there is no upgrade. One kubectl drain command then drains all the nodes.
+    """
     timing: Timing = field(default_factory=Timing)
     first: tuple[Workload, ...] = ()
     """Workload changes that are applied before the first node is drained.
@@ -89,7 +96,7 @@ class Maintenance(Record):
     ) -> SimulatedMaintenance:
         """Simulate the drain or upgrade in the order of events that `choices` selects.
 
-        The default is the least favourable order.
+        Without `choices`, the order that is most likely to fail is used.
         """
         choices = choices or Choices()
         run = _Run(self, choices, on_progress)
@@ -106,11 +113,15 @@ class Maintenance(Record):
 
 
 class NodeStep(Record):
-    """One action on a node during a maintenance, such as cordoning it."""
+    """One action on a node during a drain or upgrade, such as cordoning the node."""
 
     at: Seconds
     action: str
-    """The action: cordoned, removed, added, uncordoned, or a value of `DrainedNode.ending`."""
+    """What happened to the node, as a code.
+
+    It is "cordoned", "removed", "added" or "uncordoned". At the end of a drain, it is the outcome
+    from `DrainedNode.ending`, such as "drained".
+    """
     node: str
     events: int
     """Number of pod events that happened before this step."""
@@ -127,9 +138,9 @@ class SimulatedMaintenance(Record):
     """The result of each node's drain, in the order in which the drains ended."""
     steps: tuple[NodeStep, ...]
     never_ready_revisions: frozenset[tuple[Owner, str]]
-    """The (controller, revision) pairs whose pods are assumed never to become Ready.
+    """The (controller, revision) pairs whose new pods are assumed never to become Ready.
 
-    These are the revisions that had running pods at the start, but no Ready pod.
+    A revision is included if it had running pods at the start, but none of them was Ready.
     """
     settled: bool
     """Whether the simulation came to an end; False if events would repeat forever."""
@@ -256,7 +267,10 @@ class _Run:
             self._add_new_node()
 
     def _remove_surge_nodes(self) -> None:
-        """Drain and remove the temporary surge nodes after the old nodes have returned."""
+        """Drain and remove the extra nodes that were added for the duration of the upgrade.
+
+        This happens after the upgraded nodes are back in service.
+        """
         names = [f"new-{number + 1}" for number in range(self._new_node_count)]
         self._drain([(name,) for name in names])
         for name in names:
@@ -290,7 +304,10 @@ class _Run:
         nodes.add(self.world, replacement.upgrade_node(clone_node(old, name)), old)
 
     def _drain(self, calls: Sequence[tuple[str, ...]]) -> bool:
-        """Run one kubectl drain for each group of nodes, and return whether all were drained."""
+        """Run kubectl drain commands in parallel, and return whether all nodes were drained.
+
+        Each item of `calls` holds the node names for one command.
+        """
         for name in (name for names in calls for name in names):
             if not self.world.cluster.nodes[name].node.spec.unschedulable:
                 self._record_step("cordoned", name)
@@ -326,7 +343,7 @@ class _Run:
         """Run the simulation for this many seconds.
 
         If `Timing.still_seconds` is set, run until the cluster is idle instead. That setting is
-        used in recordings.
+        used to reproduce recordings of real clusters.
         """
         if self._plan.timing.still_seconds is not None:
             self.simulation.run()

@@ -1,4 +1,4 @@
-"""Published results of a simulated drain or node upgrade."""
+"""The result types that appear in the report of a simulated drain or node upgrade."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from kschedx.cluster.readiness import WorkloadReadiness
 
 
 class DrainOutcome(StrEnum):
-    """The outcome of a drain or node upgrade, from worst to best."""
+    """The outcome of a drain or node upgrade. The values are listed from worst to best."""
 
     STUCK = "stuck"
     """A node cannot be drained."""
@@ -71,7 +71,7 @@ class BudgetUse(Record):
     rule: str
     """The budget's rule in words, such as "maxUnavailable 1"."""
     pods: int
-    """Number of pods that the budget expects."""
+    """Number of pods that the PodDisruptionBudget expects to exist (`expectedPods`)."""
     healthy: int
     """Number of Ready pods before the first eviction."""
     needed: int
@@ -86,7 +86,11 @@ class BudgetUse(Record):
 
 
 class DrainEvent(Record):
-    """An event of a node, or of one or more pods at the same moment."""
+    """One entry in the timeline of a drain.
+
+    It concerns either a node or pods. Similar events of several pods at the same moment share one
+    entry.
+    """
 
     at_seconds: Seconds
     event: str
@@ -94,15 +98,16 @@ class DrainEvent(Record):
 
     For nodes, it is `added`, `cordoned`, `uncordoned`, `removed`, `drained`, `refused` (kubectl
     does not start the drain), `waits` (kubectl waits forever) or `not-drained` (kubectl times out).
-    For pods, it is `evicted`, `refused`, `preempts`, `pending`, `ready`, `not-ready`, `rejected` or
-    `volume-in-use`.
+
+    For pods, it is `evicted`, `refused` (the eviction is denied), `preempts`, `pending`, `ready`,
+    `not-ready`, `rejected` (by the kubelet) or `volume-in-use` (on another node).
     """
     pods: tuple[str, ...]
     nodes: tuple[str, ...]
     message: str
     detail: str = ""
     places: Hidden[tuple[str, ...]] = ()
-    """The node of each pod; empty for a pod without one."""
+    """The node of each pod in this event. An item is empty if that pod has no node."""
     until: Hidden[tuple[Seconds | None, ...]] = ()
     """The time at which each deleted pod stopped; None for a pod that never stops."""
 
@@ -121,14 +126,18 @@ class DrainRun(Record):
     nodes: tuple[DrainedNodeRun, ...]
     blocked: tuple[BlockedPod, ...] = ()
     held_by: tuple[str, ...] = ()
-    """The reasons why budgets allow no eviction of the blocked pods, one sentence each."""
+    """Sentences that explain why disruption budgets do not let the blocked pods be evicted."""
     workloads: tuple[WorkloadReadiness, ...] = ()
-    """Workloads with pods that left a drained node, could not leave it, or were preempted."""
+    """The workloads that the drain affects.
+
+    A workload is affected if one of its pods left a drained node, could not leave it, or was
+    preempted.
+    """
     budgets: tuple[BudgetUse, ...] = ()
     came_back: tuple[str, ...] = ()
     """New pods that were scheduled onto the drained nodes because they tolerate the cordon."""
     preempted: tuple[str, ...] = ()
-    """Pods on other nodes that were preempted by replacement pods."""
+    """Pods on other nodes that were preempted to make room for replacements of evicted pods."""
     timeline: tuple[DrainEvent, ...] = ()
     not_checked: tuple[str, ...] = ()
 

@@ -1,17 +1,18 @@
 """A proof, without a simulation, that every step of a rollout has enough capacity.
 
 Two conditions must hold on each node that runs a pod of the workload. First, the pod's replacement
-fits the node once the pod is gone. Second, no pending pod and no hypothetical new pod (new_pods.py)
-fits the node. The second is tested with all of the workload's pods removed, because earlier
-replacements may have gone to other nodes.
+fits the node once the pod is gone. Second, no competing pod fits the node. A competing pod is a
+pending pod or a hypothetical new pod (new_pods.py). The second condition is tested with all of the
+workload's pods removed, because earlier replacements may have gone to other nodes. If both hold, no
+other pod can take the freed capacity, so every replacement finds a node.
 
-Then no other pod can take the freed capacity. Each replacement has at least one node, and every
-step completes. A workload with surge pods also needs free capacity for them now, on nodes where no
-pending pod fits.
+A workload with surge pods also needs free capacity for them now. That capacity must be on nodes
+where no pending pod fits.
 
-Some rules of a pending pod may depend on other nodes. In that case, only its rules about the node
-itself count. A pending pod must not block the replacement from another node either. It could do so
-through its anti-affinity, or by preempting a pod that then takes the freed capacity.
+Some scheduling rules of a pending pod may depend on other nodes. These are ignored, and only its
+rules about the node itself count. A pending pod must also be unable to block the replacement from
+another node. It could do so through its anti-affinity, or by preempting a pod that then takes the
+freed capacity.
 
 If any of this is uncertain, the rollout is simulated, which takes hundreds of times as long.
 """
@@ -70,7 +71,10 @@ class CapacityProof:
         self._cluster = cluster = self._state.cluster
         pods = [pod for node in cluster.nodes.values() for pod in node.pods]
         self._lowest_priority = min((pod.priority for pod in pods), default=0)
-        """The lowest priority of any scheduled pod. A pod with a higher one may preempt."""
+        """The lowest priority of any scheduled pod.
+
+        A pending pod with a higher priority might be able to preempt another pod.
+        """
         uncertain = cluster.nominated or snapshot.all(ResourceQuota)
         self._certain = not uncertain and not cluster.terminating
         self._competitors: list[_CompetingPod] = []
@@ -125,10 +129,11 @@ class CapacityProof:
     def _keeps_capacity(
         self, name: str, pods: Sequence[PodView], rivals: Sequence[_CompetingPod]
     ) -> bool:
-        """Return whether the capacity that `pods` free on a node can go only to their replacements.
+        """Return whether only the replacements of `pods` can take the capacity that they free.
 
-        Each replacement must fit the node `name`. No pod in `rivals` may preempt there, or fit
-        there even after all of `pods` have left.
+        `pods` run on the node `name`, and each replacement must fit that node. `rivals` are the
+        competing pods. None of them may be able to preempt on the node. None may fit it either,
+        even after all of `pods` have left.
         """
         node = self._cluster.nodes[name]
         lowest = min(other.priority for other in node.pods)
@@ -142,7 +147,11 @@ class CapacityProof:
         )
 
     def _replacement_rules(self, pod: PodView) -> Rules | None:
-        """Return the scheduling rules of the pod's replacement; None if they are not certain."""
+        """Return the scheduling rules that apply to the pod's replacement.
+
+        Returns None if the rules alone do not prove where it fits. For example, they may depend on
+        other nodes, or a competing pod may block the replacement.
+        """
         new = self._cluster.view(pod.pod.with_spec(node_name=""))
         if (
             self._scheduler.reads_beyond_node(new, self._cluster)
@@ -154,9 +163,9 @@ class CapacityProof:
         return None if rules is None or rules.not_checked else rules
 
     def _may_block(self, rival: _CompetingPod, pod: PodView) -> bool:
-        """Return whether `rival` might keep the replacement of `pod` off its node.
+        """Return whether the pod `rival` might block the replacement of `pod`.
 
-        `rival` could do so from another node, through anti-affinity or preemption.
+        Even on a different node, `rival` could do so through anti-affinity or preemption.
         """
         other = rival.rules.pod
         evicts = other.priority > self._lowest_priority

@@ -16,9 +16,12 @@ from kschedx.snapshot.kinds import ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot
 
 RESTART_ANNOTATION: Final = "kschedx.io/touched"
-"""Annotation that changes a pod template, and so starts a rollout, without affecting scheduling."""
+"""The pod template annotation that is set to start a rollout.
+
+It has no effect on scheduling.
+"""
 ROLLABLE_KINDS: Final = join_names([kind.__name__ for kind in ROLLED_OUT], "or")
-"""The names of the kinds that have rollouts, as a phrase for messages."""
+"""The workload kinds that support rollouts, joined into one phrase for use in messages."""
 
 
 def rollables(snapshot: Snapshot, namespace: str | None = None) -> list[Rollable]:

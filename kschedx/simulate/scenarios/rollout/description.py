@@ -1,4 +1,7 @@
-"""The report of a simulated rollout: its outcome, the cause, competing pods and the timeline."""
+"""The report of a simulated rollout.
+
+It shows the outcome and its cause, the pods that compete for capacity, and a timeline.
+"""
 
 from __future__ import annotations
 
@@ -70,7 +73,7 @@ def format_requests(requests: Amounts) -> str:
 
 
 def short_name(key: str, namespace: str) -> str:
-    """Return a "namespace/name" key without its namespace if that is the given one."""
+    """Shorten a "namespace/name" key to "name" if it is in `namespace`."""
     return key.removeprefix(f"{namespace}/")
 
 
@@ -157,9 +160,9 @@ class _Description:
         return max(bound.at - bound.pod.created, 0)
 
     def _holders(self, live: LivePod) -> tuple[str, ...]:
-        """Return the pods of other workloads that hold capacity which this pod could use.
+        """Return the pods of other workloads that occupy capacity which `live` could use.
 
-        Only capacity that the rollout freed counts.
+        Only capacity that the rollout freed is considered.
         """
         holders = {
             thief.pod: thief.node
@@ -181,7 +184,11 @@ class _Description:
         )
 
     def _displaced_pods(self) -> tuple[str, ...]:
-        """Return other workloads' pods that end up pending after being preempted or updated."""
+        """Return the pods of other workloads that the rollout leaves pending.
+
+        Such a pod replaces a preempted pod, or belongs to a workload that was changed together with
+        this one.
+        """
         victims = victims_of(self.events)
         evicted = {event.pod.owner for event in self.events if event.pod.key in victims}
         changed = set(map(Owner.of, self.rollout.rollout.first_changes))
@@ -227,7 +234,10 @@ class _Description:
         return next((refusal.message for refusal in self.rollout.refusals), "")
 
     def _waits(self) -> Iterator[Wait]:
-        """Yield the chain of dependencies that keeps the rollout stuck."""
+        """Yield what each part of the stuck rollout waits for.
+
+        For example, a new pod waits for a node, and the old pods wait for that pod to become Ready.
+        """
         blocked = self._quota_message()
         if blocked:
             new = "the next pod"

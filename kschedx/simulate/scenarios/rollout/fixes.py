@@ -1,4 +1,7 @@
-"""Fixes for a rollout that stops. Candidates are simulated in the order of effort."""
+"""The search for fixes for a rollout that gets stuck.
+
+Each candidate fix is simulated. Those that take the user the least effort come first.
+"""
 
 from __future__ import annotations
 
@@ -49,9 +52,10 @@ from kschedx.simulate.world import World
 
 _MAX_UNAVAILABLE_TRIED: Final = 2
 _MAX_HOLD_REPLAYS: Final = 5
-"""Maximum number of simulations for the fix that suspends competing pending pods.
+"""Maximum number of simulations spent on finding which pending pods to suspend.
 
-Each simulation suspends more pods than the one before.
+Suspending them is a fix that stops them from taking the rollout's capacity. Each simulation
+suspends more pods than the one before.
 """
 _MAX_PODS_SCALED_DOWN: Final = 3
 """Maximum number of pods that one fix removes by scaling down."""
@@ -67,8 +71,8 @@ _MAX_NODE_SIZES: Final = 2
 def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
     """Return the rollout's outcome under the real scheduler and under two proposed changes.
 
-    The changes are the policies `Hold` and `Reserve`, which favour the pods of a StatefulSet
-    rollout. `outcome` is the outcome under the real scheduler.
+    The changes are the scheduling policies `Hold` and `Reserve`. Both favour the pods of a
+    StatefulSet rollout. The caller passes the real scheduler's outcome as `outcome`.
     """
     compared = [PolicyOutcome("today", outcome, _reason(stuck.run))]
     for policy in (Hold(), Reserve()):
@@ -91,7 +95,7 @@ class RolloutFixes(Record):
     items: tuple[Fix, ...]
     """Fixes that let the rollout continue, the least effort first."""
     runs: tuple[RolloutRun, ...]
-    """The simulated rollout with each fix of `items`."""
+    """The simulated result of the rollout for each fix in `items`."""
     avoid: tuple[Fix, ...]
     """Fixes that would also let the rollout continue, but do harm."""
     failed: tuple[FailedEdits, ...]
@@ -122,7 +126,10 @@ class _RolloutProblem(FixProblem[Trial]):
         self.runs: dict[Edits, RolloutRun] = {}
         """The simulated rollout for each set of edits that works and does no harm."""
         self.failed: dict[tuple[str, ...], FailedEdits] = {}
-        """The latest failed attempt at each kind of fix, keyed by the codes of its edits."""
+        """The latest failed attempt at each kind of fix.
+
+        The key is a tuple with the `code` of each edit in the fix.
+        """
 
     def trials(self) -> Iterator[Trial]:
         return map(Trial, self._candidates())
@@ -171,7 +178,10 @@ class _RolloutProblem(FixProblem[Trial]):
         yield from self._new_node_edits()
 
     def _stuck_pod_edits(self) -> Iterator[Edits]:
-        """Yield edits that delete the workload's pods that were stuck before the change."""
+        """Yield edits that delete pods of the workload that were stuck before the rollout.
+
+        These are StatefulSet pods that are not Ready, and pods that never finish terminating.
+        """
         waiting, ending = [], []
         for key, pod in self.stuck.cluster.snapshot.all(Pod).items():
             live = self.stuck.worst.world.store.pods.get(key)
@@ -190,7 +200,10 @@ class _RolloutProblem(FixProblem[Trial]):
             yield (EndDeletion(ending[0].spec.node_name, keys, finalizers),)
 
     def _same_node_edits(self) -> Iterator[Edits]:
-        """Yield edits that keep pods on one node, if they wait for a volume attached to another."""
+        """Yield edits that keep all of the workload's pods on the same node.
+
+        This applies only if a pod waits for a volume that is attached to a different node.
+        """
         worst, item = self.stuck.worst, self.stuck.item
         selector = item.selector
         if selector is None or not any(map(worst.blocking_volumes, worst.not_ready)):
@@ -201,9 +214,10 @@ class _RolloutProblem(FixProblem[Trial]):
             yield from ((edit, together) for edit in strategies_without_surge(item))
 
     def _quota_edits(self) -> Iterator[Edits]:
-        """Yield edits that raise a quota which blocks the rollout.
+        """Yield edits that raise a ResourceQuota which blocks the rollout.
 
-        The quota is raised enough for the new ReplicaSet, or for the surge pods (at least one pod).
+        A limit on ReplicaSets is raised to allow one more. Any other limit is raised to allow the
+        surge pods, or one more pod if maxSurge is 0.
         """
         surge = self.stuck.item.surge_pods
         for refusal in self.stuck.worst.refusals:
@@ -214,8 +228,8 @@ class _RolloutProblem(FixProblem[Trial]):
     def _placement_edits(self) -> Iterator[Edits]:
         """Yield edits that relax the workload's topology spread and anti-affinity rules.
 
-        One set of edits makes them count only pods of the same revision. Another makes topology
-        spread ignore nodes with taints that the pod does not tolerate.
+        One set of edits makes these rules count only pods of the same revision. Another makes
+        topology spread ignore a node if the pod does not tolerate the node's taints.
         """
         spec = self.stuck.item.template.spec
         label = self.stuck.item.revision_label
@@ -234,7 +248,7 @@ class _RolloutProblem(FixProblem[Trial]):
         yield from (tuple(dict.fromkeys(edits)) for edits in (own_revision, honor) if edits)
 
     def _priority_edits(self) -> Iterator[Edits]:
-        """Yield the edit that raises the priority just above all competing pods."""
+        """Yield an edit that raises the workload's priority just above that of competing pods."""
         live = self.stuck.worst.world.store.pods.values()
         own_pods = {
             each.key: each.view for each in live if self.stuck.belongs_to_workload(each.owner)
@@ -261,10 +275,10 @@ class _RolloutProblem(FixProblem[Trial]):
             yield (HoldPods(thieves, gates=self._supports_gates()),)
 
     def _hold_more_pods(self, trial: Trial, run: RolloutRun) -> Trial | None:
-        """Return a new trial that suspends more pending pods than the failed `trial` did.
+        """Return a new candidate fix that suspends more pending pods than `trial` did.
 
-        It adds the pods that took the rollout's freed capacity in `run`. Return None if no such
-        trial is left to try.
+        `run` is the failed simulation of `trial`. The pods that took the rollout's freed capacity
+        in it are suspended too. Returns None if no such candidate is left to try.
         """
         hold = trial.edits[0]
         if not isinstance(hold, HoldPods) or run.outcome is not RolloutOutcome.DEADLOCK:
@@ -358,8 +372,8 @@ class _RolloutProblem(FixProblem[Trial]):
     def _new_node_edits(self) -> Iterator[Edits]:
         """Yield edits that each add one node.
 
-        The first copies the node on which a pod of the rollout stopped last. The others use other
-        node sizes that exist in the cluster.
+        The first edit copies an existing node: the one where the rollout most recently stopped a
+        pod. The other edits use other node sizes that exist in the cluster.
         """
         nodes = self.stuck.cluster.nodes
         asked = self.stuck.cluster.view(self.stuck.pod).spec_requests

@@ -1,8 +1,9 @@
 """The search for a pod that would block a rollout if it were created during that rollout.
 
-Any pod may be created at any time, so the search is bounded. One new pod at a time is created at
-the moment when a pod of the rollout stops. It is one more pod of an existing workload and fits no
-node before the rollout, so it can only get the capacity that the rollout frees.
+Any pod could be created at any time, so the search is limited in three ways. Each simulation adds
+only one new pod, at the moment when a pod of the rollout stops. The new pod is an extra replica of
+an existing workload. It must fit no node before the rollout, so that it can only get capacity that
+the rollout frees.
 """
 
 from __future__ import annotations
@@ -34,9 +35,9 @@ MAX_SIMULATED_CASES: Final = 4
 ExtraPods = Mapping[Owner, PodView]
 """One hypothetical extra pod for each workload whose next pod would fit no node."""
 _SAMPLE_SIZE: Final = 32
-"""Approximate number of nodes on which a pod is tested before all nodes are evaluated.
+"""Approximate number of nodes in the sample that is used for a quick fit check.
 
-In most clusters, the pod fits a node of this sample.
+All nodes are checked only if the pod fits no node of the sample. In most clusters, it fits one.
 """
 _extra_pods_cache: Final = WeakKeyDictionary[ClusterView, ExtraPods]()
 """Cached results of `extra_pods`, keyed by the cluster's state before any rollout."""
@@ -45,7 +46,8 @@ _extra_pods_cache: Final = WeakKeyDictionary[ClusterView, ExtraPods]()
 def extra_pods(control_plane: ControlPlane, snapshot: Snapshot) -> ExtraPods:
     """Return one extra pod for each workload whose next pod would fit no node.
 
-    Pods are sorted by priority, highest first, because a rollout is least able to preempt those.
+    The pods with the highest priority come first, because they are the hardest for a rollout to
+    preempt.
     """
     state = control_plane.initial_state(snapshot)
     if state.cluster not in _extra_pods_cache:
@@ -68,7 +70,10 @@ def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
 
 
 def _workload_of(owner: Owner, state: InitialState) -> Owner:
-    """Return the owner's own controller, such as a ReplicaSet's Deployment, or else the owner."""
+    """Return the workload that controls `owner`, such as the Deployment of a ReplicaSet.
+
+    Returns `owner` itself if nothing controls it.
+    """
     item = state.store.workloads.get(owner)
     return (owner_of(item.metadata) if item is not None else None) or owner
 
@@ -107,7 +112,8 @@ def search_blocking_pod(
     """Search for one newly created pod that would make the rollout get stuck.
 
     The rollout is simulated with one pod of `extra` at a time, the most harmful first. `simulated`
-    is the rollout without new pods. It is returned if no new pod blocks the rollout.
+    is the result of the rollout without new pods. That result is returned if no new pod blocks the
+    rollout.
     """
     extra = {owner: pod for owner, pod in extra.items() if owner != simulated.owner}
     harmful, complete = _HarmfulPodSearch(simulated).search(extra) if extra else ([], True)
@@ -167,10 +173,11 @@ class _HarmfulPodSearch:
         return [*blocking, *others], len(self._world.freed) < MAX_FREED_SLOTS
 
     def _blocks(self, pod: PodView, old: LivePod, cluster: ClusterView) -> bool | None:
-        """Return whether the new `pod` could take the capacity that the replacement of `old` needs.
+        """Return whether `pod` could take the capacity that the replacement of `old` needs.
 
-        Only the node of `old` and the nodes to which the workload's pods moved are checked. Return
-        None if `pod` can use none of them, even by preemption.
+        `pod` is a hypothetical new pod, and `old` is a pod that the rollout replaces. The check
+        covers the node of `old`, and any node to which the rollout moved a pod. Returns None if
+        `pod` can use none of these nodes, even by preemption.
         """
         rules = self._rules(pod, cluster)
         names = (old.node, *(name for name in self._moved_to if name != old.node))
@@ -189,7 +196,11 @@ class _HarmfulPodSearch:
         return replacement is None or not all(replacement.fits(n, added=(pod,)) for n in fitting)
 
     def _replacement(self, old: LivePod, cluster: ClusterView) -> PodView:
-        """Return the replacement of `old`: the pod of the same name, or else any new pod."""
+        """Return the pod that replaces `old` in the rollout, as a pending pod.
+
+        This is the new pod with the same name, if there is one. Otherwise it is any new pod of the
+        workload.
+        """
         named = [live for live in self._pods if live.key == old.key] or [*self._pods, old]
         return cluster.view(_as_pending(named[0].pod))
 

@@ -1,4 +1,7 @@
-"""The rollout of an OnDelete workload, whose pods an operator or administrator deletes."""
+"""The rollout of a workload with the update strategy OnDelete.
+
+Its old pods are replaced only when an operator or administrator deletes them.
+"""
 
 from __future__ import annotations
 
@@ -18,9 +21,9 @@ def waits_for_deletion(item: Object, before: Object | None) -> TypeGuard[Rollabl
 
 
 def change_and_delete(simulation: Simulation, items: Iterable[Workload]) -> None:
-    """Apply the workloads, and delete the old pods of those that have the strategy OnDelete.
+    """Apply the changed workloads, and delete the old pods of any OnDelete workload.
 
-    Pods that are not Ready are deleted at once, and the others one at a time.
+    Old pods that are not Ready are deleted immediately. The Ready ones are deleted one at a time.
     """
     world = simulation.world
     written: list[Workload] = []

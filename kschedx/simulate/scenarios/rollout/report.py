@@ -41,15 +41,24 @@ class TimelineEntry(Record):
     event: str
     """The type of the event.
 
-    One of deleted, stopped, created, arrived, bound, ready, not-ready, unschedulable, preempts,
-    refused, volume-in-use, quota, backoff, reserved, not-woken, node-added.
+    The normal steps in a pod's life are `created`, `bound`, `ready`, `deleted` and `stopped`.
+    `arrived` is the creation of a hypothetical extra pod.
+
+    A pod's problems are `unschedulable`, `not-ready`, `refused` (by the kubelet), `volume-in-use`
+    (on another node), `quota` (forbids the pod) and `backoff` (the controller delays its retry).
+
+    The other types are `preempts`, `node-added`, `not-woken` (pending pods are not retried) and
+    `reserved` (the pod's capacity is kept for its replacement).
     """
     pod: str
     node: str
     message: str
     detail: str = ""
     until: Hidden[Seconds | None] = None
-    """The time at which a deleted pod stops; None for other events, or if it never stops."""
+    """For a `deleted` event, the time at which the pod stops.
+
+    It is None if the pod never stops, and for all other types of event.
+    """
 
 
 class Thief(Record):
@@ -67,7 +76,10 @@ class Thief(Record):
 
 
 class Wait(Record):
-    """A dependency in a stuck rollout: the waiting pods, what they need, and who holds it."""
+    """One reason why a rollout is stuck.
+
+    It names the pods that wait, what they wait for, and the pods that currently hold it.
+    """
 
     who: tuple[str, ...]
     waits_for: str
@@ -104,7 +116,7 @@ class RolloutRun(Record):
     stuck: tuple[str, ...] = ()
     """The workload's pods that are not Ready at the end."""
     reason: str = ""
-    """The reason why the rollout is stuck or held."""
+    """The reason why the rollout is stuck, or why it stops on purpose, such as at a partition."""
     thieves: tuple[Thief, ...] = ()
     waits: tuple[Wait, ...] = ()
     evicted: tuple[str, ...] = ()
@@ -113,7 +125,7 @@ class RolloutRun(Record):
     """Pods of other workloads that ran before and are Pending at the end."""
     timeline: tuple[TimelineEntry, ...] = ()
     remaining: Mapping[str, str] = field(default_factory=dict)
-    """The node of each pod of the old revision that is left at the end."""
+    """The node of each old pod that the rollout has not replaced by the end."""
     undo: Undo | None = None
     notes: tuple[str, ...] = ()
     """Further remarks, such as a missed progress deadline or why the autoscaler adds no node."""
@@ -126,10 +138,15 @@ class RolloutRun(Record):
 
 
 class PolicyOutcome(Record):
-    """The outcome of the rollout under one policy of the scheduling queue."""
+    """The rollout's outcome under the real scheduler, or under one proposed change to it."""
 
     policy: str
-    """The name of the policy: today (the real scheduler), hold or reserve."""
+    """The name of the scheduling policy.
+
+    `today` is the real scheduler. The other two are proposed changes for StatefulSet rollouts.
+    `hold` schedules the rollout's pods before all others. `reserve` keeps an old pod's capacity for
+    its replacement.
+    """
     outcome: RolloutOutcome | None
     """The rollout's outcome; null if the policy does not apply to this workload."""
     reason: str = ""
@@ -144,7 +161,7 @@ class FailedEdits(Record):
 
 
 class Search(Record):
-    """The extent of the search through the possible orders of events."""
+    """A summary of how many possible orders of events were simulated."""
 
     runs: int
     complete: bool
@@ -158,7 +175,7 @@ class Search(Record):
 
     @published
     def message(self) -> str:
-        """The extent of the search in words, such as "all 3 possible orders of events"."""
+        """A phrase that says what was simulated, such as "all 3 possible orders of events"."""
         if not self.complete:
             return f"{self.orders}; more are possible"
         if self.runs == 1:
@@ -167,7 +184,11 @@ class Search(Record):
 
 
 class NewPod(Record):
-    """A hypothetical extra pod of an existing workload, created when a pod of the rollout stops."""
+    """A hypothetical extra pod that competes with the rollout.
+
+    It belongs to an existing workload, and is created at the moment when a pod of the rollout
+    stops.
+    """
 
     pod: str
     """An invented name for the extra pod, as "namespace/name"."""
@@ -179,17 +200,23 @@ class NewPod(Record):
     needs: str
 
     def condition(self, namespace: str) -> str:
-        """Return the "if ..." clause that describes this pod, omitting the given namespace."""
+        """Return a clause such as "if Deployment web gets one more pod when db-0 stops".
+
+        Objects in `namespace` are named without their namespace.
+        """
         kind, _, key = self.like.partition(" ")
         like, ended = (k.removeprefix(f"{namespace}/") for k in (key, self.at_end_of))
         return f"if {kind} {like} gets one more pod when {ended} stops"
 
 
 class ArrivalSearch(Record):
-    """The extent of the search for one newly created pod that would block the rollout."""
+    """A summary of the search for a pod that would block the rollout if created during it.
+
+    It tells how many cases the search covered.
+    """
 
     workloads: int
-    """Number of workloads for which one more pod fits no node before the rollout."""
+    """Number of workloads whose next pod would fit no node, before the rollout starts."""
     runs: int
     complete: bool
     """Whether all new pods that could block the rollout were simulated."""

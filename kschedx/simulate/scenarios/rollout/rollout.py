@@ -40,16 +40,18 @@ class Rollout(Record):
     timing: Timing = field(default_factory=Timing)
     policy: SchedulingPolicy = DEFAULT_POLICY
     never_ready: bool = False
-    """Whether pods created from the template of `steps[0]` never become Ready."""
+    """Whether to assume that the first version in `steps` has pods that never become Ready."""
     also: tuple[Workload, ...] = ()
-    """Other workloads that are applied together with `steps[0]`, in this order.
+    """Other workloads that are changed at the start of the rollout, in this order.
 
-    The rollout's own workload is applied first unless it is listed here.
+    They are applied together with the first version in `steps`. That version is applied before
+    them, unless its workload is listed here too.
     """
     arrivals: Mapping[str, Pod] = field(default_factory=dict)
     """Pods without a controller that are created during the rollout.
 
-    Each is stored under the key of an existing pod, and is created when that pod stops.
+    The dictionary key identifies an existing pod. The new pod is created when that existing pod
+    stops.
     """
     deletes_old_pods: bool = False
     """Whether the old pods of a changed OnDelete workload are deleted one by one."""
@@ -60,7 +62,10 @@ class Rollout(Record):
 
     @property
     def first_changes(self) -> tuple[Workload, ...]:
-        """The first step and the workloads in `also`, in the order in which they are applied."""
+        """The workloads that are applied at the start of the rollout, in order.
+
+        These are the first version in `steps` and the other workloads in `also`.
+        """
         first = self.steps[0]
         if not any(Owner.of(item) == self.owner for item in self.also):
             return (first, *self.also)
@@ -69,7 +74,7 @@ class Rollout(Record):
     def simulate(self, choices: Choices | None = None) -> SimulatedRollout:
         """Simulate the rollout in the order of events that `choices` selects.
 
-        The default is the least favourable order.
+        Without `choices`, the order that is most likely to fail is used.
         """
         choices = choices or Choices()
         world = World(
@@ -96,7 +101,10 @@ class Rollout(Record):
         return simulated
 
     def _make_never_ready_test(self, world: World) -> Callable[[LivePod], bool]:
-        """Return a function that tells whether a pod was created from `steps[0]`."""
+        """Return a function that tells whether a pod is assumed never to become Ready.
+
+        This is true for pods of the first version in `steps`.
+        """
         template = without_hash(self.steps[0].template)
 
         def never_ready(live: LivePod) -> bool:
@@ -171,7 +179,7 @@ class SimulatedRollout(Record, dict=True):
 
     @property
     def unsimulated_pods(self) -> int:
-        """The number of the workload's pods that were only counted, because there are too many.
+        """The number of the workload's pods that were left out to keep the simulation small.
 
         It is 0 if one of the simulated pods is already pending.
         """
@@ -189,7 +197,10 @@ class SimulatedRollout(Record, dict=True):
 
     @cached_property
     def held_by(self) -> str:
-        """The workload setting that keeps old pods on purpose, such as a partition; else empty."""
+        """The workload setting that keeps old pods on purpose, such as a partition.
+
+        It is empty if there is no such setting.
+        """
         if self.complete:
             return ""
         healthy = not self.not_ready and len(self.pods) == self.wanted

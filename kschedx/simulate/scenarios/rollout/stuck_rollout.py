@@ -74,11 +74,11 @@ class StuckRollout(Record, dict=True):
         return other if other.outcome.stops else run
 
     def simulate_undo(self, old: Rollable) -> Undo | None:
-        """Simulate restoring the old template after the rollout got stuck.
+        """Simulate a rollback to the template of `old` after the rollout got stuck.
 
-        With OrderedReady that usually does not help, because the StatefulSet waits for the stuck
-        pod before it looks at revisions (kubernetes#67250). Return None if the template did not
-        change or the result is unknown.
+        With podManagementPolicy OrderedReady, a rollback usually does not help. The StatefulSet
+        waits for the stuck pod before it looks at revisions (kubernetes#67250). Returns None if the
+        template did not change or the result is unknown.
         """
         rollout = self.worst.rollout
         last = rollout.steps[-1]

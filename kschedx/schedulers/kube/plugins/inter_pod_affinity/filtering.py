@@ -53,7 +53,10 @@ class AffinityState(Record):
     near_counts: PairCounts[str] = _NO_PAIRS
     apart_counts: PairCounts[str] = _NO_PAIRS
     repelling: PairCounts[str] = _NO_PAIRS
-    """Number of running pods in each domain whose required anti-affinity selects the new pod."""
+    """For each topology domain, the number of running pods that repel the new pod.
+
+    A pod repels it if one of that pod's required anti-affinity terms selects it.
+    """
     perhaps_repelling: frozenset[Pair] = frozenset()
     """Topology domains in which the anti-affinity of a running pod may select the new pod.
 
@@ -110,9 +113,10 @@ class AffinityState(Record):
         return replace(self, near_counts=near, apart_counts=apart, repelling=repelling)
 
     def _near(self, pods: Iterable[PodView], node: NodeView) -> list[Match[str]]:
-        """Find the pods in `pods` that match all required affinity terms of the new pod.
+        """Return a Match for each of `pods` and each required affinity term of the new pod.
 
-        Returns a Match for each such pod and term, with the topology domain of `node`.
+        A pod is included only if it matches all of those terms. Each Match records the topology
+        domain of `node`.
         """
         return [
             match
@@ -173,7 +177,8 @@ class AffinityState(Record):
     def may_exclude(self, labels: Mapping[str, str]) -> bool:
         """Return whether pod affinity or anti-affinity might reject a node with these labels.
 
-        This quick test avoids most calls of `problems`, because anti-affinity affects few nodes.
+        This is a quick test before the full check in `problems`. It saves most full checks, because
+        anti-affinity affects few nodes.
         """
         if self.near or self.perhaps_repelling:
             return True
@@ -247,9 +252,9 @@ class AffinityState(Record):
 
 
 def _match_on(term: AffinityTerm, pod: PodView, node: NodeView) -> tuple[Match[str], ...]:
-    """Return a tuple with one Match, which records the pod under the node's topology domain.
+    """Record that `pod` on `node` matches an affinity term, as a tuple with one Match.
 
-    Returns () if the node does not have the term's topology key.
+    Returns () if the node has no label for the term's topology key.
     """
     domain = node.labels.get(term.topology_key)
     return () if domain is None else (Match((term.topology_key, domain), pod.key, term),)

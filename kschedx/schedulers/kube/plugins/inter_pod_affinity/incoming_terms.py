@@ -18,9 +18,10 @@ from kschedx.cluster.affinity import AffinityTerm
 from kschedx.cluster.views import ClusterView, NodeView, PodView
 
 CORRECT_FROM: Final = {34: 13, 35: 10, 36: 6}
-"""The first patch release with correct namespace selectors, by minor version.
+"""For each minor version, the first patch release with a fix for `namespaceSelector`.
 
-In earlier patch releases, the operators NotIn and DoesNotExist match every namespace.
+For example, `34: 13` means 1.34.13. Without the fix, the operators NotIn and DoesNotExist match
+every namespace.
 """
 
 
@@ -52,7 +53,11 @@ class IncomingTerm(Record):
                     yield pod, node
 
     def where(self) -> str:
-        """Describe the term's namespaces and namespaceSelector in words, as the pod states them."""
+        """Describe in words which namespaces the term applies to.
+
+        Examples are "any namespace" and "namespaces a, b". A `namespaceSelector` is shown as a
+        selector, not as the namespaces that it matches.
+        """
         selector = self.term.namespace_selector
         if selector.empty:
             return "any namespace"

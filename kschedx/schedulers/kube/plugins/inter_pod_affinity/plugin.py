@@ -46,7 +46,10 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
     has_prescore: ClassVar[bool] = True
     needs_prescore: ClassVar[bool] = True
     hard_pod_affinity_weight: int = 1
-    """The score weight, from 0 to 100, used when a running pod has required affinity to the pod."""
+    """The score weight, from 0 to 100, of the required affinity terms of running pods.
+
+    It is added when such a term selects the pod being scheduled.
+    """
     ignore_preferred_terms_of_existing_pods: bool = False
     """Whether to skip scoring for pods that have no preferred terms of their own."""
 
@@ -63,10 +66,10 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         return Reads.SPEC
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether the result for a node can depend on pods on other nodes.
+        """Return whether the result for one node can depend on pods that run elsewhere.
 
-        That is the case if the pod has affinity terms, or if the anti-affinity of a running pod may
-        select it.
+        It can if the pod has affinity terms. It also can if the anti-affinity of a running pod may
+        select the pod.
         """
         return pod.has_affinity or any(cluster.pods_that_may_repel(pod))
 

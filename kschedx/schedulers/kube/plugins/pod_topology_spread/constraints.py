@@ -40,7 +40,10 @@ _OWNERS: Final[Mapping[tuple[str, str], type[Object]]] = {
     ("apps/v1", "ReplicaSet"): ReplicaSet,
     ("apps/v1", "StatefulSet"): StatefulSet,
 }
-"""The controller types whose selectors the default constraints use, by (apiVersion, kind)."""
+"""Controller types, such as ReplicaSet, by (apiVersion, kind).
+
+The default spread constraints use the selector of a pod's controller if it has one of these types.
+"""
 
 
 class SpreadConstraint(Record):
@@ -49,17 +52,20 @@ class SpreadConstraint(Record):
     topology_key: str
     max_skew: int
     selector: Selector
-    """The selector for the pods that the constraint counts in the namespace."""
+    """The label selector for the pods to count. Only pods in the same namespace count."""
     min_domains: int = 1
-    """The minDomains value. With fewer domains than this, the global minimum is taken as 0."""
+    """The constraint's `minDomains`.
+
+    If there are fewer domains than this, the smallest pod count of any domain is taken as 0.
+    """
     honors_affinity: bool = True
     """Whether only nodes that match the pod's node affinity and nodeSelector are counted."""
     honors_taints: bool = False
     """Whether only nodes whose taints the pod tolerates are counted."""
     slot: int = 0
-    """The position of this constraint's entry in the list of pod counts.
+    """The index of this constraint in the list that holds the pod counts per domain.
 
-    Before 1.33, constraints with the same topology key share one entry.
+    Before Kubernetes 1.33, constraints with the same topology key share one index.
     """
     empty_counts_all: bool = True
     """Whether an empty selector counts all pods of the namespace.
@@ -187,7 +193,11 @@ def _selector_of(controller: Object | None) -> Selector:
 
 
 def unread_kind(pod: PodView, snapshot: Snapshot) -> str:
-    """Return a kind that the default selector needs and the snapshot lacks, or "" if none."""
+    """Return a kind of object, such as "Service", that is needed but not in the snapshot.
+
+    Default spread constraints need the Services and the pod's controller to build their selector.
+    Returns "" if nothing is missing.
+    """
     for kind in (Service, _owner_kind(pod)):
         if kind is not None and not snapshot.read(kind):
             return kind.__name__
@@ -195,8 +205,9 @@ def unread_kind(pod: PodView, snapshot: Snapshot) -> str:
 
 
 def invalid_defaults(kind: str, constraints: Sequence[TopologySpreadConstraint]) -> str:
-    """Return why upstream would reject this defaultingType and defaultConstraints, or "".
+    """Return why the scheduler would reject these PodTopologySpread arguments, or "".
 
+    `kind` is the `defaultingType`, and `constraints` are the `defaultConstraints`.
     Upstream: ValidatePodTopologySpreadArgs.
     """
     if kind not in (SYSTEM, LIST):

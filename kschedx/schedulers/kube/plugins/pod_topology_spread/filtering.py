@@ -24,7 +24,10 @@ from kschedx.schedulers.kube.plugins.pod_topology_spread.constraints import (
 )
 
 NO_DOMAIN: Final = 2**31 - 1
-"""The global minimum when there are no domains. Upstream starts from the largest int32."""
+"""The value used as the smallest pod count of any domain when there are no domains.
+
+Like upstream, it is the largest int32.
+"""
 
 
 class DomainCounts:
@@ -74,9 +77,9 @@ class SpreadState(Record, dict=True):
     required: RequiredNodeAffinity
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[DomainCounts, ...] = ()
-    """The number of matching pods in each domain.
+    """For each spread constraint, the number of matching pods in each domain.
 
-    A constraint's `slot` is its index in this list.
+    Look up a constraint's entry with its `slot` as the index.
     """
 
     @classmethod
@@ -87,9 +90,10 @@ class SpreadState(Record, dict=True):
         return replace(empty, counts=tuple(map(DomainCounts, empty._count_pods(cluster))))
 
     def _count_pods(self, cluster: ClusterView) -> list[dict[str, int]]:
-        """Count the matching pods per domain for each constraint slot.
+        """Count the matching pods in each domain, for each spread constraint.
 
-        Only nodes that have all topology keys and pass the node inclusion policies count.
+        The result is indexed by the constraint's `slot`. A node is skipped if it lacks one of the
+        topology keys, or if `nodeAffinityPolicy` or `nodeTaintsPolicy` excludes it.
         """
         counts: list[dict[str, int]] = [{} for _ in {each.slot for each in self.constraints}]
         pods = cluster.pods_in_namespace(self.pod.namespace)
@@ -110,8 +114,9 @@ class SpreadState(Record, dict=True):
     ) -> SpreadState:
         """Return the state after adding pods to the node and removing pods from it.
 
-        Like upstream, this counts terminating pods, and an empty selector matches every pod. The
-        initial count leaves such pods out.
+        Like upstream, this differs from the initial count in two ways. Terminating pods are counted
+        here. Also, an empty selector matches every pod here, even in releases where it initially
+        matches none.
         """
         changes = [(1, pod) for pod in added] + [(-1, pod) for pod in removed]
         changes = [(sign, pod) for sign, pod in changes if pod.namespace == self.pod.namespace]

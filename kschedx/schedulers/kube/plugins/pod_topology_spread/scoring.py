@@ -24,9 +24,9 @@ class SpreadScores(Record):
 
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[Mapping[str, int], ...]
-    """The number of matching pods in each domain.
+    """For each spread constraint, the number of matching pods in each domain.
 
-    A constraint's `slot` is its index in this list.
+    Look up a constraint's entry with its `slot` as the index.
     """
     weights: tuple[float, ...]
     """The weight of each constraint. A topology key with more domains weighs more."""

@@ -130,8 +130,8 @@ class BoundClaims(Record):
     def _migrated(self, volume: BoundVolume, node: NodeView) -> bool | None:
         """Return whether the volume's in-tree plugin has migrated to CSI on the node.
 
-        Returns None if the snapshot has no CSINodes and migration could decide whether the node can
-        use the volume.
+        Without CSINodes in the snapshot, this is unknown. The result is then None if the answer
+        affects whether the node can use the volume, and False otherwise.
         """
         if volume.plugin is None:
             return False

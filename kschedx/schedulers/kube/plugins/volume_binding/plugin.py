@@ -54,7 +54,10 @@ from kschedx.schedulers.shared.utilization import UtilizationShape
 
 _LOST: Final = "Lost"
 DEFAULT_SHAPE: Final = UtilizationShape(((0, 100), (100, 0)))
-"""The default scoring shape, which prefers nodes with the most free storage."""
+"""The default function from storage utilization to score.
+
+It prefers nodes with the most free storage.
+"""
 
 
 class PodClaims(Record):
@@ -114,9 +117,10 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
     def _classify_claims(
         self, claims: Sequence[PersistentVolumeClaim], cluster: ClusterView
     ) -> Prepared:
-        """Split the claims into bound ones and those that wait for their first consumer.
+        """Split the claims into bound claims and unbound WaitForFirstConsumer claims.
 
-        Any other claim rejects the pod. Upstream: GetPodVolumeClaims.
+        If a claim is neither, the pod is rejected on all nodes.
+        Upstream: GetPodVolumeClaims.
         """
         snapshot = cluster.snapshot
         bound: list[PersistentVolumeClaim] = []

@@ -239,8 +239,8 @@ def _provision_all(
 ) -> Iterator[Cause]:
     """Add a new volume for each claim to `chosen`, and yield why some claims get none.
 
-    A claim fails because storage is exhausted or for some other reason. Only failures of the same
-    sort as the first failure are yielded, plus those that could not be checked.
+    There are two sorts of failure: exhausted storage, and everything else. The first failure
+    decides which sort is yielded. Claims that could not be checked are always reported.
     Upstream: checkVolumeProvisions, which stops at the first failure.
     """
     exhausted: bool | None = None
