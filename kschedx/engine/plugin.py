@@ -105,8 +105,8 @@ class FilterPlugin(Plugin):
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         """Return whether the plugin needs more than the node itself to filter a node.
 
-        It may need other nodes, the pods on them, or claims. An override of this method may read
-        only the pod, `cluster.snapshot` and `cluster.required_anti_affinities`.
+        Examples are other nodes, the pods on them, and claims. To give this answer, an override
+        must read nothing but the pod, `cluster.snapshot` and `cluster.required_anti_affinities`.
         """
         return True
 

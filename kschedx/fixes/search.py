@@ -25,7 +25,7 @@ class Trial(Record):
 
     edits: Edits
     depth: int = 0
-    """Number of times that an initial trial was extended with more edits to build this one.
+    """Number of times that the search has added edits to the first set of edits.
 
     `search` sets it.
     """

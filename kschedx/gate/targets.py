@@ -22,7 +22,6 @@ from kschedx.api.workloads.workload import (
 from kschedx.cluster.ownership import Owner, replicas_of, template_of
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import has_option
-from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.snapshot.admission.apply import Applier, Update
 from kschedx.snapshot.admission.defaults import apply_defaults
 from kschedx.snapshot.admission.validation import (
@@ -92,6 +91,9 @@ class CheckTarget(Record):
     @property
     def why_not_simulated(self) -> str:
         """The reason why the target's pods cannot be simulated; empty if they can."""
+        # Not at the top: `why` needs this module, and mostly not the simulator.
+        from kschedx.simulate.controllers.kinds import why_not_simulated
+
         return "" if self.workload is None else why_not_simulated(self.workload)
 
 

@@ -4,7 +4,7 @@ Kubernetes does not define:
 
 * whether the scheduler runs between a pod's stop and the creation of its replacement,
 * which of several equally good nodes the scheduler picks,
-* which of several equal pending pods failed last,
+* which of several equal pending pods the scheduler tried last,
 * which of several equal pods a controller deletes first,
 * which of several deleted pods stops first,
 * which of several nodes gets a free volume,

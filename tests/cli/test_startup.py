@@ -39,6 +39,15 @@ def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
     assert [name for name in ("kubernetes", "mcp", "re2", "rich") if name in loaded] == []
 
 
+@pytest.mark.slow
+def test_why_without_fixes_does_not_load_the_simulator() -> None:
+    arguments = ["why", "prod/api-7", "-f", "example:pending", "--no-fixes"]
+    command = [sys.executable, "-X", "importtime", "-m", "kschedx", *arguments]
+    ended = subprocess.run(command, capture_output=True, text=True, check=True)
+
+    assert "kschedx.simulate.world" not in ended.stderr
+
+
 def test_the_version_alone_does_not_load_typer() -> None:
     command = [sys.executable, "-X", "importtime", "-m", "kschedx", "--version"]
     ended = subprocess.run(command, capture_output=True, text=True, check=True)

@@ -39,7 +39,10 @@ class SortedPods(dict[str, QueuedPod]):
 
     def __init__(self) -> None:
         self._places: deque[tuple[SortKey, QueuedPod]] = deque()
-        """The queue entries in sort order. Entries removed from the dict may still be listed."""
+        """The queue entries in sort order.
+
+        The list is cleaned lazily, so it may still have entries of pods that were removed.
+        """
 
     def add(self, entry: QueuedPod, place: SortKey) -> None:
         self[entry.pod.key] = entry

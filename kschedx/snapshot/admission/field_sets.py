@@ -141,9 +141,9 @@ def with_keys_of_maps(fields: Fields, live: Any) -> Fields:
 def overwritten_fields(
     fields: Fields, live: Any, new: Any, path: Sequence[str] = ()
 ) -> Iterator[str]:
-    """Yield the paths in `fields` whose value the manifest `new` changes, such as "replicas".
+    """Yield the paths in `fields` that the manifest overwrites, such as "replicas".
 
-    `live` holds the stored values.
+    `live` holds the stored values, and `new` holds the values in the manifest.
     """
     for key, part, stated in _parts(fields, live, new):
         name = key.removeprefix("f:")
