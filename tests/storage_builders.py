@@ -15,7 +15,8 @@ from kschedx.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import FilterPlugin
 from tests.builders import pod

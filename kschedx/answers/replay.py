@@ -23,8 +23,9 @@ from kschedx.cluster.attachments import (
 )
 from kschedx.cluster.device_claims import with_claims
 from kschedx.cluster.ownership import rollable_owner
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import TerminatingPod
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.plugin import CycleError

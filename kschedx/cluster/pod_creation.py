@@ -35,7 +35,7 @@ from kschedx.cluster.accounting import (
     thousandths,
 )
 from kschedx.cluster.ownership import template_of
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.defaults import pod_defaults
 

@@ -23,7 +23,7 @@ from kschedx.api.volcano import (
     VolcanoJob,
 )
 from kschedx.cluster.accounting import pod_requests
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.snapshot import Snapshot
 
 _QUEUE: Final = "scheduling.volcano.sh/queue-name"

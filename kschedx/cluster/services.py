@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from kschedx.api.selectors import from_labels
 from kschedx.api.service import Service
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.snapshot import Snapshot
 
 

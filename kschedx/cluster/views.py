@@ -1,4 +1,4 @@
-"""Immutable views of the cluster, its nodes and its pods, which scheduling rules read."""
+"""Immutable views of the cluster and its nodes, which scheduling rules read."""
 
 from __future__ import annotations
 
@@ -11,143 +11,17 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
-from kschedx.api.pod import Container, Pod
+from kschedx.api.pod import Pod
 from kschedx.api.quantity import PODS, amount
-from kschedx.api.record import Record
 from kschedx.api.selectors import Selector
-from kschedx.cluster.accounting import Accounting, Amounts, counted_requests, nonzero_requests
-from kschedx.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms, required_anti_terms
+from kschedx.cluster.accounting import Accounting, Amounts
+from kschedx.cluster.affinity import AffinityTerms, required_anti_terms
 from kschedx.cluster.device_claims import release_devices, with_claims
+from kschedx.cluster.host_ports import (
+    HostPort,
+)
+from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.snapshot import Snapshot
-
-EVERY_ADDRESS: Final = "0.0.0.0"
-HostPort = tuple[str, str, int]
-"""A host port as (ip, protocol, port). The ip is "0.0.0.0" for all addresses."""
-
-
-def host_ports_of(containers: Iterable[Container]) -> tuple[HostPort, ...]:
-    """Return the host ports that these containers use."""
-    return tuple(
-        [
-            (port.host_ip or EVERY_ADDRESS, port.protocol or "TCP", port.host_port)
-            for container in containers
-            for port in container.ports
-            if port.host_port > 0
-        ]
-    )
-
-
-def ports_overlap(one: HostPort, other: HostPort) -> bool:
-    """Return whether two host ports conflict on the same node."""
-    return one[1:] == other[1:] and (one[0] == other[0] or EVERY_ADDRESS in (one[0], other[0]))
-
-
-class HostPorts:
-    """Index of the host ports that a set of pods uses, for lookups in constant time."""
-
-    def __init__(self, held: Iterable[tuple[str, HostPort]]) -> None:
-        """Index `held`, which has one (pod key, host port) pair for each port in use."""
-        self._first: dict[HostPort, tuple[int, str, str]] = {}
-        for order, (key, port) in enumerate(held):
-            address, protocol, number = port
-            self._first.setdefault(port, (order, key, address))
-            self._first.setdefault(("", protocol, number), (order, key, address))
-
-    def holder(self, wanted: HostPort) -> tuple[str, str] | None:
-        """Find the first pod that uses a host port which conflicts with `wanted`.
-
-        Return the pod's "namespace/name" and the IP address of its port, or None if there is no
-        conflict.
-        """
-        address, protocol, number = wanted
-        held_on = ("",) if address == EVERY_ADDRESS else (address, EVERY_ADDRESS)
-        found = [self._first.get((each, protocol, number)) for each in held_on]
-        first = min((one for one in found if one is not None), default=None)
-        return None if first is None else first[1:]
-
-
-class PodView(Record, dict=True, eq=False):
-    """A pod with cached derived values, such as its requests. Upstream: framework PodInfo."""
-
-    pod: Pod
-    accounting: Accounting
-    namespace: str
-    name: str
-    key: str
-    labels: Mapping[str, str]
-    priority: int
-    terminating: bool
-    has_affinity: bool
-    """Whether the pod has inter-pod affinity or anti-affinity, required or preferred."""
-    requests: Amounts
-    """Resources that the pod uses on its node: cpu in millicores, others in whole units."""
-
-    @classmethod
-    def of(cls, pod: Pod, accounting: Accounting, key: str = "") -> PodView:
-        """Return the view of a pod.
-
-        `key` is the pod's "namespace/name". It is optional, and only saves computing it again.
-        """
-        meta, affinity = pod.metadata, pod.spec.affinity
-        return cls(
-            pod,
-            accounting,
-            meta.namespace,
-            meta.name,
-            key or pod.key,
-            meta.labels,
-            pod.spec.priority or 0,
-            meta.deletion_timestamp is not None,
-            affinity is not None and bool(affinity.pod_affinity or affinity.pod_anti_affinity),
-            counted_requests(pod, accounting, use_status=True),
-        )
-
-    def __repr__(self) -> str:
-        return f"PodView({self.key})"
-
-    @cached_property
-    def spec_requests(self) -> Amounts:
-        """The requests in the pod's spec, which count when the pod is scheduled.
-
-        Amounts that the pod's status reports during a resize are ignored.
-        """
-        return counted_requests(self.pod, self.accounting, use_status=False)
-
-    @cached_property
-    def nonzero(self) -> tuple[int, int]:
-        """The pod's (millicores, memory bytes) for scoring, with defaults for missing requests."""
-        return nonzero_requests(self.pod, self.accounting)
-
-    @cached_property
-    def host_ports(self) -> tuple[HostPort, ...]:
-        """Host ports of containers and sidecars. Upstream: schedutil.GetHostPorts (1.33 on)."""
-        spec = self.pod.spec
-        if not self.accounting.ports_of_sidecars:
-            return host_ports_of(spec.containers)
-        sidecars = [container for container in spec.init_containers if container.restartable]
-        return host_ports_of([*spec.containers, *sidecars])
-
-    @cached_property
-    def affinity(self) -> AffinityTerms:
-        """The pod's parsed inter-pod affinity.
-
-        Pods with the same namespace and equal terms share one AffinityTerms object.
-        """
-        affinity = self.pod.spec.affinity
-        if affinity is None or not (affinity.pod_affinity or affinity.pod_anti_affinity):
-            return NO_TERMS
-        return affinity_terms(affinity, self.namespace)
-
-    @property
-    def is_nominated(self) -> bool:
-        """Whether the pod has a nominated node but is not bound yet."""
-        return bool(self.pod.status.nominated_node_name) and not self.pod.spec.node_name
-
-    @property
-    def has_required_anti_affinity(self) -> bool:
-        affinity = self.pod.spec.affinity
-        apart = affinity.pod_anti_affinity if affinity is not None else None
-        return apart is not None and bool(apart.required)
 
 
 class NodeView:

@@ -23,7 +23,7 @@ from kschedx.cluster.ownership import (
     replica_sets_of,
 )
 from kschedx.cluster.pod_creation import next_pod_of, quota_refusals, refusals
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot

@@ -9,7 +9,7 @@ from kschedx.api.label_syntax import join_errors
 from kschedx.api.published import published
 from kschedx.api.record import Record, field
 from kschedx.api.words import join_names
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.batch import Batch
 from kschedx.engine.causes.cause import FITS, Cause, FilterFailed, Outcome
 from kschedx.engine.verdict import NodeTrace, Verdict

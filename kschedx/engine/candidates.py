@@ -11,7 +11,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.record import replace
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Candidate
 from kschedx.engine.causes.cause import NotModelled
 from kschedx.engine.verdict import NodeTrace

@@ -8,7 +8,7 @@ from fractions import Fraction
 
 from kschedx.api.node import Node
 from kschedx.api.record import Record
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 
 Seconds = Fraction | int
 

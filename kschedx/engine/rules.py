@@ -5,7 +5,8 @@ from __future__ import annotations
 from kschedx.api.record import Record
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.device_claims import device_claim_name
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError

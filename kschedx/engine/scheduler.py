@@ -10,7 +10,8 @@ from kschedx.api.devices import ResourceClaim
 from kschedx.api.errors import UsageError
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.batch import Batch, BatchVictim
 from kschedx.engine.decision import Decision, decision_of

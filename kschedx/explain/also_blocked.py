@@ -12,7 +12,8 @@ from typing import Final
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record, replace
 from kschedx.api.words import format_count, join_names
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.causes.claims import (
     ClaimBeingDeleted,

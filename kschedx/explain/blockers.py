@@ -13,7 +13,8 @@ from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.published import Facts, Hidden, NodeNames
 from kschedx.api.record import Record, field, replace
 from kschedx.api.words import format_count, join_names
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt, NodeScore
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, Outcome
 from kschedx.engine.causes.devices import TooFewDevices

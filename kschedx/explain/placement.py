@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from kschedx.api.pod import ContainerStatus, Pod
 from kschedx.api.record import Record
 from kschedx.cluster.attachments import AttachedElsewhere
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import TerminatingPod
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.explain.blockers import ReportedCause
 from kschedx.explain.topic import Topic, TopicParagraph
 

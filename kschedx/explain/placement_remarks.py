@@ -16,7 +16,8 @@ from kschedx.api.words import format_count, join_names
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.cluster.affinity import AffinityTerm
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.ecosystem.taints import STARTING
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.neighbours import NoPodToBeNear, RepelledByPod, SkewTooLarge

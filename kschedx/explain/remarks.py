@@ -19,7 +19,8 @@ from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.api.volcano import PodGroup, Queue
 from kschedx.api.words import format_count, join_names
 from kschedx.cluster.ownership import template_owner
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import SnapshotLacks
 from kschedx.engine.causes.neighbours import NoPodToBeNear

@@ -11,7 +11,8 @@ from kschedx.api.published import published
 from kschedx.api.quantity import CPU, amount, show
 from kschedx.api.record import Record
 from kschedx.cluster.accounting import supported_at_pod_level
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 

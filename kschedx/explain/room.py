@@ -14,7 +14,8 @@ from kschedx.api.quantity import PODS, show
 from kschedx.api.record import Record
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, template_owner
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.room import InsufficientResource
 
 _MAX_HOLDERS: Final = 3

@@ -10,8 +10,9 @@ from kschedx.api.record import Record
 from kschedx.api.words import join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.cluster.ownership import owner_of, pods_of, template_owner
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import ObjectName, PodReference, TerminatingPod
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.fixes.candidates import affinity_partners, nodes_without_partner
 from kschedx.fixes.commands import kschedx

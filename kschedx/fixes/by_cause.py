@@ -19,9 +19,11 @@ from kschedx.api.selectors import parse_selector_text, show_node_term
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.cluster.claims import claim_name
+from kschedx.cluster.host_ports import ports_overlap
 from kschedx.cluster.ownership import is_one_per_node, ordinal
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, HOSTNAME, REGION, ZONE
-from kschedx.cluster.views import ClusterView, NodeView, PodView, ports_overlap
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.ecosystem.taints import UNHEALTHY
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.claims import ProvisionedElsewhere, VolumeOutOfReach

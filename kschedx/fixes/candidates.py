@@ -23,7 +23,8 @@ from kschedx.api.storage import (
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.placement import HOSTNAME, untolerated_taints
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause
 from kschedx.engine.causes.claims import ClaimNotBound, ClaimNotFound

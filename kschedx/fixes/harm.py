@@ -17,7 +17,8 @@ from kschedx.api.words import join_names
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.placement import untolerated_taints
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import LEAVING, STARTING
 from kschedx.fixes.edits.claims import MovePodsWithoutClaims, RecreateClaim
 from kschedx.fixes.edits.deletions import DeletePods, EndDeletion, MovePods

@@ -11,7 +11,8 @@ from kschedx.api.record import replace
 from kschedx.api.words import join_names
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.ownership import waits_for
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.scheduler import Scheduler

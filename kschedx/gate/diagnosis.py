@@ -7,7 +7,8 @@ from typing import Final
 
 from kschedx.api.record import Record, replace
 from kschedx.api.words import format_count
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.scheduler import Scheduler

@@ -14,8 +14,8 @@ from kschedx.api.pod import Pod, Volume
 from kschedx.api.record import Record, replace
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.ownership import ONE_PER_NODE, Owner
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.views import PodView
 from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding

@@ -16,7 +16,8 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.autoscalers.autoscaler import AddedNode
 from kschedx.cluster.clock import Seconds
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.explain.scale_up import ScaleUp
 from kschedx.simulate import nodes
 from kschedx.simulate.control_plane import Autoscaling

@@ -24,7 +24,8 @@ from kschedx.cluster.attachments import Attached, find_attachments
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Calendar, Seconds
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.shared_views import SharedViews

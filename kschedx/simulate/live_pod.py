@@ -9,7 +9,7 @@ from kschedx.api.record import Record
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, ordinal
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 
 
 class LivePod(Record, dict=True):

@@ -10,7 +10,7 @@ from __future__ import annotations
 from functools import partial
 
 from kschedx.api.record import replace
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.attempt import Preemption
 from kschedx.engine.candidates import displaced_nominees
 from kschedx.engine.decision import Decision

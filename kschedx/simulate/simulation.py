@@ -15,7 +15,7 @@ from kschedx.api.record import replace
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.simulate import kubelet, scheduling
 from kschedx.simulate.autoscaler import AutoscalerLoop
 from kschedx.simulate.controllers import reconcile as controllers

@@ -20,7 +20,8 @@ from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.device_claims import release_devices, with_claims
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import SnapshotLacks
 from kschedx.engine.causes.devices import DeviceClaimPending
 from kschedx.engine.queue import Change, PodEvent

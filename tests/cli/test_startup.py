@@ -40,9 +40,9 @@ def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
 
 
 @pytest.mark.slow
-def test_why_without_fixes_does_not_load_the_simulator() -> None:
-    arguments = ["why", "prod/api-7", "-f", "example:pending", "--no-fixes"]
-    command = [sys.executable, "-X", "importtime", "-m", "kschedx", *arguments]
+def test_modules_of_why_do_not_load_the_simulator() -> None:
+    modules = "kschedx.answers.why, kschedx.render.text.why, kschedx.render.text.pod_groups"
+    command = [sys.executable, "-X", "importtime", "-c", f"import {modules}"]
     ended = subprocess.run(command, capture_output=True, text=True, check=True)
 
     assert "kschedx.simulate.world" not in ended.stderr

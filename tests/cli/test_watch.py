@@ -16,7 +16,7 @@ import pytest
 
 from kschedx.answers.watch import watch
 from kschedx.cli.main import run
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.render.prometheus import render_metrics
 from kschedx.reports.watch import PendingWorkload, WatchReport
 from kschedx.snapshot.files.yaml_values import read_value

@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import Accounting, is_extended, is_scalar, is_tracked
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from tests.builders import pod
 
 MI = 1024 * 1024

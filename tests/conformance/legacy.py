@@ -10,7 +10,8 @@ from typing import Any
 import msgspec
 
 from kschedx.api.release import Release
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import NodeScore, Preemption
 from kschedx.engine.candidates import displaced_nominees
 from kschedx.engine.causes.cause import Cause

@@ -5,7 +5,7 @@ import pytest
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod, PodCondition, PodStatus
 from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import NotModelled, SnapshotLacks
 from kschedx.engine.causes.never_tried import SchedulerNotServed

@@ -9,7 +9,8 @@ from hypothesis import strategies as st
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release, parse_release
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Preemption
 from kschedx.engine.decision import Decision, node_counts_by_cause, rejecting_plugins
 from kschedx.engine.scheduler import Decisions, Scheduler

@@ -9,7 +9,7 @@ import pytest
 from kschedx.api.meta import Object
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.cluster.clock import Timing
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.simulate.world import World
 from tests import builders
 from tests.builders import control_plane, snapshot

@@ -11,7 +11,8 @@ from collections.abc import Collection, Iterable
 from typing import Any
 
 from kschedx.api.record import Record
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError, FilterPlugin, Prepared

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from kschedx.api.record import replace
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims

@@ -18,7 +18,8 @@ from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.cluster.budgets import by_namespace
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import COMMON_CRITERIA, best_candidates, unchecked_rules, with_rank
 from kschedx.engine.causes.cause import FilterFailed, Outcome

@@ -14,7 +14,7 @@ from typing import Any, Final
 from kschedx.api.plugin_args import DefaultPreemptionArgs, read_args, unusable_args
 from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.plugin import FilterPlugin, PreEnqueuePlugin, Reads, ScorePlugin
 from kschedx.schedulers.kube.configuration import KubeBasedName, PluginSet, ProfileSpec
 from kschedx.schedulers.kube.plugins.dynamic_resources import DynamicResources

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 
 from kschedx.api.release import Release
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
 from kschedx.schedulers.kube.node_hints import wakes_after_node_change
 from kschedx.schedulers.kube.queueing_hints import ALWAYS_REQUEUE, REGISTERED, wakes

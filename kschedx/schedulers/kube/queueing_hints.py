@@ -15,7 +15,8 @@ from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING, SelectorError, parse
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.affinity import AffinityTerm
-from kschedx.cluster.views import HostPorts, PodView
+from kschedx.cluster.host_ports import HostPorts
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import Change, PodEvent
 from kschedx.schedulers.kube.plugins.volume_restrictions import claim_names
 

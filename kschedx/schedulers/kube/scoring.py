@@ -11,7 +11,8 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.attempt import NodeScore
 from kschedx.engine.plugin import MAX_NODE_SCORE, CycleError, ScorePlugin
 from kschedx.schedulers.kube.profile import Profile

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kschedx.cluster.affinity import AffinityTerm
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 
 
 def namespaces_of(term: AffinityTerm, owner_namespace: str) -> frozenset[str]:

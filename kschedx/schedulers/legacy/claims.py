@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import ClaimBeingDeleted, ClaimNotFound
 from kschedx.snapshot.snapshot import Snapshot

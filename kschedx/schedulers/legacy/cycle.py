@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from kschedx.api.record import replace
 from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.never_tried import SchedulerNotServed

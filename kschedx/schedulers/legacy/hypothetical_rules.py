@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from kschedx.api.record import replace
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
 from kschedx.schedulers.legacy.policy import ResolvedPolicy
 from kschedx.schedulers.legacy.rules import PredicateRules

@@ -10,7 +10,7 @@ import math
 from collections.abc import Collection, Iterable
 from typing import ClassVar
 
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import Change, NodeEvent, PodEvent, QueuedPod, Seconds
 from kschedx.schedulers.legacy.affinity import selects
 from kschedx.schedulers.shared.priority_queue import PriorityQueue

@@ -9,7 +9,8 @@ from __future__ import annotations
 import copy
 from collections.abc import Collection, Iterable
 
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
 from kschedx.engine.verdict import NodeTrace, Verdict
 from kschedx.schedulers.legacy.claims import unusable_claim

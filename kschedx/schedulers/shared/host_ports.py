@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kschedx.cluster.views import HostPort, HostPorts, NodeView
+from kschedx.cluster.host_ports import HostPort, HostPorts
+from kschedx.cluster.views import NodeView
 from kschedx.engine.causes.room import HostPortTaken
 
 

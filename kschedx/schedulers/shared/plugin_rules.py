@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from kschedx.cluster.views import NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import NodeView
 from kschedx.engine.causes.cause import FITS, NOT_CHECKED, UNRESOLVABLE, FilterFailed, Outcome
 from kschedx.engine.plugin import CycleError, FilterPlugin, NodeFilter
 from kschedx.engine.rules import Rules

@@ -15,7 +15,7 @@ from operator import itemgetter
 from typing import ClassVar, Final
 
 from kschedx.api.record import replace
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import (
     NodeEvent,
     PodEvent,

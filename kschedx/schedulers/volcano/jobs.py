@@ -15,7 +15,7 @@ from kschedx.api.record import Record
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.volcano import GROUP_ANNOTATION, TASK_ANNOTATION, PodGroup
 from kschedx.cluster.accounting import pod_requests
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.schedulers.volcano.resources import Resources
 
 PREEMPTABLE: Final = "volcano.sh/preemptable"

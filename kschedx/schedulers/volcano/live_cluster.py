@@ -6,7 +6,8 @@ Differences: none.
 
 from __future__ import annotations
 
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 
 
 class SessionCluster(ClusterView):

@@ -12,7 +12,8 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.volcano import DEFAULT_QUEUE, VOLCANO, PodGroup, Queue
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.volcano.heap import Heap
 from kschedx.schedulers.volcano.jobs import JobInfo, Task, TaskStatus, group_of
 from kschedx.schedulers.volcano.live_cluster import SessionCluster

@@ -15,7 +15,8 @@ from typing import Final
 
 from kschedx.api.record import Record
 from kschedx.cluster.placement import RequiredNodeAffinity
-from kschedx.cluster.views import NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import NodeView
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 

@@ -35,7 +35,7 @@ from kschedx.api.storage import (
 )
 from kschedx.cluster.claims import MatchFinder, claim_name, class_of, made_for
 from kschedx.cluster.placement import ZONE
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.simulate.store import ObjectStore
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -18,7 +18,7 @@ from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.simulate.controllers.controller import Controller, W
 from kschedx.simulate.controllers.deletion_order import DeletionOrder
 from kschedx.simulate.controllers.templates import without_hash

@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.decision import Decision, decision_of
 from kschedx.schedulers.kube.configuration import parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler

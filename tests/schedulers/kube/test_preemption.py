@@ -1,7 +1,7 @@
 """Which pods would be evicted, and what is open about it."""
 
 from kschedx.api.release import Release, parse_release
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.attempt import Preemption
 from kschedx.schedulers.kube.configuration import API_VERSION, KIND, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler

@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.api.release import parse_release
 from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import Change, PodEvent
 from kschedx.schedulers.kube.queueing_hints import wakes
 from tests.builders import pod

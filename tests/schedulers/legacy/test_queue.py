@@ -4,7 +4,7 @@ from fractions import Fraction
 
 import pytest
 
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import Change, PodEvent
 from kschedx.schedulers.legacy.queue import LegacyQueue
 from tests.builders import pod_view

@@ -16,7 +16,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import QuantityError, milli
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.files.load import apply_server_defaults
 from kschedx.snapshot.snapshot import Snapshot
 from tests.loading import read_text

@@ -23,7 +23,8 @@ from kschedx.api.selectors import (
     term_errors,
 )
 from kschedx.cluster.placement import RequiredNodeAffinity
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import AffinityTermsConflict, EnforcedAffinityMismatch
 from kschedx.engine.plugin import CycleError, NodeFilter, Prepared, ScorePlugin, default_normalize

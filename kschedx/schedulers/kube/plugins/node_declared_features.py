@@ -11,7 +11,8 @@ from collections.abc import Callable, Iterator
 from typing import ClassVar, Final
 
 from kschedx.api.pod import PodSpec
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FeatureNotDeclared
 from kschedx.engine.plugin import NodeFilter, Prepared

@@ -16,7 +16,8 @@ from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, wrap_int6
 from kschedx.api.record import Record, field
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import is_extended, is_scalar
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.room import InsufficientResource, SidecarsDisabled, TooManyPods
 from kschedx.engine.plugin import NodeFilter, Prepared, ScorePlugin

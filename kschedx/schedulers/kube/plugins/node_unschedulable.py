@@ -11,7 +11,8 @@ from typing import ClassVar
 
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.cluster.placement import tolerated
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import NodeCordoned
 from kschedx.engine.plugin import NodeFilter, Prepared

@@ -13,7 +13,8 @@ from typing import Any, ClassVar
 from kschedx.api.node import PREFER_NO_SCHEDULE, Taint
 from kschedx.api.pod import Toleration
 from kschedx.cluster.placement import COMPARISON_GATE, tolerated, untolerated_taints
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import UntoleratedTaint
 from kschedx.engine.plugin import NodeFilter, Prepared, ScorePlugin, default_normalize

@@ -25,7 +25,8 @@ from kschedx.cluster.placement import (
     ZONE,
     ZONE_SEPARATOR,
 )
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import (
     BindingModeNotSet,

@@ -12,7 +12,8 @@ from typing import Any, Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY, nano
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import SKIP, NodeFilter, Prepared
 from kschedx.schedulers.legacy.predicates.check_node_condition import UnhealthyNode

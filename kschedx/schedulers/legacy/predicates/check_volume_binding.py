@@ -27,7 +27,8 @@ from kschedx.cluster.claims import (
     storage_bytes,
     storage_nano,
 )
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import (
     BindingModeNotSet,

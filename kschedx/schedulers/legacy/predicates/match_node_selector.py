@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from typing import ClassVar
 
 from kschedx.cluster.placement import RequiredNodeAffinity
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import NodeFilter, Prepared
 from kschedx.schedulers.shared.node_affinity import mismatch

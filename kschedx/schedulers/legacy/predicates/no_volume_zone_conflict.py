@@ -12,7 +12,8 @@ from typing import ClassVar, Final
 
 from kschedx.api.storage import PersistentVolume
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, ZONE_SEPARATOR
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.claims import VolumeInOtherZone
 from kschedx.engine.plugin import ClaimFilter, Prepared

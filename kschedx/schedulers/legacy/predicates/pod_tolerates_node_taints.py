@@ -11,7 +11,8 @@ from typing import ClassVar
 
 from kschedx.api.pod import Toleration
 from kschedx.cluster.placement import untolerated_taints
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import UntoleratedTaint
 from kschedx.engine.plugin import NodeFilter, Prepared

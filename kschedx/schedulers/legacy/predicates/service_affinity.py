@@ -12,8 +12,9 @@ from typing import ClassVar
 
 from kschedx.api.record import Record
 from kschedx.api.selectors import from_labels
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.plugin import FilterPlugin, Prepared
 

@@ -10,7 +10,8 @@ from collections.abc import Sequence
 from typing import ClassVar, Final
 
 from kschedx.api.node import reported_name, short_name
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 _MIN_IMAGE_BYTES: Final = 23 * 1024 * 1024

@@ -11,7 +11,8 @@ from typing import ClassVar, Final
 
 from kschedx.api.record import Record
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.schedulers.legacy.affinity import namespaces_of
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 

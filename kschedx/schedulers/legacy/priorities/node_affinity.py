@@ -19,7 +19,8 @@ from kschedx.api.selectors import (
     NodeSelectorTerm,
     NodeTerm,
 )
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.plugin import CycleError, default_normalize
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 

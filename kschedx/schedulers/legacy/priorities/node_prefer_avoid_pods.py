@@ -10,7 +10,8 @@ import json
 from collections.abc import Sequence
 from typing import Any, ClassVar, Final
 
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 ANNOTATION: Final = "scheduler.alpha.kubernetes.io/preferAvoidPods"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.plugin import Reads, ScorePlugin
 
 MAX_PRIORITY: Final = 10

@@ -16,8 +16,9 @@ from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.replicationcontroller import ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 _ZONE_SHARE: Final = 2 / 3

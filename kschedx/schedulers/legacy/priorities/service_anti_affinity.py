@@ -12,8 +12,9 @@ from typing import ClassVar
 
 from kschedx.api.record import Record
 from kschedx.api.selectors import NOTHING, Selector, from_labels
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 

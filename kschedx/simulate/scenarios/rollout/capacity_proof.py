@@ -28,7 +28,8 @@ from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.attachments import disks_of
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.views import NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import NodeView
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import Rules

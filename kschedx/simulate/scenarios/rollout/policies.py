@@ -11,7 +11,7 @@ from typing import ClassVar
 
 from kschedx.api.record import replace
 from kschedx.cluster.ownership import owner_of
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.simulate.controllers.statefulset import stateful_set_revisions
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import SchedulingPolicy, World

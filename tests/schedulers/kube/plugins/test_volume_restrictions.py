@@ -5,7 +5,7 @@ import pytest
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.causes.cause import SnapshotLacks
 from kschedx.engine.causes.claims import ClaimNotFound
 from kschedx.engine.causes.room import ClaimInUse, DiskInUse

@@ -3,7 +3,7 @@ from typing import Any
 import pytest
 
 from kschedx.api.release import Release
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.engine.causes.cause import SnapshotLacks
 from kschedx.engine.causes.claims import (
     BindingModeNotSet,

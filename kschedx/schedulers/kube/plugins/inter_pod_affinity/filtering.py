@@ -16,7 +16,8 @@ from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING
 from kschedx.cluster.affinity import AffinityTerm
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
 from kschedx.engine.causes.neighbours import (
     AffinityLabelMissing,

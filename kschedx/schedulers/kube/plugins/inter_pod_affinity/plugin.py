@@ -14,7 +14,8 @@ from typing import Any, ClassVar, Final, Self
 from kschedx.api.label_syntax import reword_for_version
 from kschedx.api.plugin_args import InterPodAffinityArgs, read_args, unusable_args
 from kschedx.api.release import Release
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.neighbours import AffinityUnreadable
 from kschedx.engine.plugin import (

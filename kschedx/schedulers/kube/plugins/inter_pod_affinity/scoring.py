@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 
 from kschedx.cluster.affinity import AffinityTerms
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.kube.plugins.inter_pod_affinity.incoming_terms import IncomingTerm
 
 AffinityScores = Mapping[str, Mapping[str, int]]

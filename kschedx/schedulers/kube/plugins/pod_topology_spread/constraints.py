@@ -22,8 +22,9 @@ from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.replicationcontroller import ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated_taints
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of
-from kschedx.cluster.views import NodeView, PodView
+from kschedx.cluster.views import NodeView
 from kschedx.snapshot.snapshot import Snapshot
 
 DO_NOT_SCHEDULE: Final = "DoNotSchedule"

@@ -15,7 +15,8 @@ from typing import Final
 
 from kschedx.api.record import Record, replace
 from kschedx.cluster.placement import RequiredNodeAffinity
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 from kschedx.schedulers.kube.plugins.pod_topology_spread.constraints import (

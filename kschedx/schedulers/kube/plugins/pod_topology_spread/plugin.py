@@ -15,7 +15,8 @@ from kschedx.api.plugin_args import PodTopologySpreadArgs, read_args, unusable_a
 from kschedx.api.pod import TopologySpreadConstraint
 from kschedx.api.release import Release
 from kschedx.api.selectors import SelectorError
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.plugin import SKIP, CycleError, FilterPlugin, Prepared, Reads, ScorePlugin
 from kschedx.schedulers.kube.plugin import KubePlugin

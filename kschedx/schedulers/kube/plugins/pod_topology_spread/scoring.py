@@ -11,7 +11,8 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kschedx.api.record import Record
 from kschedx.cluster.placement import HOSTNAME, RequiredNodeAffinity
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.plugin import MAX_NODE_SCORE
 from kschedx.schedulers.kube.plugins.pod_topology_spread.constraints import (
     SpreadConstraint,

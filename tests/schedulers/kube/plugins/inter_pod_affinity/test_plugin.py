@@ -10,7 +10,8 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.namespace import Namespace
 from kschedx.api.release import Release, parse_release
-from kschedx.cluster.views import ClusterView, NodeView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView, NodeView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.neighbours import (
     AffinityLabelMissing,

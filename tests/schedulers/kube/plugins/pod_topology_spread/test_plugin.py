@@ -14,7 +14,8 @@ from kschedx.api.service import Service
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.replicationcontroller import ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
-from kschedx.cluster.views import ClusterView, PodView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 from kschedx.engine.plugin import CycleError

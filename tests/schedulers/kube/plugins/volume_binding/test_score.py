@@ -2,7 +2,7 @@ import pytest
 
 from kschedx.api.meta import Object
 from kschedx.api.release import Release
-from kschedx.cluster.views import PodView
+from kschedx.cluster.pod_view import PodView
 from kschedx.schedulers.kube.plugins.volume_binding.plugin import VolumeBinding
 from kschedx.schedulers.shared.utilization import UtilizationShape
 from tests.builders import cluster, node
