@@ -106,7 +106,15 @@ processes.spread(work, ["here", "in a copy"], print)
     assert ended.returncode == -signal.SIGKILL  # and no copy holds its output any more
 
 
-def test_interrupt_also_ends_the_workers() -> None:
+def test_interrupt_also_ends_the_workers(monkeypatch: pytest.MonkeyPatch) -> None:
+    fork, workers = os.fork, []
+
+    def recording_fork() -> int:
+        workers.append(fork())
+        return workers[-1]
+
+    monkeypatch.setattr(os, "fork", recording_fork)
+
     def waits_elsewhere(part: range, on_progress: OnProgress) -> None:
         if os.getpid() == HERE:
             raise KeyboardInterrupt
@@ -117,5 +125,7 @@ def test_interrupt_also_ends_the_workers() -> None:
         spread(waits_elsewhere, PARTS, no_progress)
 
     assert time.monotonic() - begun < 30
-    with pytest.raises(ChildProcessError):
-        os.waitpid(-1, 0)
+    assert workers
+    for worker in workers:
+        with pytest.raises(ChildProcessError):
+            os.waitpid(worker, os.WNOHANG)

@@ -7,6 +7,7 @@ import os
 import resource
 import signal
 import sys
+import warnings
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, NoReturn
@@ -94,7 +95,10 @@ def played(case: Case, folder: Path, *, new_interpreter: bool = False) -> Result
     for name, content in case.files.items():
         (folder / name).write_bytes(content)
     _, resident = _own_memory()
-    process = os.fork()
+    with warnings.catch_warnings():
+        # A worker of pytest-xdist has a thread that reads its commands. The copy does not use it.
+        warnings.simplefilter("ignore", DeprecationWarning)
+        process = os.fork()
     if process == 0:
         (_in_new_interpreter if new_interpreter else _in_copy)(case, folder)
     _, status, usage = os.wait4(process, 0)
