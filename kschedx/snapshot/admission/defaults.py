@@ -50,11 +50,11 @@ from kschedx.api.workloads.statefulset import (
     RollingUpdateStatefulSet,
     StatefulSet,
 )
+from kschedx.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.snapshot import Snapshot
 
 _NAMESPACE_LABEL: Final = "kubernetes.io/metadata.name"
-_ROLLING_UPDATE: Final = "RollingUpdate"
 _REVISION_HISTORY: Final = 10
 _HUGEPAGES: Final = "hugepages-"
 _UNITS: Final = ((10**9, ""), (10**6, "m"), (1, "n"))
@@ -280,8 +280,8 @@ def _replica_set(item: ReplicaSet, server: Release) -> ReplicaSet:
 
 
 def _deployment(item: Deployment, server: Release) -> Deployment:
-    strategy = _fill(item.spec.strategy, type=_ROLLING_UPDATE)
-    if strategy.type == _ROLLING_UPDATE:
+    strategy = _fill(item.spec.strategy, type=ROLLING_UPDATE)
+    if strategy.type == ROLLING_UPDATE:
         rolling = strategy.rolling_update or RollingUpdateDeployment()
         rolling = _fill(rolling, max_unavailable="25%", max_surge="25%")
         strategy = _set(strategy, rolling_update=rolling)
@@ -295,8 +295,8 @@ def _deployment(item: Deployment, server: Release) -> Deployment:
 
 
 def _daemon_set(item: DaemonSet, server: Release) -> DaemonSet:
-    strategy = _fill(item.spec.update_strategy, type=_ROLLING_UPDATE)
-    if strategy.type == _ROLLING_UPDATE:
+    strategy = _fill(item.spec.update_strategy, type=ROLLING_UPDATE)
+    if strategy.type == ROLLING_UPDATE:
         rolling = strategy.rolling_update or RollingUpdateDaemonSet()
         rolling = _fill(rolling, max_unavailable=1, max_surge=0)
         strategy = _set(strategy, rolling_update=rolling)
@@ -308,9 +308,9 @@ def _stateful_set(item: StatefulSet, server: Release) -> StatefulSet:
     strategy = item.spec.update_strategy
     rolling = strategy.rolling_update
     if not strategy.type:  # only then upstream adds a missing rollingUpdate
-        strategy = _set(strategy, type=_ROLLING_UPDATE)
+        strategy = _set(strategy, type=ROLLING_UPDATE)
         rolling = rolling or RollingUpdateStatefulSet()
-    if strategy.type == _ROLLING_UPDATE and rolling is not None:
+    if strategy.type == ROLLING_UPDATE and rolling is not None:
         rolling = _fill(rolling, partition=0)
         if server.enabled("MaxUnavailableStatefulSet"):
             rolling = _fill(rolling, max_unavailable=1)
