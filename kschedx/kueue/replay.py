@@ -133,7 +133,6 @@ def _accounts(node: QueueState, lent: Usage) -> Iterator[QuotaAccount]:
         yield QuotaAccount(
             *slot,
             nominal=node.nominal.get(slot, 0),
-            total=node.total.get(slot, 0),
             used=node.used[slot],
             free=max(0, node.free(slot)),
             maximum=node.maxima.get(slot, 0),

@@ -236,7 +236,6 @@ class QuotaAccount(Record):
     flavor: str
     resource: str
     nominal: int
-    total: int
     """What it can use without borrowing."""
     used: int
     free: int
@@ -252,7 +251,7 @@ class QuotaAccount(Record):
 
     @property
     def borrowed(self) -> int:
-        return max(0, self.used - self.total)
+        return max(0, self.used - self.nominal)
 
 
 class Inactivity(Record):

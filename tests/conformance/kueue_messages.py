@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from typing import Final, assert_never
 
-from kschedx.api.kueue import GATED_BY, JOB_UID_LABEL
+from kschedx.api.kueue import GATED_BY, GROUP
 from kschedx.api.quantity import CPU, format_as_stored, unit
 from kschedx.cluster.clock import Calendar
 from kschedx.kueue.results import (
@@ -27,6 +27,7 @@ from kschedx.kueue.results import (
     WorkloadVerdict,
 )
 
+_JOB_UID: Final = f"{GROUP}/job-uid"
 _INADMISSIBLE: Final[dict[Obstacle | None, str]] = {
     Obstacle.NO_LOCAL_QUEUE: "LocalQueue {local} doesn't exist",
     Obstacle.LOCAL_QUEUE_STOPPED: "LocalQueue {local} is inactive",
@@ -119,7 +120,7 @@ def eviction_message(verdict: WorkloadVerdict, replay: AdmissionRound) -> str:
 
     preemptor = replay.workloads[eviction.by]
     metadata = preemptor.workload.metadata
-    uid, job = (own or "UNKNOWN" for own in (metadata.uid, metadata.labels.get(JOB_UID_LABEL)))
+    uid, job = (own or "UNKNOWN" for own in (metadata.uid, metadata.labels.get(_JOB_UID)))
     return (
         f"Preempted to accommodate a workload (UID: {uid}, JobUID: {job}) due to "
         f"{_PREEMPTIONS[eviction.preemption]}; preemptor path: {path(preemptor)}; "

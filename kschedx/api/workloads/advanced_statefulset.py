@@ -6,7 +6,7 @@ pkg/webhook/statefulset/validating/statefulset_validation.go (1.9).
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from typing import ClassVar, Self
 
 from kschedx.api.meta import IntOrString, Struct
@@ -14,12 +14,7 @@ from kschedx.api.numbers import Int32
 from kschedx.api.record import replace
 from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.cloneset import UpdateOrder
-from kschedx.api.workloads.in_place import (
-    IN_PLACE,
-    IN_PLACE_IF_POSSIBLE,
-    IN_PLACE_ONLY,
-    validate_in_place_only,
-)
+from kschedx.api.workloads.in_place import IN_PLACE, IN_PLACE_IF_POSSIBLE, IN_PLACE_ONLY
 from kschedx.api.workloads.statefulset import (
     RollingUpdateStatefulSet,
     StatefulSet,
@@ -100,10 +95,3 @@ class AdvancedStatefulSet(StatefulSet, frozen=True, kw_only=True):
             yield InvalidField(f"{field}.maxUnavailable", "needs podManagementPolicy Parallel")
         if self.creates_pods_in_order and rolling.unordered_update is not None:
             yield InvalidField(f"{field}.unorderedUpdate", "needs podManagementPolicy Parallel")
-
-    def validate_update(
-        self, before: Self, fields: Collection[str], template_fields: Collection[str]
-    ) -> Iterator[InvalidField]:
-        yield from super().validate_update(before, fields, template_fields)
-        policy = self.pod_update_policy
-        yield from validate_in_place_only(policy, before.template, self.template, template_fields)

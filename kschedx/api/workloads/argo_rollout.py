@@ -274,18 +274,6 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         return replace(self, referenced=ReferencedTemplate(source.template, source.selector))
 
     @property
-    def conditions(self) -> tuple[WorkloadCondition, ...]:
-        return self.status.conditions
-
-    @property
-    def min_ready_seconds(self) -> int:
-        return self.spec.min_ready_seconds
-
-    @property
-    def paused(self) -> bool:
-        return self.spec.paused
-
-    @property
     def limits(self) -> RolloutLimits:
         """The values of maxSurge and maxUnavailable, as numbers of pods."""
         replicas = self.replicas

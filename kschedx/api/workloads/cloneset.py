@@ -6,7 +6,7 @@ pkg/webhook/cloneset/validating/validation.go (1.9).
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from typing import ClassVar, Final, Self
 
 from kschedx.api.meta import IntOrString, LabelSelector, Struct
@@ -15,13 +15,7 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField
-from kschedx.api.workloads.in_place import (
-    IN_PLACE,
-    IN_PLACE_IF_POSSIBLE,
-    IN_PLACE_ONLY,
-    RECREATE,
-    validate_in_place_only,
-)
+from kschedx.api.workloads.in_place import IN_PLACE, IN_PLACE_IF_POSSIBLE, IN_PLACE_ONLY, RECREATE
 from kschedx.api.workloads.strategy import ON_DELETE, RolloutLimits, int_or_percent
 from kschedx.api.workloads.workload import REVISION_LABEL, Rollable, Scalable, WorkloadCondition
 
@@ -82,14 +76,6 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def claim_templates(self) -> tuple[PersistentVolumeClaimTemplate, ...]:
         return self.spec.volume_claim_templates
-
-    @property
-    def conditions(self) -> tuple[WorkloadCondition, ...]:
-        return self.status.conditions
-
-    @property
-    def min_ready_seconds(self) -> int:
-        return self.spec.min_ready_seconds
 
     @property
     def paused(self) -> bool:
@@ -161,17 +147,8 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
         return f"{policy}, surge {self.limits.max_surge}, unavailable {self.limits.max_unavailable}"
 
     @property
-    def is_rolling_out(self) -> bool:
-        status = self.status
-        return bool(status.update_revision) and status.update_revision != status.current_revision
-
-    @property
     def surge_pods(self) -> int:
         return min(self.limits.max_surge, self.replicas - self.partition)
-
-    @property
-    def needs_spare_capacity(self) -> bool:
-        return self.surge_pods > 0 and self.limits.max_unavailable == 0
 
     def is_template_current_for(self, pod: Pod) -> bool:
         # With the gate CloneSetShortHash, the label has only the end of the revision's name.
@@ -192,10 +169,3 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
             yield InvalidField(f"{field}.maxSurge", "is not allowed with InPlaceOnly")
         elif self.replicas and not surges and self.limits.max_unavailable < 1:
             yield InvalidField(f"{field}.maxUnavailable", "cannot be 0 if maxSurge is 0")
-
-    def validate_update(
-        self, before: Self, fields: Collection[str], template_fields: Collection[str]
-    ) -> Iterator[InvalidField]:
-        yield from super().validate_update(before, fields, template_fields)
-        policy = self.pod_update_policy
-        yield from validate_in_place_only(policy, before.template, self.template, template_fields)

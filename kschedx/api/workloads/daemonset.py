@@ -20,9 +20,7 @@ from kschedx.api.workloads.strategy import (
     validate_limits,
     validate_type,
 )
-from kschedx.api.workloads.workload import (
-    Rollable,
-)
+from kschedx.api.workloads.workload import Rollable
 
 
 class RollingUpdateDaemonSet(Struct, frozen=True):
@@ -60,10 +58,6 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
     @property
     def desired_pods(self) -> int:
         return self.status.desired_number_scheduled
-
-    @property
-    def min_ready_seconds(self) -> int:
-        return self.spec.min_ready_seconds
 
     @property
     def replaces_pods(self) -> bool:

@@ -66,18 +66,6 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
     revision_label: ClassVar[str] = TEMPLATE_HASH_LABEL
 
     @property
-    def conditions(self) -> tuple[WorkloadCondition, ...]:
-        return self.status.conditions
-
-    @property
-    def min_ready_seconds(self) -> int:
-        return self.spec.min_ready_seconds
-
-    @property
-    def paused(self) -> bool:
-        return self.spec.paused
-
-    @property
     def recreates(self) -> bool:
         """Whether all old pods stop before the first new pod is created."""
         return self.spec.strategy.type == RECREATE

@@ -37,10 +37,9 @@ def fits_in_place(old: PodTemplate, new: PodTemplate) -> bool:
 
 
 def validate_in_place_only(
-    policy: str, old: PodTemplate, new: PodTemplate, changed: Collection[str]
+    old: PodTemplate, new: PodTemplate, changed: Collection[str]
 ) -> Iterator[InvalidField]:
     """Yield an error if the policy InPlaceOnly forbids a new template with these `changed` fields."""
-    possible = fits_in_place(old, new) and IN_PLACE_FIELDS.issuperset(changed)
-    if policy == IN_PLACE_ONLY and not possible:
+    if not (fits_in_place(old, new) and IN_PLACE_FIELDS.issuperset(changed)):
         remedy = "With InPlaceIfPossible, OpenKruise recreates the pods instead."
         yield InvalidField("spec.template.spec", "may change only in images (InPlaceOnly)", remedy)

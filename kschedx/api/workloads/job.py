@@ -14,10 +14,7 @@ from kschedx.api.meta import LabelSelector, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate
 from kschedx.api.validation import InvalidField
-from kschedx.api.workloads.workload import (
-    Workload,
-    WorkloadCondition,
-)
+from kschedx.api.workloads.workload import Workload, WorkloadCondition
 
 _MUTABLE_WHILE_SUSPENDED: Final = frozenset(
     {"affinity", "annotations", "labels", "nodeSelector", "resources", "schedulingGates"}
@@ -54,10 +51,6 @@ class Job(Workload, frozen=True, kw_only=True):
         "podFailurePolicy",
         "successPolicy",
     )
-
-    @property
-    def conditions(self) -> tuple[WorkloadCondition, ...]:
-        return self.status.conditions
 
     @property
     def suspended(self) -> bool:

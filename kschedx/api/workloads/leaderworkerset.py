@@ -175,10 +175,6 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         return sum(self.replicas if group is None else self.size - 1 for group in sets)
 
     @property
-    def conditions(self) -> tuple[WorkloadCondition, ...]:
-        return self.status.conditions
-
-    @property
     def replaces_waiting_pods(self) -> bool:
         return self.for_leader is False  # the leaders' StatefulSet may wait for a Pending leader
 
@@ -229,10 +225,6 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def surge_pods(self) -> int:
         return self.limits.max_surge * self.size
-
-    @property
-    def needs_spare_capacity(self) -> bool:
-        return self.surge_pods > 0 and self.limits.max_unavailable == 0
 
     def validate(self) -> Iterator[InvalidField]:
         size = self.spec.leader_worker_template.size

@@ -7,11 +7,7 @@ from typing import ClassVar
 from kschedx.api.meta import LabelSelector, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.workloads.workload import (
-    Scalable,
-    Templated,
-    WorkloadCondition,
-)
+from kschedx.api.workloads.workload import Scalable, Templated, WorkloadCondition
 
 
 class ReplicaSetSpec(Struct, frozen=True):
@@ -33,10 +29,6 @@ class ReplicaSet(Scalable, Templated, frozen=True, kw_only=True):
     status: ReplicaSetStatus = ReplicaSetStatus()
 
     recreates_deleted_pods: ClassVar[bool] = True
-
-    @property
-    def conditions(self) -> tuple[WorkloadCondition, ...]:
-        return self.status.conditions
 
     def is_template_current_for(self, pod: Pod) -> bool:
         return True  # a Deployment creates a new ReplicaSet for each template

@@ -7,10 +7,7 @@ from typing import ClassVar
 from kschedx.api.meta import StringMap, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate
-from kschedx.api.workloads.workload import (
-    Scalable,
-    Templated,
-)
+from kschedx.api.workloads.workload import Scalable, Templated
 
 
 class ReplicationControllerSpec(Struct, frozen=True):

@@ -14,17 +14,8 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField
-from kschedx.api.workloads.strategy import (
-    ON_DELETE,
-    ROLLING_UPDATE,
-    validate_type,
-)
-from kschedx.api.workloads.workload import (
-    REVISION_LABEL,
-    Rollable,
-    Scalable,
-    WorkloadCondition,
-)
+from kschedx.api.workloads.strategy import ON_DELETE, ROLLING_UPDATE, validate_type
+from kschedx.api.workloads.workload import REVISION_LABEL, Rollable, Scalable, WorkloadCondition
 
 
 class RollingUpdateStatefulSet(Struct, frozen=True):
@@ -89,14 +80,6 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         return self.spec.volume_claim_templates
 
     @property
-    def conditions(self) -> tuple[WorkloadCondition, ...]:
-        return self.status.conditions
-
-    @property
-    def min_ready_seconds(self) -> int:
-        return self.spec.min_ready_seconds
-
-    @property
     def creates_pods_in_order(self) -> bool:
         return self.spec.pod_management_policy != "Parallel"
 
@@ -113,11 +96,6 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         policy = self.spec.pod_management_policy or "OrderedReady"
         stated = self.spec.update_strategy.type
         return policy if stated in ("", ROLLING_UPDATE) else f"{policy}, {stated}"
-
-    @property
-    def is_rolling_out(self) -> bool:
-        status = self.status
-        return bool(status.update_revision) and status.update_revision != status.current_revision
 
     @property
     def first_ordinal(self) -> int:

@@ -2,14 +2,14 @@
 
 They provide what can be read from the object without a simulation. Each kind extends `Workload`, or
 any of `Scalable`, `Templated` and `Rollable`. The default implementations assume `spec.template`,
-`spec.selector` and `spec.replicas`, as in a Deployment. How a kind behaves over time is defined in
-`simulate/controllers/controller.py`.
+`spec.selector` and `spec.replicas`, as in a Deployment, and read other usual fields if the kind
+declares them. How a kind behaves over time is defined in `simulate/controllers/controller.py`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
-from typing import Any, ClassVar, Final, Self
+from typing import Any, ClassVar, Final, Self, TypeVar
 
 from kschedx.api.meta import LabelSelector, Object, OwnerReference, Struct
 from kschedx.api.pod import Pod, PodTemplate
@@ -17,8 +17,10 @@ from kschedx.api.record import replace
 from kschedx.api.selectors import SelectorError, parse
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField
+from kschedx.api.workloads.in_place import IN_PLACE_ONLY, validate_in_place_only
 from kschedx.api.workloads.strategy import RolloutLimits, StrategyChange
 
+T = TypeVar("T")
 REVISION_LABEL: Final = "controller-revision-hash"
 """The label that names the revision of a StatefulSet's or DaemonSet's pod."""
 TEMPLATE_HASH_LABEL: Final = "pod-template-hash"
@@ -73,6 +75,10 @@ class Workload(Object, frozen=True, kw_only=True):
     @property
     def _spec(self) -> Any:
         return getattr(self, "spec")  # noqa: B009 - each kind declares its own type
+
+    def _read(self, section: str, name: str, default: T) -> T:
+        """Return a field of `spec` or `status`, or the default if the kind does not declare it."""
+        return getattr(getattr(self, section, None), name, default)
 
     def _with_spec(self, **changes: Any) -> Self:
         return replace(self, spec=replace(self._spec, **changes))
@@ -174,7 +180,7 @@ class Workload(Object, frozen=True, kw_only=True):
     @property
     def conditions(self) -> tuple[WorkloadCondition, ...]:
         """The conditions that the workload's controller has reported."""
-        return ()
+        return self._read("status", "conditions", ())
 
     @property
     def suspended(self) -> bool:
@@ -184,7 +190,7 @@ class Workload(Object, frozen=True, kw_only=True):
     @property
     def paused(self) -> bool:
         """Whether the workload is told not to roll out changes for now."""
-        return False
+        return self._read("spec", "paused", default=False)
 
     @property
     def update_state(self) -> str:
@@ -247,6 +253,8 @@ class Workload(Object, frozen=True, kw_only=True):
         for name in self.immutable_fields:
             if name in fields:
                 yield InvalidField.immutable(f"spec.{name}")
+        if self.pod_update_policy == IN_PLACE_ONLY:
+            yield from validate_in_place_only(before.template, self.template, template_fields)
 
 
 class Scalable(Workload, frozen=True, kw_only=True):
@@ -312,7 +320,7 @@ class Rollable(Templated, frozen=True, kw_only=True):
     @property
     def min_ready_seconds(self) -> int:
         """The time that a pod must be Ready before it counts as available."""
-        return 0
+        return self._read("spec", "min_ready_seconds", 0)
 
     @property
     def strategy(self) -> object:
@@ -325,9 +333,16 @@ class Rollable(Templated, frozen=True, kw_only=True):
         return ""
 
     @property
+    def revision_names(self) -> tuple[str, str]:
+        """The status's `currentRevision` and `updateRevision`; empty if it does not name them."""
+        read = self._read
+        return read("status", "current_revision", ""), read("status", "update_revision", "")
+
+    @property
     def is_rolling_out(self) -> bool:
         """Whether the status shows that some pods do not have the newest revision yet."""
-        return False
+        current, update = self.revision_names
+        return update not in ("", current)
 
     @property
     def surge_pods(self) -> int:
@@ -337,7 +352,8 @@ class Rollable(Templated, frozen=True, kw_only=True):
     @property
     def needs_spare_capacity(self) -> bool:
         """Whether a new pod must be available before any old pod may stop."""
-        return False
+        limits = self.replica_limits
+        return limits is not None and limits.max_unavailable == 0 and self.surge_pods > 0
 
     @property
     def has_simple_rollout(self) -> bool:

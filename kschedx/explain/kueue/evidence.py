@@ -262,7 +262,7 @@ class AdmissionEvidence(Record, dict=True):
     def account(self, own: Shortfall) -> QuotaAccount:
         """Return the account of its own ClusterQueue for what is short."""
         found = self.accounts(own).get(self.verdict.cluster_queue)
-        return found or QuotaAccount(own.flavor, own.resource, 0, 0, 0, 0, 0, 0, None, None, {})
+        return found or QuotaAccount(own.flavor, own.resource, 0, 0, 0, 0, 0, None, None, {})
 
     def unit(self, own: Shortfall) -> Unit:
         """Return the one unit for all amounts of a resource that is short."""
@@ -296,7 +296,7 @@ class AdmissionEvidence(Record, dict=True):
     def must_borrow(self, own: QuotaInUse) -> bool:
         """Return whether it borrows even after evictions in its queue, unless sharing is fair."""
         left = self.account(own).used - self.held_by_lower(own)[0]
-        borrows = left + own.earlier + own.request > self.account(own).total
+        borrows = left + own.earlier + own.request > self.account(own).nominal
         return borrows and self.kueue.replay.settings.fair_sharing is None
 
     def keepers(self, own: Shortfall) -> list[str]:

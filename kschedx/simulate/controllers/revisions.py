@@ -6,7 +6,6 @@ Differences: old revisions are never removed.
 
 from __future__ import annotations
 
-from abc import abstractmethod
 from collections.abc import Sequence
 from typing import TypeVar
 
@@ -72,9 +71,9 @@ class RevisionController(Controller[R]):
         self.revisions: Revisions | None = None
         """The workload's revisions; None before the first sync."""
 
-    @abstractmethod
     def initial_revisions(self, item: R) -> Revisions:
         """Return the workload's revisions in the snapshot, before any simulated change."""
+        return stored_revisions(self.world, item, *item.revision_names)
 
     def record_revision(self, name: str) -> Revisions:
         """Make the workload's current template the revision that new pods get.

@@ -18,7 +18,7 @@ from kschedx.api.workloads.strategy import ON_DELETE, ROLLING_UPDATE
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.facts import Basis
-from kschedx.simulate.controllers.revisions import RevisionController, Revisions, stored_revisions
+from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.statefulset_claims import (
     claims_of,
     collect_claims,
@@ -355,10 +355,6 @@ class StatefulSetController(RevisionController[StatefulSet]):
     basis = Basis.COMPARED
     awaited_state: ClassVar[str] = "Ready"
     sync_type: ClassVar[type[StatefulSetSync]] = StatefulSetSync
-
-    def initial_revisions(self, item: StatefulSet) -> Revisions:
-        status = item.status
-        return stored_revisions(self.world, item, status.current_revision, status.update_revision)
 
     def sync(self) -> None:
         item = self.item
