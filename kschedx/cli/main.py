@@ -24,7 +24,8 @@ from kschedx.cli import garbage_collection
 from kschedx.cli.command_line import ARGUMENTS
 from kschedx.cli.completion import completion_script
 from kschedx.cli.kubectl_options import normalize_arguments
-from kschedx.cli.options import VERBOSE, HelpCommand, Verbose
+from kschedx.cli.options import VERBOSE, Verbose
+from kschedx.cli.subcommand import Subcommand
 
 EXIT_INTERRUPTED: Final = 130
 EXIT_PIPE_CLOSED: Final = 141
@@ -44,12 +45,13 @@ COMMANDS: Final = (
     "mcp",
 )
 """The subcommands. Each is a function in the module of the same name."""
+SETTINGS: Final = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
 
 app = typer.Typer(
     add_completion=False,  # its script for zsh evaluates the names that it is offered
     pretty_exceptions_enable=False,
     rich_markup_mode=None,
-    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
+    context_settings=SETTINGS,
 )
 
 
@@ -116,7 +118,7 @@ def _add_commands(arguments: Sequence[str]) -> None:
     for name in called:
         function = name.replace("-", "_")
         command = getattr(import_module(f"kschedx.cli.{function}"), function)
-        add = app.command(name, help=_help(command), cls=HelpCommand)
+        add = app.command(name, help=_help(command), cls=Subcommand)
         add((lambda: None) if only_listed else command)  # typer is slow to set up options
 
 
@@ -161,13 +163,17 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
 
 def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, Any]) -> int:
     _add_commands(arguments)
-    command = typer.main.get_command(app)
+    command: Any = typer.main.get_command(app)
     if COMPLETE_VARIABLE in os.environ:
         typer.completion.get_completion_inspect_parameters()  # makes typer's protocols known
         command.main(arguments, prog_name="kschedx", complete_var=COMPLETE_VARIABLE)
+    words = list(arguments)
+    if words and words[0] in COMMANDS:  # for the group's own options, typer would load pydantic
+        name = words.pop(0)
+        program, command = f"{program} {name}", command.commands[name]
     before = ARGUMENTS.set(arguments)
     try:
-        with command.make_context(program, list(arguments), obj=context_object) as context:
+        with command.make_context(program, words, obj=context_object, **SETTINGS) as context:
             result = command.invoke(context)
         sys.stdout.flush()
     except typer.Exit as end:

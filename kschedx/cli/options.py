@@ -1,4 +1,4 @@
-"""The options that several commands share, each declared once, and the layout of help texts."""
+"""The options that several commands share, each declared once."""
 
 import enum
 import functools
@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from typing import Annotated, Any, NamedTuple, TypeVar
 
 import typer
-from typer.core import TyperCommand
 
 from kschedx.cli.completion import complete_context, complete_file, complete_namespace, complete_pod
 from kschedx.cli.kubectl_options import KubectlOptions, hidden_option
@@ -21,26 +20,6 @@ cluster_option = functools.partial(typer.Option, rich_help_panel="Cluster option
 scheduler_option = functools.partial(typer.Option, rich_help_panel="Scheduler options")
 autoscaler_option = functools.partial(typer.Option, rich_help_panel="Autoscaler options")
 output_option = functools.partial(typer.Option, rich_help_panel="Output options")
-
-
-class HelpCommand(TyperCommand):
-    """A command whose help lists the options in sections, one for each rich_help_panel."""
-
-    def collect_usage_pieces(self, ctx: Any) -> list[str]:
-        return [piece.strip("{}") for piece in super().collect_usage_pieces(ctx)]
-
-    def format_options(self, ctx: Any, formatter: Any) -> None:
-        sections: dict[str, list[tuple[str, str]]] = {}
-        for param in self.get_params(ctx):
-            name, text = param.get_help_record(ctx) or ("", "")
-            if param.param_type_name == "argument":
-                sections.setdefault("Arguments", []).append((name.partition(" <")[0], text))
-            elif name:
-                section = getattr(param, "rich_help_panel", None) or "Options"
-                sections.setdefault(section, []).append((name, text))
-        for name, records in sections.items():
-            with formatter.section(name):
-                formatter.write_dl(records)
 
 
 class OutputFormat(enum.StrEnum):

@@ -36,7 +36,9 @@ def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
 
     assert "msgspec" in loaded
     assert [
-        name for name in ("kubernetes", "mcp", "re2", "rich", "tarfile") if name in loaded
+        name
+        for name in ("kubernetes", "mcp", "pydantic", "re2", "rich", "tarfile")
+        if name in loaded
     ] == []
 
 
