@@ -6,8 +6,8 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.cluster.ownership import owner_of, template_owner, top_controller_of
-from kschedx.ecosystem.operators import TOPS_BY_LABEL
 from kschedx.ecosystem.pod_replacement import PARTS
+from kschedx.ecosystem.top_owners import TOPS_BY_LABEL
 from kschedx.snapshot.snapshot import Snapshot
 
 _DOMAINS: Final = {

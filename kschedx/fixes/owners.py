@@ -11,8 +11,9 @@ from kschedx.api.workloads.named_pods import copies_of_resources
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.ecosystem.deploy_tools import Deliverer, deliverer_of
-from kschedx.ecosystem.operators import OWNER_KINDS, TOPS_BY_LABEL, OwnerKind
+from kschedx.ecosystem.operators import OWNER_KINDS, OwnerKind
 from kschedx.ecosystem.pod_replacement import PARTS, REPLACEMENTS
+from kschedx.ecosystem.top_owners import TOPS_BY_LABEL
 from kschedx.snapshot.custom_resources import CustomResource
 from kschedx.snapshot.kinds import ALL
 from kschedx.snapshot.snapshot import Snapshot

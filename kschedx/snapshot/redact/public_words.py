@@ -23,12 +23,13 @@ from kschedx.ecosystem.node_selectors import OPENSHIFT_NODE_LABEL
 from kschedx.ecosystem.operator_budgets import COMPONENT_NAMES, DOMAIN_LABELS
 from kschedx.ecosystem.operator_pods import OPERATOR_LABELS
 from kschedx.ecosystem.operator_roles import NODE_ROLES, ROLES
-from kschedx.ecosystem.operators import PAUSE_ANNOTATIONS, PUBLIC_OWNERS, TOPS_BY_LABEL
+from kschedx.ecosystem.operators import PAUSE_ANNOTATIONS
 from kschedx.ecosystem.pod_replacement import ROLE_LABELS
 from kschedx.ecosystem.replica_scalers import SCALERS_BY_LABEL
 from kschedx.ecosystem.schedulers import SCHEDULERS, UNLISTED
 from kschedx.ecosystem.service_pods import SERVICE_LABELS
 from kschedx.ecosystem.taints import AGENTS, FARGATE_OPT_OUT, LEAVING, PURPOSE_TAINTS, UNHEALTHY
+from kschedx.ecosystem.top_owners import PUBLIC_OWNERS, TOPS_BY_LABEL
 from kschedx.snapshot import kinds
 
 _PRODUCT_MARKS: Final = (
