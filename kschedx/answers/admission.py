@@ -16,9 +16,10 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.selectors import Selector
 from kschedx.api.words import agree, join_names
-from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.workload import Workload
 from kschedx.autoscalers.factory import autoscaler_of
 from kschedx.cluster.ownership import Owner
+from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.kueue.diagnoses import Admitted, diagnose_admission
 from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis
@@ -48,9 +49,9 @@ class Admissions:
         index = QueuedIndex(snapshot)
         has_queues = any(snapshot.all(kind.type) for kind in KUEUE)
         planned = [
-            planned_workload("Job", job.metadata, [pod_set_of(job)], snapshot)
+            planned_workload(job.kind, job.metadata, [pod_set_of(job)], snapshot)
             for job in (each.item for each in index.without_workload if not each.pods)
-            if has_queues and isinstance(job, Job) and not job.metadata.uid
+            if has_queues and isinstance(job, Workload) and not job.metadata.uid
         ]
         self.kueue = (
             KueueView(snapshot.with_objects(planned)) if planned else KueueView(snapshot, index)
@@ -62,7 +63,7 @@ class Admissions:
             itself = Owner(target.owner.kind, target.namespace, target.owner.name)
             owners = [itself, *map(Owner.of, target.pods)]
         else:
-            parent = parent_of(target) if isinstance(target, Job) else None
+            parent = parent_of(target) if integration_of(target.kind_name).suspends else None
             owners = [Owner.of(target), *filter(None, [parent])]
         by_owner = self.kueue.index.by_owner
         found = by_owner.get(owners[0]) or [q for own in owners for q in by_owner.get(own, ())]

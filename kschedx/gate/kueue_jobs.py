@@ -12,9 +12,10 @@ from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Toleration
 from kschedx.api.record import Record, replace
 from kschedx.api.words import as_sentence
-from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.workload import is_suspended
 from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.references import ObjectName
+from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
 from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis
@@ -35,17 +36,8 @@ from kschedx.gate.targets import NEW, CheckTarget
 from kschedx.kueue.results import KueueGap
 from kschedx.snapshot.files.convert import WrongTypeError, convert
 from kschedx.snapshot.kueue_configuration import kueue_settings
-from kschedx.snapshot.snapshot import Snapshot, Source
+from kschedx.snapshot.snapshot import Snapshot, Source, key_of
 
-_FRAMEWORKS: Final = {
-    "Job": "batch/job",
-    "CronJob": "batch/job",
-    "Pod": "pod",
-    "Deployment": "deployment",
-    "StatefulSet": "statefulset",
-    "LeaderWorkerSet": "leaderworkerset.x-k8s.io/leaderworkerset",
-}
-"""The name of each kind in the setting integrations.frameworks."""
 _TIMING: Final = (
     KueueGap.ADMISSION_FAIR_SHARING,
     KueueGap.BLOCK_ADMISSION,
@@ -104,7 +96,8 @@ class KueueJobs(Record, dict=True):
         """Yield a finding for each workload that waits until somebody changes it or its queue."""
         for index, job in enumerate(job for job in self.jobs if job.diagnosis.lasting):
             evidence, diagnosis = job.evidence, job.diagnosis
-            what = f"all pods of {job.name}" if job.name.kind == "Deployment" else job.name
+            each_pod = evidence.queued.integration.admits_each_pod
+            what = f"all pods of {job.name}" if each_pod else job.name
             finding = job.finding(code, f"Kueue would not admit {what}", diagnosis.reason(evidence))
             rows = (
                 as_sentence(f"{name} {why}") for name, why in flavor_rows(evidence) if name != "and"
@@ -172,7 +165,7 @@ def replay_kueue_jobs(applied: Applied) -> KueueJobs:
         item = own.target.item if own.target else None
         owner = Owner(own.name.kind, own.name.namespace, own.name.name)
         unmade = AdmissionEvidence(Queued(owner, None, Object(metadata=own.metadata)), kueue)
-        suspended = isinstance(item, Job) and item.suspended
+        suspended = is_suspended(item)
         if not is_managed(unmade) and not suspended:
             continue
         evidence = AdmissionEvidence(Queued(owner, workload, item), kueue, nodes, alone=True)
@@ -200,16 +193,16 @@ def _submitted(applied: Applied, snapshot: Snapshot) -> Iterator[_Submitted]:
     crons = {(c.namespace, c.name): c.spec.job_template.metadata for c in manifests.cron_jobs}
     for target in applied.targets:
         name, item, workload = target.shown, target.item, target.workload
-        is_managed_kind = _FRAMEWORKS.get(name.kind) in (enabled or _FRAMEWORKS.values())
-        if not is_managed_kind or (target.before and name.kind == "Pod"):
+        integration, is_job = integration_of(name.kind), integration_of(item.kind_name).suspends
+        is_enabled = not enabled or integration.framework in enabled
+        if not (integration.framework and is_enabled) or (target.before and name.kind == "Pod"):
             continue
         stated = crons[name.namespace, name.name] if name.kind == "CronJob" else item.metadata
-        if isinstance(item, Job) and target.before:
-            if not item.suspended:
+        if is_job and workload and target.before:
+            if not workload.suspended:
                 continue  # it has been admitted, and does not run again
-            workload = manifests.objects.get(Job, f"{name.namespace}/{name.name}") or item
+            workload = manifests.objects.get(type(workload), key_of(workload)) or workload
             stated = workload.metadata
-        is_job = isinstance(item, Job)
         labels = stated.labels if is_job else target.template.metadata.labels | stated.labels
         local = snapshot.get(LocalQueue, f"{name.namespace}/{labels.get(QUEUE_LABEL, 'default')}")
         queue = snapshot.get(api.ClusterQueue, local.spec.cluster_queue) if local else None
@@ -217,10 +210,10 @@ def _submitted(applied: Applied, snapshot: Snapshot) -> Iterator[_Submitted]:
         if not (QUEUE_LABEL in labels or (is_job and local)) or not pod_set.count:
             continue
         groups = queue.spec.resource_groups if queue else ()
-        if name.kind == "Deployment" and any(group.flavors[1:] for group in groups):
+        if integration.admits_each_pod and any(group.flavors[1:] for group in groups):
             pod_set = replace(pod_set, min_count=1)  # each pod may get another flavor
-        elif name.kind == "LeaderWorkerSet":
-            pod_set = PodSet(count=0)  # each group is admitted alone, so only the queue is checked
+        elif integration.admits_each_group:
+            pod_set = PodSet(count=0)  # only the queue is checked
         metadata = replace(stated, name=name.name, namespace=name.namespace, labels=labels)
         yield _Submitted(name, target.place, metadata, [pod_set], target)
 

@@ -54,6 +54,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
 
     one_per_node: ClassVar[bool] = True
     recreates_deleted_pods: ClassVar[bool] = True
+    has_anonymous_pods: ClassVar[bool] = True
 
     @property
     def desired_pods(self) -> int:

@@ -53,19 +53,16 @@ class Job(Workload, frozen=True, kw_only=True):
     )
 
     @property
-    def suspended(self) -> bool:
-        return self.spec.suspend
-
-    @property
     def replicas(self) -> int:
         return self.parallel_pods(succeeded=0)
 
     @property
+    def has_ended(self) -> bool:
+        return any(c.type in ("Complete", "Failed") and c.status == "True" for c in self.conditions)
+
+    @property
     def desired_pods(self) -> int:
-        ended = any(
-            c.type in ("Complete", "Failed") and c.status == "True" for c in self.conditions
-        )
-        return 0 if ended else self.parallel_pods(self.status.succeeded)
+        return 0 if self.has_ended else self.parallel_pods(self.status.succeeded)
 
     def parallel_pods(self, succeeded: int) -> int:
         """Return how many pods the Job runs in parallel once `succeeded` pods have succeeded."""

@@ -29,6 +29,7 @@ class ReplicaSet(Scalable, Templated, frozen=True, kw_only=True):
     status: ReplicaSetStatus = ReplicaSetStatus()
 
     recreates_deleted_pods: ClassVar[bool] = True
+    has_anonymous_pods: ClassVar[bool] = True
 
     def is_template_current_for(self, pod: Pod) -> bool:
         return True  # a Deployment creates a new ReplicaSet for each template

@@ -53,6 +53,8 @@ class Workload(Object, frozen=True, kw_only=True):
 
     A Job does not, because the deletion may count as a failure. A Deployment owns no pods directly.
     """
+    has_anonymous_pods: ClassVar[bool] = False
+    """Whether answers count the pods that it owns directly, since their names mean nothing."""
     uses_replica_sets: ClassVar[bool] = False
     """Whether the pods belong to ReplicaSets of the workload, as those of a Deployment do."""
     compares_amounts: ClassVar[bool] = False
@@ -185,7 +187,11 @@ class Workload(Object, frozen=True, kw_only=True):
     @property
     def suspended(self) -> bool:
         """Whether the workload is told to run no pods for now."""
-        return False
+        return self._read("spec", "suspend", default=False)
+
+    def resumed(self) -> Self:
+        """Return the workload as it is when it is not suspended."""
+        return self._with_spec(suspend=False) if self.suspended else self
 
     @property
     def paused(self) -> bool:
@@ -391,6 +397,11 @@ class Rollable(Templated, frozen=True, kw_only=True):
 def as_rollable(item: Object | None) -> Rollable | None:
     """Return the object if it is a workload with rollouts, and otherwise None."""
     return item if isinstance(item, Rollable) else None
+
+
+def is_suspended(item: Object | None) -> bool:
+    """Return whether the object is a workload that is told to run no pods for now."""
+    return isinstance(item, Workload) and item.suspended
 
 
 def runs_to_completion(item: Object) -> bool:

@@ -234,7 +234,7 @@ def _queue_command(evidence: AdmissionEvidence, name: str) -> str:
     queued, owner = evidence.queued, evidence.queued.owner
     label = "-n", owner.namespace, f"{api.QUEUE_LABEL}={name}", "--overwrite"
     is_labelled = queued.item and api.QUEUE_LABEL in queued.item.metadata.labels
-    if owner.kind in ("Deployment", "StatefulSet") and is_labelled:
+    if queued.integration.keeps_queue and is_labelled:
         if any(p.spec.node_name for q in evidence.kueue.index.by_owner[owner] for p in q.pods):
             return ""
     elif not queued.api_version and (pod := next(filter(is_gated, queued.pods), None)):
@@ -251,7 +251,7 @@ def _queue_command(evidence: AdmissionEvidence, name: str) -> str:
 def fewer_pods(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield the changes to as many pods as the queue can ever admit, and as it can admit now."""
     stuck, now, pod_sets = evidence.stuck, evidence.now, evidence.workload.spec.pod_sets
-    if not (stuck and now and evidence.shortfalls) or evidence.queued.owner.kind == "StatefulSet":
+    if not (stuck and now and evidence.shortfalls) or evidence.queued.integration.keeps_size:
         return
     flavor = evidence.shortfalls[0].flavor
     misfits = (own for each in now.pod_sets if each.name == stuck.name for own in each.misfits)

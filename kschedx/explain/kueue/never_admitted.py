@@ -64,10 +64,10 @@ class NoWorkload(AdmissionDiagnosis):
             remedy = f"Create WorkloadPriorityClass {wanted}{other if known else ''}."
             return cls(f"WorkloadPriorityClass {wanted} does not exist", remedy)
         frameworks = evidence.kueue.replay.settings.integrations.frameworks
-        is_job = queued.owner.kind == "Job" and not queued.pods
-        if is_job and frameworks and "batch/job" not in frameworks:
-            remedy = "Add batch/job to integrations.frameworks in Kueue's settings."
-            return cls("Kueue is not set up to manage Jobs", remedy)
+        own = queued.integration
+        if own.suspends and not queued.pods and frameworks and own.framework not in frameworks:
+            remedy = f"Add {own.framework} to integrations.frameworks in Kueue's settings."
+            return cls(f"Kueue is not set up to manage {queued.owner.kind}s", remedy)
         return cls("the snapshot does not show why")
 
     def reason(self, evidence: AdmissionEvidence) -> str:

@@ -7,16 +7,17 @@ from functools import cached_property
 from typing import Final
 
 from kschedx.api import kueue as api
-from kschedx.api.kueue import GROUP, QUEUE_LABEL, KueueWorkload, PodSet
+from kschedx.api.kueue import GROUP, MIN_PARALLELISM, QUEUE_LABEL, KueueWorkload, PodSet
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.workloads.job import Job
-from kschedx.api.workloads.workload import Workload
-from kschedx.cluster.ownership import Owner, pods_by_owner, replicas_of, top_controller_of
+from kschedx.api.workloads.workload import Workload, is_suspended
+from kschedx.cluster.ownership import Owner, pods_by_owner, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
+from kschedx.ecosystem.kueue_integrations import Integration, integration_of
 from kschedx.fixes.owners import find_object
 from kschedx.kueue.requests import wanted_counts
 from kschedx.snapshot.snapshot import Snapshot
@@ -25,7 +26,6 @@ ADMISSION_GATE: Final = f"{GROUP}/admission"
 GROUP_LABEL: Final = f"{GROUP}/pod-group-name"
 GROUP_SIZE: Final = f"{GROUP}/pod-group-total-count"
 PRIORITY_LABEL: Final = f"{GROUP}/priority-class"
-_MIN_PARALLELISM: Final = f"{GROUP}/job-min-parallelism"
 _LAST: Final = "9999-01-01T00:00:00Z"
 
 
@@ -47,11 +47,16 @@ class Queued(Record):
         return f"{self.owner.kind.lower()}/{self.owner.namespace}/{self.owner.name}"
 
     @property
+    def integration(self) -> Integration:
+        return integration_of(self.owner.kind)
+
+    @property
     def pod_count(self) -> int:
         """The number of pods that need quota, whether they exist or not."""
         if self.workload is not None:
             return sum(wanted_counts(self.workload).values())
-        return len(self.pods) or (pod_set_of(self.item).count if isinstance(self.item, Job) else 0)
+        item = self.item
+        return len(self.pods) or (item.resumed().replicas if isinstance(item, Workload) else 0)
 
     @property
     def is_admitted(self) -> bool:
@@ -60,10 +65,10 @@ class Queued(Record):
     @property
     def is_not_resumed(self) -> bool:
         """Whether it is a Job that is still suspended although its Workload is admitted."""
-        own, job = self.workload, self.item
+        own = self.workload
         # A Job that MultiKueue runs in another cluster may stay suspended in this one.
         is_due = self.is_admitted and own and not (own.finished or own.status.admission_checks)
-        return bool(is_due) and isinstance(job, Job) and job.suspended
+        return bool(is_due) and is_suspended(self.item)
 
     @property
     def metadata(self) -> ObjectMeta:
@@ -95,7 +100,7 @@ class QueuedIndex:
     def without_workload(self) -> list[Queued]:
         """The suspended Jobs and the gated pods of Kueue that have no Workload."""
         linked = self.by_key.values()
-        owners = {each.owner for each in linked if each.item or each.owner.kind != "Job"}
+        owners = {each.owner for each in linked if each.item or not each.integration.suspends}
         found = [
             Queued(Owner.of(job), None, job)
             for job in self.snapshot.all(Job).values()
@@ -131,7 +136,7 @@ class QueuedIndex:
         if owner.kind == "RayCluster":  # KubeRay names it after its RayJob
             name = owner.name.rpartition("-")[0].removesuffix("-raycluster")
             yield Owner("RayJob", owner.namespace, name)
-        elif owner.kind == "Job" and (job := self._find(owner)):
+        elif integration_of(owner.kind).suspends and (job := self._find(owner)):
             yield parent_of(job)
 
     def _find(self, owner: Owner) -> Object | None:
@@ -177,18 +182,15 @@ def is_gated(pod: Pod) -> bool:
 
 def waits_for_kueue(job: Job) -> bool:
     """Return whether a Job names a queue and is suspended, or would be once it is created."""
-    ended = any(c.type in ("Complete", "Failed") and c.status == "True" for c in job.conditions)
     is_new = not job.metadata.uid and not job.status.active
-    return QUEUE_LABEL in job.metadata.labels and (job.suspended or is_new) and not ended
+    return QUEUE_LABEL in job.metadata.labels and (job.suspended or is_new) and not job.has_ended
 
 
 def pod_set_of(item: Workload) -> PodSet:
     """Return the pod set that Kueue makes of all pods of a workload."""
-    if not isinstance(item, Job):
-        return PodSet(count=replicas_of(item), template=item.template)
-    count = replace(item, spec=replace(item.spec, suspend=False)).replicas
-    least = parse_integer(item.metadata.annotations.get(_MIN_PARALLELISM, ""))
-    return PodSet(count=count, min_count=least, template=item.template)
+    stated = item.metadata.annotations.get(MIN_PARALLELISM, "")
+    least = parse_integer(stated) if integration_of(item.kind).suspends else None
+    return PodSet(count=item.resumed().replicas, min_count=least, template=item.template)
 
 
 def planned_workload(

@@ -10,6 +10,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.api.words import few_names
 from kschedx.cluster.names import relative_name, workload_name
+from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.views import ClusterView
 
 
@@ -41,8 +42,7 @@ class Wording(Record):
         named, counts = [], Counter[str]()
         for key in keys:
             pod = self.cluster.snapshot.get(Pod, key)
-            owner = pod.metadata.controller if pod is not None else None
-            if pod is not None and owner is not None and owner.kind in ("ReplicaSet", "DaemonSet"):
+            if pod is not None and workload_kind(pod.metadata.controller).has_anonymous_pods:
                 counts[workload_name(pod, self.cluster.snapshot, self.namespace)] += 1
             else:
                 named.append(self.name(key))

@@ -10,6 +10,7 @@ from kschedx.api.record import replace
 from kschedx.api.words import agree, as_sentence, few_names, format_count
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.names import relative_name
+from kschedx.cluster.ownership import workload_kind
 from kschedx.explain.funnel_rows import phrase
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
@@ -120,10 +121,7 @@ class RolloutTeller:
             kind, _, like = self._new_pod.like.partition(" ")
             return f"a new pod of {kind} {self._name(like)}"
         live = self._world.store.pods.get(key)
-        generated = (
-            live is not None and live.owner and live.owner.kind in ("ReplicaSet", "DaemonSet")
-        )
-        if live is None or not generated:
+        if not (live and live.owner and workload_kind(live.owner.kind).has_anonymous_pods):
             return f"pod {self._name(key)}"
         return story.name_pods([live], self._world, self._namespace)
 
