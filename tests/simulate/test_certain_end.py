@@ -99,7 +99,7 @@ def test_nothing_but_the_rollout_happens_after_its_end_is_certain(
 @pytest.mark.parametrize("limits", LIMITS)
 def test_daemonset_is_not_simulated_on_every_node(limits: Raw) -> None:
     own = {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": limits}}
-    objects = [*map(node, NAMES), *daemon_set("agent", "1", *NAMES, own=own), pod("huge", "9")]
+    objects = [*map(node, NAMES), *daemon_set("agent", "1", *NAMES, own=own)]
 
     certain, short, whole = both_ways(objects, "2")
 
