@@ -100,11 +100,6 @@ class Blocker(Record):
     fitting comes first instead. The list is empty if the cause has a `short_by` amount, such as
     insufficient cpu. Such a cause is shown only for the node that lacks the least.
     """
-    merged_values: Hidden[int] = 0
-    """The number of similar causes that are merged into this one; 0 if none are merged.
-
-    An example is taints that have the same key but different values.
-    """
 
     def lines(self, max_lines: int = 3) -> list[str]:
         """Return the lines that describe this cause in detail.
@@ -303,7 +298,6 @@ def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> 
             key = _distance(rejection.cause), rejection.cause.detail()
             details.setdefault(key, []).append(rejection)
     detailed = {key: nodes_of(own) for key, own in details.items()}
-    merged = subject != cause.subject()
     return Blocker(
         subject=subject,
         nodes=nodes_of(rejections),
@@ -319,7 +313,6 @@ def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> 
                 detailed.items(), key=lambda item: (item[0][0], -len(item[1]), item[0][1])
             )
         ),
-        merged_values=len({r.cause.subject() for r in rejections}) if merged else 0,
     )
 
 

@@ -16,7 +16,7 @@ from kschedx.api.release import Release, parse_release
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import FilterFailed
+from kschedx.engine.causes.cause import FilterFailed, Outcome
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.verdict import Verdict
 from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
@@ -86,11 +86,17 @@ def _allocations(
     return found
 
 
+_CODES = {
+    Outcome.FITS: "Success",
+    Outcome.UNSCHEDULABLE: "Unschedulable",
+    Outcome.UNRESOLVABLE: "UnschedulableAndUnresolvable",
+    Outcome.NOT_CHECKED: "NotChecked",
+}
+
+
 def _rejection(verdict: Verdict, release: Release) -> dict[str, Any]:
     return {
-        "code": "Error"
-        if isinstance(verdict.causes[0], FilterFailed)
-        else verdict.outcome.upstream,
+        "code": "Error" if isinstance(verdict.causes[0], FilterFailed) else _CODES[verdict.outcome],
         "plugin": verdict.plugin,
         "reasons": texts_of(verdict, release),
     }

@@ -28,15 +28,6 @@ class Outcome(enum.IntEnum):
     Upstream: UnschedulableAndUnresolvable.
     """
 
-    @property
-    def upstream(self) -> str:
-        return {
-            Outcome.FITS: "Success",
-            Outcome.UNSCHEDULABLE: "Unschedulable",
-            Outcome.UNRESOLVABLE: "UnschedulableAndUnresolvable",
-            Outcome.NOT_CHECKED: "NotChecked",
-        }[self]
-
 
 # For code that runs for every node: Python 3.11 takes long to find a member of an enum.
 FITS: Final = Outcome.FITS

@@ -58,56 +58,48 @@ class QueueEdit(Edit):
         return Step(self.code, self.message, target, command=command)
 
 
-class RaiseCapability(QueueEdit):
+class _RaiseAmounts(QueueEdit):
+    """Base class of the edits that raise some amounts in one field of a queue's spec."""
+
+    field: ClassVar[str]
+    phrase: ClassVar[str]
+    """The field in words, with a place for the queue's name."""
+    limits: tuple[tuple[str, int, int], ...]
+    """The changed amounts, as (resource, before, after)."""
+
+    @property
+    def message(self) -> str:
+        limits = (
+            f"{name} from {exact(name, before)} to {exact(name, after)}"
+            for name, before, after in self.limits
+        )
+        return f"raise {self.phrase.format(self.queue)}: {', '.join(limits)}"
+
+    def describe(self, words: Wording) -> str:
+        return f"Raise {self.phrase.format(self.queue)} to {_amounts(self.limits)}."
+
+    def spec(self) -> Mapping[str, Any]:
+        return {self.field: {name: exact(name, after) for name, _, after in self.limits}}
+
+    def apply_to_queue(self, queue: Queue) -> Queue:
+        amounts = {**getattr(queue.spec, self.field), **self.spec()[self.field]}
+        return replace(queue, spec=replace(queue.spec, **{self.field: amounts}))
+
+
+class RaiseCapability(_RaiseAmounts):
     """An edit that raises a Volcano queue's `capability`, its upper limit for resources."""
 
     code: ClassVar[str] = "raise-capability"
-    limits: tuple[tuple[str, int, int], ...]
-    """The changed amounts, as (resource, before, after)."""
-
-    @property
-    def message(self) -> str:
-        limits = (
-            f"{name} from {exact(name, before)} to {exact(name, after)}"
-            for name, before, after in self.limits
-        )
-        return f"raise the capability of queue {self.queue}: {', '.join(limits)}"
-
-    def describe(self, words: Wording) -> str:
-        return f"Raise the capability of queue {self.queue} to {_amounts(self.limits)}."
-
-    def spec(self) -> Mapping[str, Any]:
-        return {"capability": {name: exact(name, after) for name, _, after in self.limits}}
-
-    def apply_to_queue(self, queue: Queue) -> Queue:
-        capability = {**queue.spec.capability, **self.spec()["capability"]}
-        return replace(queue, spec=replace(queue.spec, capability=capability))
+    field: ClassVar[str] = "capability"
+    phrase: ClassVar[str] = "the capability of queue {}"
 
 
-class RaiseDeserved(QueueEdit):
+class RaiseDeserved(_RaiseAmounts):
     """An edit that raises a Volcano queue's `deserved`, its share of the cluster's resources."""
 
     code: ClassVar[str] = "raise-deserved"
-    limits: tuple[tuple[str, int, int], ...]
-    """The changed amounts, as (resource, before, after)."""
-
-    @property
-    def message(self) -> str:
-        limits = (
-            f"{name} from {exact(name, before)} to {exact(name, after)}"
-            for name, before, after in self.limits
-        )
-        return f"raise what queue {self.queue} deserves: {', '.join(limits)}"
-
-    def describe(self, words: Wording) -> str:
-        return f"Raise what queue {self.queue} deserves to {_amounts(self.limits)}."
-
-    def spec(self) -> Mapping[str, Any]:
-        return {"deserved": {name: exact(name, after) for name, _, after in self.limits}}
-
-    def apply_to_queue(self, queue: Queue) -> Queue:
-        deserved = {**queue.spec.deserved, **self.spec()["deserved"]}
-        return replace(queue, spec=replace(queue.spec, deserved=deserved))
+    field: ClassVar[str] = "deserved"
+    phrase: ClassVar[str] = "what queue {} deserves"
 
 
 class RaiseWeight(QueueEdit):

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Final
 
-from kschedx.api.words import format_count
 from kschedx.cluster.clock import format_duration
 from kschedx.render.html.fixes import simulated_section
-from kschedx.render.html.lanes import Period, PeriodCollector, lanes
+from kschedx.render.html.lanes import Period, PeriodCollector, event_table, lanes
 from kschedx.render.html.markup import Markup, tag
 from kschedx.render.html.page import page, paragraphs, section, table
 from kschedx.reports.drain import DrainReport
-from kschedx.simulate.scenarios.drain.report import DrainEvent, DrainRun
+from kschedx.simulate.scenarios.drain.report import DrainRun
 
 _MAX_ROWS: Final = 400
 _STATES: Final = {
@@ -38,7 +36,7 @@ def render_drain(report: DrainReport) -> str:
             "What happens",
             tag("ul", *held) if held else "",
             _lanes(run),
-            _events(run.timeline),
+            event_table(run.timeline, format_duration),
         ),
         simulated_section(report.fixes, report.avoid),
         section("Ready pods", _workloads(run)),
@@ -60,16 +58,6 @@ def _lanes(run: DrainRun) -> Markup:
                 pods.enter(pod, spell)
     stay = [each.pod for each in run.blocked]
     return lanes(pods.periods(stay), format_duration)
-
-
-def _events(events: Sequence[DrainEvent]) -> Markup:
-    rows = [(f"t+{format_duration(e.at_seconds)}", e.message, e.detail) for e in events[:_MAX_ROWS]]
-    if not rows:
-        return Markup()
-    left = len(events) - len(rows)
-    more = tag("p", f"... {left} more events, all in -o json", class_="quiet") if left else ""
-    shown = table("Events", ["time", "event", "detail"], rows)
-    return tag("details", tag("summary", format_count(len(events), "event")), shown, more)
 
 
 def _workloads(run: DrainRun) -> Markup:

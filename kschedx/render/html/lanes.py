@@ -13,7 +13,11 @@ from kschedx.api.record import Record, replace
 from kschedx.api.words import format_count, join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.render.html.markup import Markup, concatenate, tag
+from kschedx.render.html.page import table
+from kschedx.simulate.scenarios.drain.report import DrainEvent
+from kschedx.simulate.scenarios.rollout.report import TimelineEntry
 
+_MAX_EVENTS: Final = 400
 _MAX_LANES: Final = 24
 _MAX_BARS: Final = 12
 """Maximum number of rows that the timeline uses for the pods of one node."""
@@ -237,3 +241,16 @@ def _natural_sort_key(name: str) -> tuple[str, int, str]:
     """Return a sort key that puts worker-2 before worker-10."""
     digits = name[len(name.rstrip("0123456789")) :]
     return name.removesuffix(digits), len(digits), name
+
+
+def event_table(
+    events: Sequence[DrainEvent | TimelineEntry], format_time: Callable[[Seconds], str]
+) -> Markup:
+    """Render the events as a collapsed table."""
+    rows = [(f"t+{format_time(e.at_seconds)}", e.message, e.detail) for e in events[:_MAX_EVENTS]]
+    if not rows:
+        return Markup()
+    left = len(events) - len(rows)
+    more = tag("p", f"... {left} more events, all in -o json", class_="quiet") if left else ""
+    shown = table("Events", ["time", "event", "detail"], rows)
+    return tag("details", tag("summary", format_count(len(events), "event")), shown, more)

@@ -9,13 +9,11 @@ from kschedx.api.words import format_count
 from kschedx.cluster.clock import format_time
 from kschedx.render import tones
 from kschedx.render.html.fixes import simulated_section
-from kschedx.render.html.lanes import Period, PeriodCollector, lanes
+from kschedx.render.html.lanes import Period, PeriodCollector, event_table, lanes
 from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.page import page, paragraphs, section, table
 from kschedx.reports.upgrade import RolloutList, RolloutReport
-from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutRun, TimelineEntry
-
-_MAX_EVENTS: Final = 400
+from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutRun
 
 
 def render_rollout(report: RolloutReport) -> str:
@@ -23,7 +21,7 @@ def render_rollout(report: RolloutReport) -> str:
     run = report.worst
     failed = [tag("li", f"{each.message}: {each.reason}") for each in report.failed_edits]
     drawn = [
-        concatenate((_lanes(each, legend=False), _events(each.timeline)))
+        concatenate((_lanes(each, legend=False), event_table(each.timeline, format_time)))
         for each in report.with_fixes
     ]
     ending = dict.fromkeys(filter(None, (run.reason, *run.not_checked, *report.ending)))
@@ -34,10 +32,12 @@ def render_rollout(report: RolloutReport) -> str:
             "What happens",
             _lanes(run),
             tag("ul", *(tag("li", line) for line in ending)) if ending else "",
-            _events(run.timeline),
+            event_table(run.timeline, format_time),
         ),
         section(
-            report.alternative, _lanes(report.best, legend=False), _events(report.best.timeline)
+            report.alternative,
+            _lanes(report.best, legend=False),
+            event_table(report.best.timeline, format_time),
         )
         if report.best is not None
         else "",
@@ -91,17 +91,6 @@ _STATES: Final = {
 }
 """The state that a pod enters after each kind of event."""
 _STARTED: Final = ("ready", "not-ready", "volume-in-use")
-
-
-def _events(events: Sequence[TimelineEntry]) -> Markup:
-    """Render the events as a collapsed table."""
-    rows = [(f"t+{format_time(e.at_seconds)}", e.message, e.detail) for e in events[:_MAX_EVENTS]]
-    if not rows:
-        return Markup()
-    left = len(events) - len(rows)
-    more = tag("p", f"... {left} more events, all in -o json", class_="quiet") if left else ""
-    shown = table("Events", ["time", "event", "detail"], rows)
-    return tag("details", tag("summary", format_count(len(events), "event")), shown, more)
 
 
 def _policies(policies: Sequence[PolicyOutcome]) -> Markup:

@@ -12,8 +12,10 @@ from collections.abc import Iterable, Sequence
 from kschedx.api.volcano import Queue
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import QueueFull, QueueNotOpen, Shortage
-from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, TaskStatus
-from kschedx.schedulers.volcano.resources import Resources, unit_amount
+from kschedx.schedulers.volcano.configuration import Arguments
+from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
+from kschedx.schedulers.volcano.plugin import VolcanoPlugin
+from kschedx.schedulers.volcano.resources import Resources, largest_share, unit_amount
 from kschedx.schedulers.volcano.world import OPEN, SessionState
 
 
@@ -73,7 +75,38 @@ class QueueAccount:
         return QueueFull(self.queue.name, shortages(names, asked, taken, self.at_most))
 
 
-def accounts(world: SessionState) -> dict[str, QueueAccount]:
+class QueuePlugin(VolcanoPlugin):
+    """Base class of the plugins that keep an account for each queue."""
+
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
+        super().__init__(arguments, world)
+        self.accounts = _accounts(world)
+
+    def update_share(self, account: QueueAccount) -> None:
+        account.share = largest_share(account.allocated, account.deserved)
+
+    def job_enqueueable(self, job: JobInfo) -> Cause | bool:
+        return self.accounts[job.queue].admits(job)
+
+    def job_enqueued(self, job: JobInfo) -> None:
+        if job.min_resources is not None:
+            self.accounts[job.queue].inqueue.add(job.without_gated(job.min_resources))
+
+    def allocated(self, task: Task) -> bool:
+        if task.job is not None:
+            account = self.accounts[task.job.queue]
+            account.allocated.add(task.request)
+            self.update_share(account)
+        return True
+
+    def deallocated(self, task: Task) -> None:
+        if task.job is not None:
+            account = self.accounts[task.job.queue]
+            account.allocated.sub(task.request)
+            self.update_share(account)
+
+
+def _accounts(world: SessionState) -> dict[str, QueueAccount]:
     """Return the resource account of each queue, by queue name."""
     guaranteed = Resources()
     for queue in world.queues.values():

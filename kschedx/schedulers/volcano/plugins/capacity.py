@@ -16,26 +16,28 @@ from kschedx.api.volcano import Queue
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import BeyondDeserved, QueueNotOpen
 from kschedx.schedulers.volcano.configuration import Arguments
-from kschedx.schedulers.volcano.jobs import JobInfo, Task
-from kschedx.schedulers.volcano.plugin import VolcanoPlugin
-from kschedx.schedulers.volcano.queue_account import QueueAccount, accounts, shortages
+from kschedx.schedulers.volcano.jobs import Task
+from kschedx.schedulers.volcano.queue_account import QueueAccount, QueuePlugin, shortages
 from kschedx.schedulers.volcano.resources import TOLERANCE, Resources, largest_share
 from kschedx.schedulers.volcano.world import OPEN, SessionState
 
 
-class Capacity(VolcanoPlugin):
+class Capacity(QueuePlugin):
     """The plugin that enforces the `deserved`, `guarantee` and `capability` fields of queues."""
 
     name: ClassVar[str] = "capacity"
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-        self.accounts = accounts(world)
         for account in self.accounts.values():
             account.deserved = Resources.of(account.queue.spec.deserved)
             account.deserved.cap_at(account.at_most, missing_is_zero=False)
             account.deserved.raise_to(account.guarantee)
-            _update_share(account)
+            self.update_share(account)
+
+    def update_share(self, account: QueueAccount) -> None:
+        empty = account.deserved.empty
+        account.share = 1.0 if empty else largest_share(account.allocated, account.deserved)
 
     def queue_order(self, left: Queue, right: Queue) -> float:
         if left.spec.priority != right.spec.priority:
@@ -92,26 +94,6 @@ class Capacity(VolcanoPlugin):
                 victims.append(victim)
         return victims
 
-    def job_enqueueable(self, job: JobInfo) -> Cause | bool:
-        return self.accounts[job.queue].admits(job)
-
-    def job_enqueued(self, job: JobInfo) -> None:
-        if job.min_resources is not None:
-            self.accounts[job.queue].inqueue.add(job.without_gated(job.min_resources))
-
-    def allocated(self, task: Task) -> bool:
-        if task.job is not None:
-            account = self.accounts[task.job.queue]
-            account.allocated.add(task.request)
-            _update_share(account)
-        return True
-
-    def deallocated(self, task: Task) -> None:
-        if task.job is not None:
-            account = self.accounts[task.job.queue]
-            account.allocated.sub(task.request)
-            _update_share(account)
-
 
 def _may_take(have: Resources, deserved: Resources, request: Resources) -> bool:
     """Return whether a pod may be evicted so that another queue can reclaim its resources.
@@ -128,10 +110,3 @@ def _may_take(have: Resources, deserved: Resources, request: Resources) -> bool:
         for name in named
         if deserved.get(name) >= TOLERANCE or name in deserved.scalars
     )
-
-
-def _update_share(account: QueueAccount) -> None:
-    if account.deserved.empty:
-        account.share = 1.0
-    else:
-        account.share = largest_share(account.allocated, account.deserved)

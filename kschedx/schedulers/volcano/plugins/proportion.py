@@ -13,21 +13,19 @@ from kschedx.api.volcano import Queue
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import BeyondDeserved, QueueNotOpen
 from kschedx.schedulers.volcano.configuration import Arguments
-from kschedx.schedulers.volcano.jobs import JobInfo, Task
-from kschedx.schedulers.volcano.plugin import VolcanoPlugin
-from kschedx.schedulers.volcano.queue_account import QueueAccount, accounts, shortages
-from kschedx.schedulers.volcano.resources import Resources, largest_share
+from kschedx.schedulers.volcano.jobs import Task
+from kschedx.schedulers.volcano.queue_account import QueuePlugin, shortages
+from kschedx.schedulers.volcano.resources import Resources
 from kschedx.schedulers.volcano.world import OPEN, SessionState
 
 
-class Proportion(VolcanoPlugin):
+class Proportion(QueuePlugin):
     """The plugin that divides the cluster among the queues by weight."""
 
     name: ClassVar[str] = "proportion"
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-        self.accounts = accounts(world)
         self._fill(world.total)
 
     def _fill(self, total: Resources) -> None:
@@ -57,7 +55,7 @@ class Proportion(VolcanoPlugin):
             if remaining.empty or remaining.same(before):
                 break
         for account in self.accounts.values():
-            _update_share(account)
+            self.update_share(account)
 
     def queue_order(self, left: Queue, right: Queue) -> float:
         if left.spec.priority != right.spec.priority:
@@ -95,27 +93,3 @@ class Proportion(VolcanoPlugin):
                 rest.sub(victim.request)
                 victims.append(victim)
         return victims
-
-    def job_enqueueable(self, job: JobInfo) -> Cause | bool:
-        return self.accounts[job.queue].admits(job)
-
-    def job_enqueued(self, job: JobInfo) -> None:
-        if job.min_resources is not None:
-            self.accounts[job.queue].inqueue.add(job.without_gated(job.min_resources))
-
-    def allocated(self, task: Task) -> bool:
-        if task.job is not None:
-            account = self.accounts[task.job.queue]
-            account.allocated.add(task.request)
-            _update_share(account)
-        return True
-
-    def deallocated(self, task: Task) -> None:
-        if task.job is not None:
-            account = self.accounts[task.job.queue]
-            account.allocated.sub(task.request)
-            _update_share(account)
-
-
-def _update_share(account: QueueAccount) -> None:
-    account.share = largest_share(account.allocated, account.deserved)
