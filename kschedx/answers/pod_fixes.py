@@ -72,7 +72,8 @@ class PodFixSearch(Record):
         """Return the steps to wait, to change a rule from outside the template, and the diagnosis's."""
         own = tuple(filter(self._reaches_cause, self.diagnosis.manual_steps(self.evidence)))
         foreign = self.diagnosis.foreign_rule(self.evidence)
-        own = own if foreign is None else (foreign.step(self.evidence), *own)
+        if foreign is not None and (step := foreign.step(self.evidence)):
+            own = (step, *own)
         return tuple(dict.fromkeys((*self._wait_for_new_node(), *own)))
 
     def _wait_for_new_node(self) -> Iterator[ManualStep]:

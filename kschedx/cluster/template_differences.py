@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from kschedx.api.meta import LabelSelector
-from kschedx.api.pod import Affinity, Pod
-from kschedx.api.record import Record
+from kschedx.api.pod import Affinity, Pod, PodAffinityTerm
+from kschedx.api.record import Record, field
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.workloads.workload import Templated
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.ownership import controllers, pods_of
 from kschedx.ecosystem.schedulers import DEFAULT_NAME
-from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -60,19 +59,21 @@ class TemplateDifferences(Record):
     """The tolerations and names of classes or schedulers that the pod lacks."""
     template_may_be_newer: bool = False
     """Whether the template may have changed since the pod was created."""
+    generated: Mapping[PlacementRule, str] = field(default_factory=dict)
+    """The added rules that the workload's controller makes, each with the setting that asks for it."""
 
     @classmethod
     def of(cls, pod: Pod, snapshot: Snapshot) -> TemplateDifferences:
         """Compare a pod with its direct owner's template. Without one, there are no differences."""
-        owner = next(iter(controllers(pod, snapshot)), None)
-        # The controller of a custom resource may build its pods from more than one template.
-        if owner is None or BY_TYPE[type(owner)].custom or not owner.template.spec.containers:
+        owners = controllers(pod, snapshot)
+        if not owners or not owners[0].template.spec.containers:
             return cls()
+        owner, generated = owners[0], dict(_generated(pod, owners[-1]))
         written = tuple(_rules(Pod(metadata=pod.metadata, spec=owner.template.spec)))
         actual = tuple(_rules(pod))
         expected = {*written, *_defaults(pod, owner, snapshot)}
         losable = (RuleKind.TOLERATION, *_SINGLE)
-        added = tuple(rule for rule in actual if rule not in expected)
+        added = tuple(rule for rule in actual if rule not in expected and rule not in generated)
         removed = tuple(rule for rule in written if rule.kind in losable and rule not in actual)
         newer = owner.may_have_changed_since(pod)
         if newer and (removed or any(rule.kind is not RuleKind.TOLERATION for rule in added)):
@@ -82,7 +83,10 @@ class TemplateDifferences(Record):
             newer = not (
                 current and all(r.issuperset(added) and r.isdisjoint(removed) for r in rules)
             )
-        return cls(added, removed, newer)
+        # A cause names only the topology key, so another rule with that key may be the one to blame.
+        others = {rule[:2] for rule in actual if rule not in generated}
+        generated = {rule: by for rule, by in generated.items() if rule[:2] not in others}
+        return cls((*added, *generated), removed, newer, generated)
 
     def touched_by(self, before: Pod, after: Pod) -> bool:
         """Return whether a change of the pod concerns a rule that the template does not decide."""
@@ -90,6 +94,24 @@ class TemplateDifferences(Record):
         foreign = {rule[:2] for rule in (*added, *self.removed)}
         changed = set(_rules(before)) ^ set(_rules(after)) if foreign else ()
         return any(rule[:2] in foreign for rule in changed)
+
+
+def _generated(pod: Pod, workload: Templated) -> Iterator[tuple[PlacementRule, str]]:
+    """Yield the pod's rules that the controller has added, each with the setting that asks for it."""
+    if not workload.generated_terms:
+        return
+    written = set(_rules(Pod(metadata=pod.metadata, spec=workload.template.spec)))
+    for kind, term in _terms(pod.spec.affinity or Affinity()):
+        rule, key = _term_rule(kind, term), term.topology_key
+        tests = (term.label_selector or LabelSelector()).match_expressions
+        for label in (test.key for test in tests if test.key not in _merged(term)):
+            if rule in written or not (setting := workload.generated_terms.get(label)):
+                continue
+            yield rule, setting
+            if kind is RuleKind.POD_AFFINITY and key in pod.spec.node_selector:
+                # LeaderWorkerSet also ties a worker to the domain of its leader.
+                tie = PlacementRule(RuleKind.NODE_SELECTOR, key, pod.spec.node_selector[key])
+                yield from [] if tie in written else [(tie, setting)]
 
 
 def _defaults(pod: Pod, owner: Templated, snapshot: Snapshot) -> Iterator[PlacementRule]:
@@ -132,13 +154,23 @@ def _affinity_rules(affinity: Affinity) -> Iterator[PlacementRule]:
         for own in term.match_expressions:
             setting = own.operator, frozenset(own.values)
             yield PlacementRule(RuleKind.NODE_AFFINITY, own.key, setting)
+    yield from (_term_rule(kind, term) for kind, term in _terms(affinity))
+
+
+def _terms(affinity: Affinity) -> Iterator[tuple[RuleKind, PodAffinityTerm]]:
     for kind, side in (
         (RuleKind.POD_AFFINITY, affinity.pod_affinity),
         (RuleKind.ANTI_AFFINITY, affinity.pod_anti_affinity),
     ):
-        for each in side.required if side is not None else ():
-            merged = (*each.match_label_keys, *each.mismatch_label_keys)
-            yield PlacementRule(kind, each.topology_key, _as_written(each.label_selector, merged))
+        yield from ((kind, term) for term in (side.required if side is not None else ()))
+
+
+def _term_rule(kind: RuleKind, term: PodAffinityTerm) -> PlacementRule:
+    return PlacementRule(kind, term.topology_key, _as_written(term.label_selector, _merged(term)))
+
+
+def _merged(term: PodAffinityTerm) -> tuple[str, ...]:
+    return (*term.match_label_keys, *term.mismatch_label_keys)
 
 
 def _as_written(selector: LabelSelector | None, merged: tuple[str, ...]) -> Hashable:

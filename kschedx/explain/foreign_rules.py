@@ -55,6 +55,8 @@ class ForeignRule(Record):
         fact = f"Its {rule} is not in {template}"
         if not self.added:
             fact = f"It lacks the {rule} that {template} has"
+        if setting := evidence.template_differences.generated.get(self.rule):
+            return f"{fact}. The controller adds it for the {setting}."
         if annotation := self._annotation(evidence):
             return f"{fact}, but in the namespace's annotation {annotation}."
         if evidence.template_differences.template_may_be_newer:
@@ -63,15 +65,20 @@ class ForeignRule(Record):
             return f"{fact}, so it probably comes from {OPENSHIFT_DEFAULT}."
         return f"{fact}, so a webhook or policy probably {'added' if self.added else 'removed'} it."
 
-    def step(self, evidence: Evidence) -> ManualStep:
-        """Return the step that changes the rule at its source."""
+    def step(self, evidence: Evidence) -> ManualStep | None:
+        """Return the step that changes the rule at its source; None if that is the controller."""
         pod, first = evidence.pod, self.decides
+        if self.rule in evidence.template_differences.generated:
+            return None  # it is wanted, and the search for fixes tries the workload's own settings
         if annotation := self._annotation(evidence):
             return clear_annotation_step(annotation, evidence, first=first)
         if evidence.template_differences.template_may_be_newer:
+            source = "a webhook changes it"
+            if controllers(pod, evidence.snapshot)[0].partition:
+                source = f"the partition keeps it at the old revision, or {source}"
             return ManualStep(
                 f"Delete the pod, so that {evidence.workload_of(pod)} recreates it.",
-                ("If the new pod differs from the template too, a webhook changes it.",),
+                (f"If the new pod differs from the template too, {source}.",),
                 delete_command([pod.key]),
                 first=first,
             )

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from typing import ClassVar, Final, Self
 
 from kschedx.api.json_patch import Operation
@@ -233,6 +233,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
     uses_replica_sets: ClassVar[bool] = True
     revision_label: ClassVar[str] = ROLLOUT_HASH_LABEL
     restart_is_rollout: ClassVar[bool] = False
+    generated_terms: ClassVar[Mapping[str, str]] = {ROLLOUT_HASH_LABEL: "setting antiAffinity"}
 
     @property
     def canary(self) -> CanaryStrategy:

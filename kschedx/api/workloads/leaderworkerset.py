@@ -5,7 +5,7 @@ Upstream: kubernetes-sigs/lws api/leaderworkerset/v1, pkg/webhooks/leaderworkers
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import ClassVar, Final, Self
 
 import msgspec
@@ -85,6 +85,10 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     name_label: ClassVar[str] = NAME_LABEL
     revision_label: ClassVar[str] = TEMPLATE_REVISION_LABEL
     template_paths: ClassVar[tuple[tuple[str, ...], ...]] = (_WORKER, _LEADER)
+    generated_terms: ClassVar[Mapping[str, str]] = {
+        GROUP_KEY_LABEL: f"annotation {EXCLUSIVE_TOPOLOGY}",
+        f"{_PREFIX}subgroup-key": f"annotation {SUBGROUP_EXCLUSIVE_TOPOLOGY}",
+    }
 
     @property
     def size(self) -> int:
@@ -221,6 +225,11 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     @property
     def is_rolling_out(self) -> bool:
         return any((c.type, c.status) == ("UpdateInProgress", "True") for c in self.conditions)
+
+    def may_have_changed_since(self, pod: Pod) -> bool:
+        # The status names no revision, but it shows whether all groups have the newest one.
+        all_updated = self.conditions and not (self.is_rolling_out or self.partition)
+        return not all_updated and super().may_have_changed_since(pod)
 
     @property
     def surge_pods(self) -> int:

@@ -8,7 +8,7 @@ declares them. How a kind behaves over time is defined in `simulate/controllers/
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any, ClassVar, Final, Self, TypeVar
 
 from kschedx.api.meta import LabelSelector, Object, OwnerReference, Struct
@@ -283,11 +283,19 @@ class Scalable(Workload, frozen=True, kw_only=True):
 class Templated(Workload, frozen=True, kw_only=True):
     """A workload whose pod template can be changed while it runs."""
 
+    generated_terms: ClassVar[Mapping[str, str]] = {}
+    """The settings for which the controller adds affinity terms, by the label that they select."""
+
     def validate(self) -> Iterator[InvalidField]:
         if not self._selects_template():
             yield InvalidField("spec.selector", "does not match the labels of the template")
         if self.template.spec.restart_policy != "Always":
             yield InvalidField("spec.template.spec.restartPolicy", "must be Always")
+
+    @property
+    def partition(self) -> int:
+        """The number of replicas that keep the old revision, even if their pods are recreated."""
+        return 0
 
     def is_template_current_for(self, pod: Pod) -> bool:
         """Return whether the workload's pod is known to come from the current pod template."""

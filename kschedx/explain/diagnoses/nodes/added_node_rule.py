@@ -68,6 +68,8 @@ class AddedNodeRule(Diagnosis):
                 continue
             annotation, runtime_class = _annotation(unmet, evidence), _class(unmet, evidence)
             differences = evidence.template_differences
+            if any(rule.key == unmet.key for rule in differences.generated):
+                continue
             by_webhook = owner is not None and (
                 not owner.may_have_changed_since(evidence.pod)
                 or (bool(differences.added) and not differences.template_may_be_newer)

@@ -46,7 +46,8 @@ class OutdatedNodeRule(Diagnosis):
             return None
         owner = next(iter(controllers(pod, evidence.snapshot)), None)
         for unmet in unmet_everywhere(causes):
-            if not requires(unmet, pod.spec):
+            generated = evidence.template_differences.generated
+            if not requires(unmet, pod.spec) or any(rule.key == unmet.key for rule in generated):
                 continue
             if owner is not None:
                 if owner.may_have_changed_since(pod) and not requires(unmet, owner.template.spec):

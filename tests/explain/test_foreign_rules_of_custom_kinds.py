@@ -1,0 +1,129 @@
+"""The pods of custom workload kinds are compared with their templates, as those of built-in kinds are."""
+
+from typing import Any
+
+import pytest
+
+from kschedx.api.pod import Pod
+from kschedx.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY, GROUP_KEY_LABEL
+from kschedx.api.workloads.workload import REVISION_LABEL, ROLLOUT_HASH_LABEL
+from kschedx.explain.explanation import Explanation
+from tests.builders import replay
+from tests.explain.test_foreign_rules import HOSTNAME, REQUIRED, affinity, spread, template_changes
+from tests.simulate.argo_clusters import canary, rollout, updating
+from tests.simulate.clusters import Raw, cluster, node
+from tests.simulate.custom_workloads import advanced_set, clone_set, leader_worker_set, with_claims
+
+WEBHOOK = "so a webhook or policy probably added it."
+UNSURE = "so the pod is outdated or a webhook changed it."
+
+
+def group(*conditions: str, **more: Any) -> list[Raw]:
+    """LeaderWorkerSet web, changed since its creation, whose only worker waits."""
+    objects = leader_worker_set("1", ("n1", ""), **more)
+    objects[0]["metadata"]["generation"] = 2
+    objects[0]["status"] = {"conditions": [{"type": c, "status": "True"} for c in conditions]}
+    return objects
+
+
+def explained(objects: list[Raw], *nodes: Raw, **spec: Any) -> Explanation:
+    """Explain the waiting pod, after `spec` is added to it alone."""
+    waiting = next(o for o in objects if o["kind"] == "Pod" and not o["spec"].get("nodeName"))
+    waiting["spec"] = {**waiting["spec"], **spec}
+    held = cluster(objects, *(nodes or [node("n1")]))
+    pod = held.all(Pod)[f"default/{waiting['metadata']['name']}"]
+    return replay(held).explain(pod, with_fixes=True).explanation
+
+
+def said(answer: Explanation) -> str:
+    return " ".join((*answer.diagnosis.story, *(fix.text for fix in answer.fixes.items)))
+
+
+def term(key: str, label: str, *values: str) -> Raw:
+    test = {"key": label, "operator": "In", "values": list(values)}
+    return {REQUIRED: [{"topologyKey": key, "labelSelector": {"matchExpressions": [test]}}]}
+
+
+KINDS = {
+    "Rollout": lambda: rollout(canary(), "1", ""),
+    "CloneSet": lambda: clone_set("1", "", type="InPlaceIfPossible"),
+    "StatefulSet.apps.kruise.io": lambda: advanced_set("1", ""),
+    "LeaderWorkerSet": lambda: group("Progressing"),
+}
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_added_rule_is_traced_to_a_webhook(kind: str) -> None:
+    answer = explained(KINDS[kind](), **spread("rack"))
+
+    assert answer.diagnosis.story[-1] == (
+        f"Its spread constraint is not in the template of {kind} web, {WEBHOOK}"
+    )
+    assert template_changes(answer) == []
+
+
+@pytest.mark.parametrize(
+    "objects", [group("UpdateInProgress"), group(), group("Available", partition=1)]
+)
+def test_group_may_be_outdated_unless_the_status_shows_a_finished_update(
+    objects: list[Raw],
+) -> None:
+    assert explained(objects, **spread("rack")).diagnosis.story[-1].endswith(UNSURE)
+
+
+def test_pod_of_an_older_revision_may_come_back_with_it_because_of_a_partition() -> None:
+    objects = clone_set("1", "", partition=1)
+    objects[1]["metadata"]["labels"][REVISION_LABEL] = "older"
+
+    answer = explained(objects, **spread("rack"))
+
+    assert answer.diagnosis.story[-1].endswith(UNSURE)
+    assert "the partition keeps it at the old revision, or a webhook" in said(answer)
+
+
+def test_worker_is_not_compared_with_the_template_of_the_leader() -> None:
+    objects = group("Progressing", leader_cpu="2")
+    objects[0]["spec"]["leaderWorkerTemplate"]["workerTemplate"]["spec"] |= spread("rack")
+
+    assert "webhook" not in said(explained(objects, **spread("rack")))
+
+
+def test_claim_of_a_claim_template_is_not_blamed_on_a_webhook() -> None:
+    objects = with_claims(clone_set("1", ""))[:-1]
+
+    assert "webhook" not in said(explained(objects))
+
+
+def apart_from_stable(**written: Any) -> Explanation:
+    objects = updating(rollout(canary(antiAffinity={REQUIRED: {}}), "1", "n1"), "1", "")
+    stable = objects[2]["metadata"]["labels"][ROLLOUT_HASH_LABEL]
+    rules = term(HOSTNAME, ROLLOUT_HASH_LABEL, stable)
+    rules[REQUIRED] += written.get("affinity", {}).get("podAntiAffinity", {}).get(REQUIRED, [])
+    objects[0]["spec"]["template"]["spec"] |= written
+    objects[-2]["spec"]["template"]["spec"]["affinity"] = {"podAntiAffinity": rules}
+    return explained(objects, affinity={"podAntiAffinity": rules})
+
+
+def test_term_of_argo_rollouts_is_traced_to_its_setting() -> None:
+    answer = apart_from_stable()
+
+    assert answer.diagnosis.story[-1].endswith(
+        "The controller adds it for the setting antiAffinity."
+    )
+    assert answer.fixes.items[0].text.startswith("Make the antiAffinity preferred")
+    assert template_changes(answer) == []
+
+
+def test_term_of_argo_rollouts_is_not_blamed_beside_one_of_the_template() -> None:
+    assert "not in the template of Rollout web." not in said(
+        apart_from_stable(**affinity("podAntiAffinity", "web"))
+    )
+
+
+def test_exclusive_topology_is_traced_to_its_annotation() -> None:
+    rules = {"affinity": {"podAffinity": term("rack", GROUP_KEY_LABEL, "key0")}}
+
+    answer = explained(group("Progressing"), **rules, nodeSelector={"rack": "a"})
+
+    assert f"The controller adds it for the annotation {EXCLUSIVE_TOPOLOGY}." in said(answer)
+    assert "webhook" not in said(answer)
