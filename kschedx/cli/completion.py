@@ -41,7 +41,9 @@ def complete_target(context: typer.Context, incomplete: str) -> list[str]:
         return complete_workload(context, incomplete) or complete_pod(context, incomplete)
     workloads = _workload_kinds(incomplete) if incomplete else []
     pending = _matching_names(context, _names(context, Pod, pending=True), incomplete)
-    return workloads + (pending or complete_pod(context, incomplete))
+    # Most clusters have no operator, so "prometheus/" must not get in the way of "prod/".
+    found = workloads + (pending or complete_pod(context, incomplete))
+    return found or (_operated_kinds(incomplete) if incomplete else [])
 
 
 def complete_pod(context: typer.Context, incomplete: str) -> list[str]:
@@ -53,15 +55,16 @@ def complete_pod(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
     """Complete a workload, written as KIND/NAME."""
-    from kschedx.snapshot.kinds import find_kind
+    from kschedx.snapshot.kinds import OPERATED, find_kind
 
     word, slash, name = incomplete.partition("/")
     kind = find_kind(word) if slash else None
     if kind is None:
-        return _workload_kinds(incomplete)
-    return [
-        f"{word}/{match}" for match in _matching_names(context, _names(context, kind.type), name)
-    ]
+        return _workload_kinds(incomplete) + _operated_kinds(incomplete)
+    # "pg" is short for Volcano's PodGroup, and for Zalando's postgresql.
+    kinds = (kind, *(other for other in OPERATED if word in other.short and other is not kind))
+    names = [own for each in kinds for own in _names(context, each.type)]
+    return [f"{word}/{match}" for match in _matching_names(context, names, name)]
 
 
 def _workload_kinds(incomplete: str) -> list[str]:
@@ -69,6 +72,13 @@ def _workload_kinds(incomplete: str) -> list[str]:
     from kschedx.snapshot.kinds import WORKLOAD_WORDS
 
     return [f"{word}/" for word in WORKLOAD_WORDS if word.startswith(incomplete)]
+
+
+def _operated_kinds(incomplete: str) -> list[str]:
+    """Return the prefixes of operators' resources, such as "kafka/", that start with the typed text."""
+    from kschedx.snapshot.kinds import OPERATED
+
+    return _matching((f"{kind.kind.lower()}/" for kind in OPERATED if kind.listed), incomplete)
 
 
 def complete_node(context: typer.Context, incomplete: str) -> list[str]:

@@ -12,6 +12,7 @@ from kschedx.cli.completion import complete_file
 from kschedx.cli.kubectl_plugin import kubectl_complete
 from kschedx.cli.main import COMPLETE_VARIABLE, run
 from kschedx.snapshot.files.sources import example_names
+from tests.simulate.operators import resource
 
 EXAMPLE = "-f example:pending"
 OFFERED = {
@@ -115,3 +116,30 @@ def test_kubectl_plugin_completion_prints_names_and_a_directive(
     with pytest.raises(SystemExit):
         kubectl_complete()
     assert capsys.readouterr().out == "prod/api-7\n:4\n"
+
+
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        ("why clu", ["cluster/"]),
+        ("why cluster/", ["cluster/default/shop"]),
+        ("why pg/", ["pg/default/books"]),
+        ("simulate-upgrade ka", ["kafka/", "kafkanodepool/"]),
+        ("simulate-upgrade -n default cluster/s", ["cluster/shop"]),
+    ],
+)
+def test_completion_offers_the_resources_of_operators(
+    words: str,
+    expected: list[str],
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    path, (command, rest) = tmp_path / "cluster.json", words.split(" ", 1)
+    items = [
+        resource("postgresql.cnpg.io/v1", "Cluster", "shop"),
+        resource("acid.zalan.do/v1", "postgresql", "books"),
+    ]
+    path.write_text(json.dumps({"kind": "List", "items": items}))
+
+    assert offered(f"{command} -f {path} {rest}", capsys, monkeypatch) == expected
