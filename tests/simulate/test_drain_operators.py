@@ -8,7 +8,7 @@ import pytest
 
 from kschedx.cli.main import run
 from tests.simulate.clusters import Raw, budget, deployment
-from tests.simulate.drains import HOST, Parts, answer, budget_over, pool
+from tests.simulate.drains import HOST, Parts, answer, budget_over, pool, with_volumes
 from tests.simulate.operators import (
     ECK,
     cloudnative_pg,
@@ -434,3 +434,22 @@ def test_drain_that_rook_allows_is_routine(flags: str, routine: bool) -> None:
 
     assert ("2 pods of CephCluster default/ceph would wait for the node" in got.text) == routine
     assert ("would lose Ready pods" in got.text) != routine
+
+
+@pytest.mark.parametrize("command", ["simulate-drain n1", UPGRADE])
+def test_two_pods_with_local_volumes_on_one_node_get_manual_steps(command: str) -> None:
+    places = "n1", "n1", "n2"
+    pods = with_volumes(eck("es", "1", *places, roles="master data"), HOST, *places)
+    got = answer(search(2, pods), command)
+
+    assert (got.outcome, got.commands) == ("stuck", ["", ""])
+    assert "may be down at once, delete those on n1 while the drain waits" in got.text
+    assert "delete claim default/data-es-es-data-0 and pod default/es-es-data-0" in got.text
+
+
+@pytest.mark.parametrize("service", ["gke", "eks"])
+def test_rook_on_nodes_with_new_names_is_told_to_upgrade_in_place(service: str) -> None:
+    got = answer(ceph(), f"{UPGRADE} --like {service}")
+
+    assert "1. Upgrade the nodes in place, so that they keep their names and disks." in got.text
+    assert "Pods of CephCluster default/ceph are tied to their nodes" in got.text

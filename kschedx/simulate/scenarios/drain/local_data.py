@@ -6,7 +6,7 @@ from kschedx.api.node import Node
 from kschedx.api.storage import PersistentVolume
 from kschedx.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.cluster.new_nodes import clone_node, per_node_labels
-from kschedx.cluster.placement import ZONE
+from kschedx.cluster.placement import HOSTNAME, ZONE
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance
 from kschedx.snapshot.snapshot import Snapshot
@@ -26,6 +26,22 @@ def lost_claims(simulated: SimulatedMaintenance) -> tuple[str, ...]:
         if _is_on_node(volume, nodes[name].node, snapshot)
     }
     return tuple(sorted(claims))
+
+
+def tied_node(live: LivePod, simulated: SimulatedMaintenance) -> tuple[str, tuple[str, ...]]:
+    """Return the drained node that a pod cannot do without, and its claims on that node's disks.
+
+    A pod is tied by a local volume, or by the node's name in its nodeSelector. If it is not, the
+    name is empty.
+    """
+    plan, nodes = simulated.maintenance, simulated.world.initial.cluster.nodes
+    volumes = [pair for pair in bound_volumes(live.pod, plan.snapshot) if affinity_of(pair[1])]
+    for name in plan.nodes:
+        node, host = nodes[name].node, live.pod.spec.node_selector.get(HOSTNAME)
+        claims = tuple(claim for claim, each in volumes if _is_on_node(each, node, plan.snapshot))
+        if claims or (host and host == node.labels.get(HOSTNAME)):
+            return name, claims
+    return "", ()
 
 
 def zonal_pods(simulated: SimulatedMaintenance) -> list[LivePod]:

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice
 
+from kschedx.api.words import agree, few_names
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Cost
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix
 from kschedx.simulate.controllers.disruption import covered_pods
-from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.scenarios.drain.local_data import tied_node
+from kschedx.simulate.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance
 from kschedx.simulate.scenarios.drain.operators.reaction import first_down
 from kschedx.simulate.scenarios.drain.report import DrainRun
 
@@ -48,6 +51,38 @@ def manual_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Fix, .
     return tuple(map(Fix.of_manual_step, _steps(simulated, run)))
 
 
+def _steps_for_tied_pod(
+    simulated: SimulatedMaintenance, down: LivePod, blocked: LivePod
+) -> Iterator[ManualStep]:
+    """Yield advice for an operator's budget that waits for a pod which only a drained node can run."""
+    node, claims = tied_node(down, simulated)
+    replacement = simulated.maintenance.replacement
+    if not node or not simulated.is_new(down):
+        return
+    owner = simulated.operators.managed_of(down) or simulated.world.store.workload_of(down)
+    if replacement is not None and replacement.comes_back is NodeReturn.NEW_NAME:
+        yield ManualStep(
+            "Upgrade the nodes in place, so that they keep their names and disks.",
+            (f"Pods of {owner} are tied to their nodes, and cannot start on new ones.",),
+        )
+        yield ManualStep(
+            f"Or add the new nodes first, and move the data of {owner} to them.",
+            ("Then remove its pods from the old nodes, one node at a time.",),
+        )
+    elif claims and blocked.node == node:
+        yield ManualStep(
+            f"If several pods of {owner} may be down at once, delete those on {node} while the drain waits.",
+            (f"That bypasses the budget. They can start again when {node} is uncordoned.",),
+        )
+        yield ManualStep(
+            f"If other replicas have its data, delete {agree(len(claims), 'claim', 'claims')} {few_names(claims)} and pod {down.key} while the drain waits.",
+            (
+                "The pod then starts with an empty volume, if another node can provide one.",
+                f"Repeat that if the drain waits for another pod that is tied to {node}.",
+            ),
+        )
+
+
 def _steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualStep]:
     for blocked in simulated.blocked[:1]:
         for key in blocked.budgets:
@@ -55,6 +90,12 @@ def _steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualSte
             if managed and managed.rules.advice and simulated.never_allows(key, blocked.pod):
                 reverts = f"{managed.rules.operator} reverts changes to the budget itself."
                 yield ManualStep(f"In {managed}, {managed.rules.advice}.", (reverts,))
+            obstacle = simulated.operators.obstacle(key, blocked.pod)
+            down = (
+                obstacle.waits_for if obstacle else first_down(covered_pods(simulated.world, key))
+            )
+            if managed and down and not down.node and not run.lost_claims:
+                yield from _steps_for_tied_pod(simulated, down, blocked.pod)
     if run.lost_claims:
         yield ManualStep(
             "Copy the data off each node before it is replaced, or make sure that other replicas have it.",
