@@ -73,6 +73,11 @@ def workload_kind(kind_or_owner: OwnerReference | str | None) -> type[Workload]:
     return WORKLOADS_BY_NAME.get(name or "", Workload)
 
 
+def is_custom_workload(kind: str) -> bool:
+    """Whether the name is that of a workload kind with a CustomResourceDefinition, such as Rollout."""
+    return kind in WORKLOADS_BY_NAME and BY_TYPE[WORKLOADS_BY_NAME[kind]].custom
+
+
 def labelled_owner(item: Object, snapshot: Snapshot) -> Templated | None:
     """Return the workload that a label of this pod or StatefulSet names, such as a LeaderWorkerSet.
 

@@ -102,6 +102,8 @@ class OwnerKind(Record):
     settings: Mapping[str, Scalar] = field(default_factory=dict)
     """Further fields to keep, such as the update strategy. All other fields are dropped."""
     pause: Pause | None = None
+    scales_down: bool = True
+    """Whether the operator accepts a lower number of replicas."""
 
     @property
     def read_paths(self) -> dict[str, str]:
@@ -315,6 +317,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
         resource="rabbitmqclusters/v1beta1",
         short=("rmq",),
+        scales_down=False,
         exact={
             POD_SPEC: "override.statefulSet.spec.template.spec",
             **dict.fromkeys((SELECTOR, _SPREAD, _PRIORITY), ""),

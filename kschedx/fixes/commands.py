@@ -5,19 +5,20 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
-from typing import Final
+from typing import Any, Final
 
 from kschedx.api.json_patch import Operation
 from kschedx.api.pod import Pod
+from kschedx.api.record import Record
 
 _WITH_VALUE: Final = frozenset(("-c", "-f", "-l", "-n", "-o", "-p"))
 _SOURCES: Final = ("-f", "--filename", "--context", "--kubeconfig")
 _OPTION: Final = re.compile(
     r"--(all-containers|all-namespaces|delete-emptydir-data|disable-eviction|force|grace-period=\d+"
     r"|skip-wait-for-delete-timeout=\d+|field-selector=.*|ignore-daemonsets|local|overwrite|previous"
-    r"|type=(json|merge)|wait=false|(limits|pod-selector|replicas|requests|timeout|value)=.*)",
+    r"|type=(json|merge)|wait=false|(for|limits|pod-selector|replicas|requests|timeout|value)=.*)",
     re.DOTALL,
 )
 """Pattern of the long kubectl options that these commands may contain."""
@@ -99,6 +100,24 @@ def merge_patch_command(kind: str, namespace: str, name: str, patch: object) -> 
     """Return the kubectl command that applies a merge patch, which custom resources accept."""
     item = f"{kind.lower()}/{name}"
     return kubectl("patch", item, "-n", namespace, "--type=merge", "-p", compact_json(patch))
+
+
+class ResourcePatch(Record):
+    """A change of an operator's custom resource."""
+
+    group: str
+    kind: str
+    namespace: str
+    name: str
+    change: Mapping[str, Any] | tuple[Operation, ...]
+    """A merge patch, or a JSON patch if items of a list change."""
+
+    @property
+    def command(self) -> str:
+        place = f"{self.kind}.{self.group}", self.namespace, self.name
+        if isinstance(self.change, tuple):
+            return patch_command(*place, self.change)
+        return merge_patch_command(*place, self.change)
 
 
 def replace_command(item: Sequence[str], patch: Sequence[Operation]) -> str:

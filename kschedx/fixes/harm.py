@@ -41,9 +41,11 @@ from kschedx.fixes.edits.placement import (
     WidenNodeAffinity,
 )
 from kschedx.fixes.edits.priority import RaisePriority
+from kschedx.fixes.edits.replicas import ReduceReplicas
 from kschedx.fixes.edits.resources import LowerOverhead, LowerPodRequest, LowerRequest
 from kschedx.fixes.edits.workloads import ScaleDown
 from kschedx.fixes.new_nodes import can_set_label
+from kschedx.fixes.owners import operator_of_pod
 
 if TYPE_CHECKING:
     from kschedx.cluster.readiness import WorkloadReadiness
@@ -391,6 +393,12 @@ def _scale_down_harm(edit: ScaleDown, pod: Pod, cluster: ClusterView) -> Iterato
         yield "it is a system component of the cluster"
 
 
+def _fewer_replicas_harm(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+    operated = operator_of_pod(pod, cluster.snapshot)
+    if operated is not None and not operated.known.scales_down:
+        yield f"the operator of {operated} refuses to scale down, and then applies no other change"
+
+
 def _empty_volume_harm(
     edit: MovePodsWithoutClaims, pod: Pod, cluster: ClusterView
 ) -> Iterator[str]:
@@ -432,6 +440,7 @@ _RULES: Final[Mapping[type[Edit], Callable[[Any, Pod, ClusterView], Iterator[str
     EndDeletion: _forced_deletion_harm,
     MovePods: _move_harm,
     ScaleDown: _scale_down_harm,
+    ReduceReplicas: _fewer_replicas_harm,
     MovePodsWithoutClaims: _empty_volume_harm,
     RecreateClaim: _new_claim_harm,
     LowerRequest: _lower_request_harm,

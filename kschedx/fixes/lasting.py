@@ -139,9 +139,10 @@ def _in_operator(
         return Lasting(replace(step, owner=str(operated), command=""), (advice,))
     resource = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
     source = deliverer(resource, snapshot) if resource is not None else None
-    command = ""
-    if own and edits and resource and not (source or resource.metadata.controller):
-        command = resource_patch(resource, _part_of(operated, pod), pod, edits)
+    patch = None
+    if own and edits and resource and not resource.metadata.controller:
+        patch = resource_patch(resource, _part_of(operated, pod), pod, edits)
+    command = patch.command if patch and not source else ""
     reverted = step.command and not command
     owned = f"the {step.target.kind} and may undo a patch" if reverted else "the pod"
     item = find_object(step.target, snapshot)
@@ -153,7 +154,7 @@ def _in_operator(
     if source is not None:
         sentences += source.sentences(str(operated))[:1]
         step = replace(step, deployed_by=source.name)
-    step = replace(step, owner=str(operated), command=command)
+    step = replace(step, owner=str(operated), command=command, resource_patch=patch)
     return Lasting(step, tuple(filter(None, sentences)), diff)
 
 
@@ -184,6 +185,8 @@ def _fields(
         sentences.append(f"The field is {fields}.")
     elif diff is None:
         sentences.append(f"kschedx does not know which field of {operated} does that.")
+    if settings == [REPLICAS] and not known.scales_down:
+        sentences.append("Its operator refuses to scale down, so you cannot undo this.")
     replaced = any(each.replaces_waiting_pods for each in controllers(pod, snapshot))
     if own and isinstance(edit, PodEdit) and not (replaced and known.then == MAY_NEED_DELETION):
         sentences.append(known.then)

@@ -200,7 +200,8 @@ class _PodProblem(FixProblem[Trial]):
 
     def replay(self, trial: Trial) -> Fix | None:
         if isinstance(trial.edits[0], ReduceReplicas):  # the pod needs no node: it is deleted
-            return Fix(trial.edits) if self.hints.rolls_out(trial.edits) is not False else None
+            fewer = Fix(trial.edits, harm=harm(trial.edits, self.pod, self.cluster))
+            return fewer if self.hints.rolls_out(trial.edits) is not False else None
         work = self.work
         edits = self._with_more_uncordons(trial.edits)
         self.work = work  # counting many siblings must not end the search for other fixes

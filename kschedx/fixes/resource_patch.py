@@ -1,4 +1,4 @@
-"""Builds the `kubectl patch` that makes edits of a pod in its operator's custom resource."""
+"""Builds the patch that makes edits of a pod in its operator's custom resource."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from kschedx.api.json_patch import Operation, as_document, operations
 from kschedx.api.pod import Pod
 from kschedx.ecosystem.operator_pods import POD_RULES
 from kschedx.ecosystem.operators import PLACEMENT, POD_SPEC, REPLICAS, RESOURCES
-from kschedx.fixes.commands import merge_patch_command, patch_command
+from kschedx.fixes.commands import ResourcePatch
 from kschedx.fixes.diffs import changed_keys
 from kschedx.fixes.edits.edit import Edit, PodEdit
 from kschedx.snapshot.custom_resources import CustomResource, value_at
@@ -20,13 +20,15 @@ class _InexactError(Exception):
     """No field of the resource is known to give the pod exactly this change."""
 
 
-def resource_patch(resource: CustomResource, part: str, pod: Pod, edits: Sequence[Edit]) -> str:
-    """Return the command for the last edit, after the others; empty if its field is not certain.
+def resource_patch(
+    resource: CustomResource, part: str, pod: Pod, edits: Sequence[Edit]
+) -> ResourcePatch | None:
+    """Return the patch for the last edit, after the others; None if its field is not certain.
 
     `part` is the name of the pod's set in the resource, such as a node set.
     """
     if not resource.known.listed or resource.unreadable_paths():
-        return ""
+        return None
     try:
         editor = _Editor(resource, part, pod)
         for edit in edits[:-1]:
@@ -34,14 +36,14 @@ def resource_patch(resource: CustomResource, part: str, pod: Pod, edits: Sequenc
         before = copy.deepcopy(editor.document)
         editor.apply(edits[-1])
     except _InexactError:
-        return ""
+        return None
     patch = list(operations(before, editor.document))
-    place = f"{resource.kind}.{resource.group}", resource.namespace, resource.name
+    place = resource.group, resource.kind, resource.namespace, resource.name
     steps = [each["path"].split("/")[1:] for each in patch]
     if any(isinstance(value, list) for path in steps for _, value in _parents(before, path)):
         tests = {test["path"]: test for path in steps for test in _tests(before, path)}
-        return patch_command(*place, [*tests.values(), *patch])
-    return merge_patch_command(*place, _merge_patch(before, editor.document)) if patch else ""
+        return ResourcePatch(*place, (*tests.values(), *patch))
+    return ResourcePatch(*place, _merge_patch(before, editor.document)) if patch else None
 
 
 def changed_settings(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:

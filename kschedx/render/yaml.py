@@ -9,6 +9,7 @@ import yaml
 from kschedx.api.errors import KschedxError
 from kschedx.api.words import CI_COMMAND, has_hidden_characters, printable
 from kschedx.fixes.commands import compact_json
+from kschedx.fixes.edits.edit import Step
 from kschedx.fixes.fix import Fix
 from kschedx.render.json import document
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
@@ -25,35 +26,55 @@ def render_yaml(report: object) -> str:
 def render_kustomization(fix: Fix) -> str:
     """Render a fix as kustomize patches.
 
-    Raises KschedxError if the fix does not change any pod template.
+    Raises KschedxError if the fix changes no workload, or an unknown field of a custom resource.
     """
-    patches = [
-        {
-            "target": {
-                "kind": step.target.kind,
-                "name": step.target.name,
-                "namespace": step.target.namespace,
-            },
-            "patch": compact_json(step.patch),
-        }
-        for step in fix.steps
-        if step.patch and step.target is not None and step.target.kind in WORKLOADS_BY_NAME
-    ]
-    if owner := next((step.owner for step in fix.steps if step.owner), ""):
+    if owner := next((s.owner for s in fix.steps if s.owner and not s.resource_patch), ""):
         raise KschedxError(
             "no-patch",
-            f"this fix has to be made in {printable(owner)}, whose operator may undo a patch",
+            f"this fix has to be made in {printable(owner)}, and kschedx has no exact patch for that",
             hint="leave out -o yaml to see what to do",
         )
+    patches = list(filter(None, map(_kustomize_patch, fix.steps)))
     if not patches:
         raise KschedxError(
             "no-patch",
             "this fix changes no workload, so there is no patch for it",
             hint="leave out -o yaml to see what to do",
         )
-    partial = not fix.complete or fix.placed_count != fix.waiting_count
+    partial = (
+        not fix.complete or fix.placed_count != fix.waiting_count or len(patches) < len(fix.steps)
+    )
     warning = f"# {printable(fix.text)}\n" if partial or fix.dips or fix.evicts else ""
     return warning + _to_yaml({"patches": patches})
+
+
+def _kustomize_patch(step: Step) -> dict[str, Any] | None:
+    """Return the step as an item of `patches`; None if it changes no workload or custom resource."""
+    change: object
+    if (own := step.resource_patch) is not None:
+        group, kind, name, namespace, change = (
+            own.group,
+            own.kind,
+            own.name,
+            own.namespace,
+            own.change,
+        )
+        if not isinstance(own.change, tuple):
+            # With a target, kustomize needs a kind and a name in a merge patch, but no API version.
+            change = {"kind": kind, "metadata": {"name": name}, **own.change}
+    elif step.patch and step.target is not None and step.target.kind in WORKLOADS_BY_NAME:
+        kind, _, group = step.target.kind.partition(".")
+        name, namespace, change = step.target.name, step.target.namespace, step.patch
+        # The strategy has other fields in other API versions, so the patch must fail on those.
+        resource = WORKLOADS_BY_NAME[step.target.kind].strategy_resource
+        if resource and any(each["path"].startswith("/spec/updateStrategy") for each in step.patch):
+            _, version, api_group = resource.split(".", 2)
+            test = {"op": "test", "path": "/apiVersion", "value": f"{api_group}/{version}"}
+            change = (test, *step.patch)
+    else:
+        return None
+    target = {"group": group, "kind": kind, "name": name, "namespace": namespace}
+    return {"target": {k: v for k, v in target.items() if v}, "patch": compact_json(change)}
 
 
 def _to_yaml(values: dict[str, Any]) -> str:

@@ -186,7 +186,7 @@ def test_fix_names_the_top_owner_and_its_field(workload, pod, said: str, tmp_pat
     assert (fix["steps"][0]["command"], fix["diffs"]) == ("", [])
     number = str(fixes_of(path).index(fix) + 1)
     refusal = why(path, "--fix", number, "-o", "yaml")
-    assert "whose operator may undo a patch" in refusal.err
+    assert "kschedx has no exact patch" in refusal.err
 
 
 def test_manual_change_of_the_template_names_the_deliverer(tmp_path: Path) -> None:

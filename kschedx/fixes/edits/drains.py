@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import ClassVar, Self
+from typing import Any, ClassVar, Self
 
 from kschedx.api.json_patch import json_patch
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
@@ -12,14 +12,15 @@ from kschedx.api.pod import Pod, Toleration
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.api.words import few_names, join_names
+from kschedx.cluster.ownership import is_custom_workload
 from kschedx.cluster.placement import tolerates
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import (
+    ResourcePatch,
     compact_json,
     join_commands,
     kubectl,
-    merge_patch_command,
     patch_command,
 )
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step
@@ -162,11 +163,15 @@ class AddReplicaForDrain(Edit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.workload.partition("/")
         item = f"{self.kind.lower()}/{name}"
+        wait = kubectl("rollout", "status", item, "-n", namespace)
+        if is_custom_workload(self.kind):  # kubectl rollout knows only the built-in kinds
+            ready = f"--for=jsonpath={{.status.readyReplicas}}={self.replicas}"
+            wait = kubectl("wait", item, "-n", namespace, ready, "--timeout=10m")
         command = join_commands(
             (
                 *([kubectl("cordon", *self.nodes)] if self.nodes else []),
                 kubectl("scale", item, "-n", namespace, f"--replicas={self.replicas}"),
-                kubectl("rollout", "status", item, "-n", namespace),
+                wait,
             )
         )
         target = ObjectIdentity(self.kind, namespace, name)
@@ -383,13 +388,15 @@ class SetOperatorField(Edit):
         return f"Avoid {self.setting} in {self.resource}: {harm.replace(self.resource, 'it')}."
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        patch: object = self.value
+        change: Any = self.value
         for name in reversed(["spec", *self.path.split(".")]):
-            patch = {name: patch}
-        kind = f"{self.target.kind}.{self.group}"
-        command = merge_patch_command(kind, self.target.namespace, self.target.name, patch)
+            change = {name: change}
+        target = self.target
+        patch = ResourcePatch(self.group, target.kind, target.namespace, target.name, change)
         cordon = kubectl("cordon", *self.nodes) if self.nodes else ""
-        return Step(self.code, self.message, self.target, command=command, prerequisite=cordon)
+        return Step(
+            self.code, self.message, target, (), patch.command, cordon, resource_patch=patch
+        )
 
 
 class AddInstance(SetOperatorField):

@@ -10,7 +10,7 @@ from typing import ClassVar, Final, Self, TypeVar
 from kschedx.api.json_patch import Operation, json_patch
 from kschedx.api.meta import OwnerReference
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.published import published
+from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, replace
 from kschedx.api.words import as_sentence
 from kschedx.api.workloads.workload import Templated
@@ -18,7 +18,7 @@ from kschedx.cluster.ownership import template_owner, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.template_differences import TemplateDifferences
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import patch_command
+from kschedx.fixes.commands import ResourcePatch, patch_command
 from kschedx.fixes.edits.wording import Wording
 from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
 
@@ -111,6 +111,8 @@ class Step(Record):
 
     The change has to be made in its limits, so the step has no command. Usually empty.
     """
+    resource_patch: Hidden[ResourcePatch | None] = None
+    """The change as a patch of the operator's custom resource; None if its field is not certain."""
 
     @published
     def by_hand(self) -> str:

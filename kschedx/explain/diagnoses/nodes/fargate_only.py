@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import ClassVar, Self
 
 from kschedx.api.pod import Pod
-from kschedx.cluster.ownership import is_one_per_node, rollable_owner
+from kschedx.cluster.ownership import is_custom_workload, is_one_per_node, rollable_owner
 from kschedx.ecosystem.fargate import RESTRICTIONS
 from kschedx.ecosystem.taints import FARGATE, FARGATE_OPT_OUT
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -73,7 +73,7 @@ def fargate_steps(evidence: Evidence, *, first: bool = True) -> Iterator[ManualS
         yield ManualStep(profile, (remove,), first=first)
     elif not evidence.exists:
         yield ManualStep(profile, first=first)
-    elif owner is not None and owner.replaces_waiting_pods:
+    elif owner is not None and owner.replaces_waiting_pods and not is_custom_workload(owner.kind):
         restart = (
             f"Then recreate the pods of {owner.kind} {owner.name}, which restarts all of them."
         )

@@ -17,7 +17,7 @@ from kschedx.api.workloads.workload import Rollable, Scalable, as_rollable
 from kschedx.cluster.budgets import never_allows
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.new_nodes import lasting_taints
-from kschedx.cluster.ownership import Owner
+from kschedx.cluster.ownership import Owner, is_custom_workload
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.drains import (
     AddDrainOptions,
@@ -400,7 +400,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
             and operator_of_pod(first.pod.pod, trial.plan.snapshot) is None
             and trial.plan.replacement is None
             and item.replica_limits is not None
-            and item.restart_is_rollout
+            and not is_custom_workload(item.kind)  # kubectl cannot restart it
             and not any(Owner.of(other) == Owner.of(item) for other in trial.plan.first)
         ):
             edit = RestartElsewhere(f"{item.namespace}/{item.name}", trial.plan.nodes)
