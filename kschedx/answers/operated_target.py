@@ -15,7 +15,10 @@ from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.fixes.owners import Operated, operator_of_pod
+from kschedx.gate.pod_sets import resources_in
 from kschedx.simulate.named_pods import MAX_SET_SIZE, named_pods
+from kschedx.simulate.scenarios.rollout.change import rollables
+from kschedx.snapshot.custom_resources import CustomResource
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -60,10 +63,8 @@ def find_operated(snapshot: Snapshot, target: str, namespace: str | None) -> Ope
     Return None if no pods belong to a resource of that kind or, without a kind, of that name.
     Raises KschedxError if several match, or if only other resources of the kind have pods.
     """
-    word, slash, rest = target.partition("/")
-    inner, _, name = rest.rpartition("/") if slash else ("", "", target)
-    namespace = inner or namespace
-    of_kind = [each for each in _targets(snapshot) if not slash or each.is_called(word)]
+    word, namespace, name = _parts(target, namespace)
+    of_kind = [each for each in _targets(snapshot) if word is None or each.is_called(word)]
     named = [each for each in of_kind if each.name.name == name]
     matches = [each for each in named if namespace in (None, each.name.namespace)]
     matches = [m for m in matches if m.name.namespace == snapshot.context_namespace] or matches
@@ -73,7 +74,7 @@ def find_operated(snapshot: Snapshot, target: str, namespace: str | None) -> Ope
             f"{len(matches)} workloads are named {name}: {', '.join(m.word for m in matches)}",
             hint=f"choose one: {matches[0].word}",
         )
-    if matches or not (slash and of_kind):
+    if matches or word is None or not of_kind:
         return next(iter(matches), None)
     words = {each.name.name: each.word for each in of_kind}
     similar = difflib.get_close_matches(name, words, n=3) or list(words)
@@ -83,6 +84,30 @@ def find_operated(snapshot: Snapshot, target: str, namespace: str | None) -> Ope
         f"the snapshot has no pods of {of_kind[0].name.kind} {place}{name}",
         hint=f"did you mean {join_names([words[each] for each in similar], 'or')}?",
     )
+
+
+def find_paused(snapshot: Snapshot, target: str, namespace: str | None) -> CustomResource | None:
+    """Find the paused or hibernated resource that `target` names, unless the name also means pods."""
+    word, namespace, name = _parts(target, namespace)
+    paused = [
+        item
+        for item in resources_in(snapshot)
+        if item.name == name and namespace in (None, item.namespace) and item.pause
+        if word is None or Operated(item.group, item.kind, name).is_called(word)
+    ]
+    if not paused:
+        return None
+    others = [each.name for each in _targets(snapshot) if word is None or each.is_called(word)]
+    others += map(ObjectName.of, rollables(snapshot) if word is None else ())
+    has_pods = any(each.name == name and namespace in (None, each.namespace) for each in others)
+    return None if has_pods else paused[0]
+
+
+def _parts(target: str, namespace: str | None) -> tuple[str | None, str | None, str]:
+    """Return the kind, the namespace and the name in "NAME", "KIND/NAME" or "KIND/NAMESPACE/NAME"."""
+    word, slash, rest = target.partition("/")
+    inner, _, name = rest.rpartition("/")
+    return (word, inner or namespace, name) if slash else (None, namespace, target)
 
 
 def operator_of_set(snapshot: Snapshot, stateful_set: Rollable) -> OperatedTarget | None:

@@ -138,6 +138,7 @@ def simulate_upgrade(
     if with_new_pods and simulated.succeeds and not simulated.world.not_checked:
         extra = extra_pods(control_plane, snapshot)
         new_pods, new_pod, simulated = search_blocking_pod(simulated, extra)
+    simulated = simulated.with_lasting_wait()
     stuck = StuckRollout(simulated, new_pod)
     worst, best = stuck.run, None
     if simulated.succeeds != explored.best.succeeds:

@@ -6,7 +6,12 @@ import difflib
 from collections.abc import Mapping, Sequence
 from functools import partial
 
-from kschedx.answers.operated_target import OperatedTarget, find_operated, operator_of_set
+from kschedx.answers.operated_target import (
+    OperatedTarget,
+    find_operated,
+    find_paused,
+    operator_of_set,
+)
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_of_kind, matches_by_name
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
@@ -145,14 +150,26 @@ def _unread_custom_workload(
     return ObjectName(kind.name, names[0] if names[1:] else namespace or "", names[-1])
 
 
-def _not_read(workload: ObjectName, setup: Setup) -> RolloutList:
+def _not_checked(workload: ObjectName, setup: Setup, why: str) -> RolloutList:
     return RolloutList(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         rollouts=(),
         not_checked=(workload,),
-        why_not_checked=why_unread(workload.kind),
+        why_not_checked=why,
     )
+
+
+def _without_pods(
+    snapshot: Snapshot, setup: Setup, target: str, namespace: str | None, change: RequestedChange
+) -> RolloutList | None:
+    """Return the answer if `target` was not read, or is a paused resource without pods; else None."""
+    if unread := _unread_custom_workload(snapshot, target, namespace):
+        return _not_checked(unread, setup, why_unread(unread.kind))
+    if change.to is None and (item := find_paused(snapshot, target, namespace)):
+        why = f"it is {item.paused_as} and has no pods to replace"
+        return _not_checked(ObjectName.of(item), setup, why)
+    return None
 
 
 def _operated(
@@ -188,8 +205,8 @@ def simulate_change(
     KschedxError if the named workload does not exist.
     """
     name, namespace = workload
-    if name and (unread := _unread_custom_workload(snapshot, name, namespace)):
-        return _not_read(unread, setup)
+    if name and (answer := _without_pods(snapshot, setup, name, namespace, change)):
+        return answer
     if name and change.to is None and (found := _operated(snapshot, name, namespace, change)):
         item: Rollable = found.item
         if change.replicas is None:
@@ -214,7 +231,7 @@ def simulate_change(
         return nothing
     old = None if name is None else find_workload(snapshot, name, namespace)
     if old is not None and (owner := unread_owner(old, snapshot)):
-        return _not_read(ObjectName(*owner), setup)
+        return _not_checked(ObjectName(*owner), setup, why_unread(owner.kind))
     users = users_of_template(old, snapshot) if old and change.replicas is None else []
     if old is not None and users and not old.replicas:
         old, *users = users

@@ -78,6 +78,8 @@ class BudgetRules(Record, kw_only=True):
     switchover: Switchover | None = None
     health: HealthRule | None = None
     domains: DomainSwap | None = None
+    freeze_label: str = ""
+    """The pod label that marks a critical operation. A budget that selects it ends with that."""
     switches: tuple[Switch, ...] = ()
     """The ways to remove the budgets. The first one is tried as a fix."""
     max_unavailable: str = ""
@@ -123,6 +125,7 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
         switchover=Switchover(
             labels=("spilo-role",), primary=("master", "primary"), deletes_pods=True, acts_once=True
         ),
+        freeze_label="critical-operation",
         advice="raise spec.numberOfInstances",
     ),
     (_ECK, "Elasticsearch"): BudgetRules(
@@ -165,7 +168,13 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
 """The rules for the budgets of a custom resource, by its (API group, kind)."""
 
 _SWAPS: Final = [rules.domains for rules in BUDGET_RULES.values() if rules.domains]
-DOMAIN_LABELS: Final = frozenset(swap.prefix + each for swap in _SWAPS for each in swap.domains)
+BUDGET_LABELS: Final = frozenset(
+    {
+        *(swap.prefix + each for swap in _SWAPS for each in swap.domains),
+        *(rules.freeze_label for rules in BUDGET_RULES.values() if rules.freeze_label),
+    }
+)
+"""The keys of the labels by which the operators' budgets are recognized, which redaction keeps."""
 COMPONENT_NAMES: Final = frozenset(
     {
         *(name for swap in _SWAPS for name in (swap.budget, swap.app, *swap.node_agents)),

@@ -8,7 +8,7 @@ Prometheus operator 0.93 and RabbitMQ's operator 2.22.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from enum import Enum, auto
+from enum import Enum, StrEnum, auto
 from typing import Final
 
 from kschedx.api.record import Record
@@ -36,6 +36,19 @@ class StuckPod(Enum):
     NONE = auto()
     UNSCHEDULABLE = auto()
     ANY = auto()
+
+
+class Guard(StrEnum):
+    """A safety check that a resource can switch off. The values are the names of ECK's predicates."""
+
+    BUDGET = "do_not_restart_healthy_node_if_MaxUnavailable_reached"
+    LAST_OF_ROLE = "do_not_delete_last_master_if_all_master_ineligible_nodes_are_not_upgraded"
+    LAST_OF_TIER = "do_not_delete_all_members_of_a_tier"
+    ONE_AT_A_TIME = "one_master_at_a_time"
+    TIER_ORDER = "data_tier_with_higher_priority_must_be_upgraded_first"
+    UNHEALTHY = "only_restart_healthy_node_if_green_or_yellow"
+    DEGRADED = "if_yellow_only_restart_upgrading_nodes_with_unassigned_replicas"
+    """The check that lets a Ready pod go only for a new version, or if it is the only pod."""
 
 
 class HoldSetting(Record):
@@ -83,6 +96,19 @@ class Replacement(Record, kw_only=True):
     """The pods of the last role that a new version needs; with fewer, all pods go at once."""
     passes_waiting_pods: bool = True
     """Whether it reaches a stuck pod behind a Ready, outdated one that has to wait."""
+    bad_health: tuple[tuple[str, Guard], ...] = ()
+    """The values of the resource's `status.health` that keep Ready pods, each with its guard."""
+    guards_annotation: str = ""
+    """The annotation of the resource that lists the guards to switch off; "*" means all."""
+    guards_off: frozenset[Guard] = frozenset()
+    assumption: str = "the application stays healthy"
+    """A clause on what the operator checks before a restart, and no snapshot shows."""
+
+    def guards_off_by(self, annotations: Mapping[str, str]) -> frozenset[Guard]:
+        """Return the guards that a resource with these annotations switches off."""
+        listed = annotations.get(self.guards_annotation, "") if self.guards_annotation else ""
+        names = {name.strip() for name in listed.split(",")}
+        return frozenset(guard for guard in Guard if names & {guard, "*"})
 
     def rank_of(self, labels: Mapping[str, str]) -> int:
         """Return the position in `roles` of a pod with these labels. The last match applies."""
@@ -100,6 +126,7 @@ ADVANCED_STATEFUL_SET: Final = Replacement(
 """The row of OpenKruise's StatefulSet, which has a pod template and so is a workload kind."""
 
 _ECK: Final = "elasticsearch.k8s.elastic.co"
+GUARDS_ANNOTATION: Final = "eck.k8s.elastic.co/disable-upgrade-predicates"
 
 
 def _eck_roles(*roles: str) -> tuple[tuple[str, str], ...]:
@@ -154,6 +181,13 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
             _MASTER,
         ),
         quorum=3,
+        bad_health=(
+            ("red", Guard.UNHEALTHY),
+            ("unknown", Guard.UNHEALTHY),
+            ("yellow", Guard.DEGRADED),
+        ),
+        guards_annotation=GUARDS_ANNOTATION,
+        assumption="health and shards allow each restart",
     ),
     ("acid.zalan.do", "postgresql"): Replacement(
         operator="Zalando's operator",
@@ -190,6 +224,11 @@ ROLE_LABELS: Final = frozenset(
     for label in role.labels
 )
 """The labels, as (key, value), that show a pod's role. Redaction keeps them."""
+
+GUARD_WORDS: Final = frozenset(
+    {*map(str, Guard), *(word for row in REPLACEMENTS.values() for word, _ in row.bad_health)}
+)
+"""The names of the guards, and the health that they react to. Redaction keeps them."""
 
 _WITHOUT_NAMED_PODS: Final = frozenset(
     {

@@ -153,6 +153,8 @@ class World:
         these workloads.
         """
         self.never_ready: Callable[[LivePod], bool] = lambda live: False
+        self.keeps_waiting = False
+        """Whether a controller's `outside_wait` lasts. By default it ends at once."""
         self.arrivals: dict[str, Pod] = {}
         """Extra pods to create, each keyed by the pod that triggers it.
 

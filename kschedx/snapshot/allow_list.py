@@ -31,6 +31,7 @@ from kschedx.ecosystem.event_phrases import only_phrases
 from kschedx.ecosystem.node_groups import MACHINE_ANNOTATIONS
 from kschedx.ecosystem.node_selectors import NAMESPACE_SELECTORS
 from kschedx.ecosystem.operators import PAUSE_ANNOTATIONS, Scalar
+from kschedx.ecosystem.pod_replacement import GUARDS_ANNOTATION
 from kschedx.ecosystem.raised_requests import (
     AUTOPILOT_ADJUSTMENT,
     VPA_UPDATES,
@@ -126,6 +127,8 @@ class Text(Enum):
     VERSION = "version"
     WORD = "word"
     """An enumerated value that Kubernetes defines for the field, such as a phase."""
+    WORDS = "words"
+    """A comma-separated list of enumerated values."""
 
 
 _FIELDS: Final[Mapping[Text, str]] = {
@@ -296,7 +299,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
     """,
     Text.WORD: """
         AzureDiskVolume.kind ClaimRetentionPolicy.when_deleted ClaimRetentionPolicy.when_scaled
-        BudgetCondition.reason BudgetCondition.type
+        BudgetCondition.reason BudgetCondition.type HealthStatus.health
         AdvancedRollingUpdate.pod_update_policy AdvancedStatefulSetSpec.pod_management_policy
         AdvancedUpdateStrategy.type CloneSetUpdateStrategy.type GroupRolloutStrategy.type
         LeaderWorkerSetSpec.startup_policy LeaderWorkerTemplate.restart_policy
@@ -357,6 +360,7 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     EXCLUSIVE_TOPOLOGY: Text.KEY,
     SUBGROUP_EXCLUSIVE_TOPOLOGY: Text.KEY,
     FLUX_RECONCILE: Text.WORD,
+    GUARDS_ANNOTATION: Text.WORDS,
     kueue.ELASTIC: Text.WORD,
     kueue.GATED_BY: Text.NAME,
     kueue.GROUP_SIZE: Text.NUMBER,

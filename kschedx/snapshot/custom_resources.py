@@ -27,6 +27,7 @@ from kschedx.ecosystem.operators import (
     OwnerKind,
     Scalar,
 )
+from kschedx.ecosystem.pod_replacement import REPLACEMENTS, UNLISTED
 
 UNREADABLE: Final = "unreadable"
 """The value that replaces a field of the wrong type. One bad resource must not hide a cluster."""
@@ -35,6 +36,12 @@ Leaf = Scalar | str
 """What a kept field holds: a single value, or a setting of a pod such as "tolerations"."""
 Shape = dict[str, "Shape | list[Shape] | Leaf"]
 """The kept fields of an object. A list with one shape stands for a list of such objects."""
+
+
+class HealthStatus(Struct, frozen=True):
+    """The `status` of a kind whose operator waits for the health of its application."""
+
+    health: str = ""
 
 
 class CustomResource(Object, frozen=True, kw_only=True):
@@ -56,12 +63,22 @@ class CustomResource(Object, frozen=True, kw_only=True):
     @property
     def pause(self) -> str:
         """A clause such as "Cluster pg is hibernated (...)"; empty if its operator acts on it."""
+        return self.paused_as and f"{self.kind} {self.name} is {self.paused_as}"
+
+    @property
+    def paused_as(self) -> str:
+        """The end of the clause in `pause`, such as "hibernated (...)"."""
         pause = self.known.pause
         if pause is None:
             return ""
         key, value = pause.annotation or ("spec.paused", "true")
         marked = self.metadata.annotations.get(key) == value or self.value("paused")
-        return f"{self.kind} {self.name} is {pause.state} ({key}: {value})" if marked else ""
+        return f"{pause.state} ({key}: {value})" if marked else ""
+
+    @property
+    def health(self) -> str:
+        """The application's health as its operator reports it; empty if it is not read."""
+        return (getattr(self, "status", None) or HealthStatus()).health
 
     def value(self, path: str, default: Any = None) -> Any:
         """Return the field at a path below `spec`, such as "nodeSets.0.count", or the default."""
@@ -92,8 +109,10 @@ def _subclass(group: str, kind: str) -> Any:
     # Knative's Service needs another name than the built-in kind.
     name = f"{kind}.{group}" if kind == "Service" else kind
     namespace = {"group": group, "kind": kind}
+    has_health = REPLACEMENTS.get((group, kind), UNLISTED).bad_health
+    fields: list[Any] = [("status", HealthStatus | None, None)] if has_health else []
     return msgspec.defstruct(
-        name, (), bases=(CustomResource,), namespace=namespace, module=__name__
+        name, fields, bases=(CustomResource,), namespace=namespace, module=__name__
     )
 
 

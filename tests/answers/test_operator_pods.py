@@ -7,7 +7,7 @@ import pytest
 from tests.questions import ask
 from tests.simulate import operators
 from tests.simulate.clusters import node, pod
-from tests.simulate.operators import ECK, resource
+from tests.simulate.operators import ECK, cloudnative_pg, resource
 
 ZONE = "topology.kubernetes.io/zone"
 NODES = [node(name, "4", labels={ZONE: f"zone-{name}"}) for name in "ab"]
@@ -166,6 +166,17 @@ def test_a_hibernated_cluster_is_said_to_be_so_also_after_redaction(say, tmp_pat
     assert "3 pods: it is hibernated (cnpg.io/hibernation: on)." in say(items, "why", "cluster/pg")
     saved = [own["metadata"].get("annotations") for own in json.loads(path.read_text())["items"]]
     assert {"cnpg.io/hibernation": "on"} in saved
+
+
+@pytest.mark.parametrize("target", ["cluster/pg", "cluster/default/pg", "pg"])
+def test_upgrade_of_a_hibernated_cluster_says_that_it_has_no_pods(say, target):
+    item = resource("postgresql.cnpg.io/v1", "Cluster", "pg", instances=3)
+    items = [annotated(item, "cnpg.io/hibernation", "on"), *cloudnative_pg("other", "1", "a")]
+
+    assert say(items, "simulate-upgrade", target).startswith(
+        "Cluster default/pg is not checked: it is hibernated (cnpg.io/hibernation: on) and has no "
+        "pods to replace."
+    )
 
 
 PAUSED = {

@@ -6,10 +6,15 @@ leaves the pod Pending.
 
 from __future__ import annotations
 
+import contextlib
+import io
+import json
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from kschedx.answers.upgrade_target import RequestedChange, simulate_change
+from kschedx.cli.main import run as run_command
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, choice, options, pod, stateful_set
 
@@ -100,6 +105,16 @@ def upgrade(snapshot: Snapshot, target: str, never_ready: bool = False, **change
     """The answer of simulate-upgrade; `change` has the fields of RequestedChange."""
     how = options(never_ready=never_ready)
     return simulate_change(snapshot, choice(), (target, None), RequestedChange(**change), how)
+
+
+def after_redaction(items: list[Raw], folder: Path, *command: str) -> Any:
+    """The JSON answer of a command for a redacted snapshot of these objects."""
+    plain, redacted = folder / "plain.json", str(folder / "redacted.json")
+    plain.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    run_command(["snapshot", redacted, "--redact", "-f", str(plain), "--complete"])
+    with contextlib.redirect_stdout(io.StringIO()) as output:
+        run_command([*command, "-f", redacted, "-o", "json"])
+    return json.loads(output.getvalue())
 
 
 def deleted(run: Any) -> list[str]:

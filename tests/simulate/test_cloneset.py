@@ -1,31 +1,61 @@
-"""OpenKruise's CloneSet: upstream's figures, updates in place, claims and the upgrade deadlock."""
+"""OpenKruise's CloneSet: upstream's figures, updates in place, claims and lifecycle hooks.
+
+Five cases of upstream need a feature gate that is off by default, and that no snapshot shows. For
+them, the tests expect the answer to state that assumption:
+
+* CloneSetPartitionRollback: steps 1 and 2 of the rollback to partition 4 in
+  TestCalculateDiffsWithExpectation, and the rollback to partition 7 in TestCalculateUpdateCount.
+* PreparingUpdateAsUpdate: the two cases of TestCalculateDiffsWithExpectation that scale up beside a
+  pod in PreparingUpdate.
+"""
 
 import re
 
 import pytest
 
+from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.workloads.lifecycle import REPLACES_EARLY_LABEL, STATE_LABEL
 from kschedx.simulate.controllers.cloneset import CountedPod, count_updates, plan_of
 from kschedx.simulate.scenarios.rollout.change import with_image, with_requests
-from tests.simulate.clusters import cluster, drained, node, places, pod, rolled, workload
-from tests.simulate.custom_workloads import clone_set, steps_of, with_claims
+from tests.simulate.clusters import (
+    choice,
+    cluster,
+    drained,
+    node,
+    options,
+    places,
+    pod,
+    rolled,
+    workload,
+)
+from tests.simulate.custom_workloads import advanced_set, clone_set, steps_of, with_claims
+from tests.simulate.operators import after_redaction, deleted, upgrade
 
 NODES = [node("n1"), node("n2")]
+EARLY = {"early": True}
 
 
-def sized(replicas, partition=None, unavailable=None, surge=None, *, pace=None, paused=False):
+def sized(
+    replicas, partition=None, unavailable=None, surge=None, *, pace=None, paused=False, early=False
+):
     own = {"replicas": replicas, "scaleStrategy": {"maxUnavailable": pace}}
     limits = {"partition": partition, "maxUnavailable": unavailable, "maxSurge": surge}
-    return workload(cluster(clone_set("1", own=own, paused=paused, **limits)), "web")
+    (item,) = clone_set("1", own=own, paused=paused, **limits)
+    item["metadata"]["labels"] = {REPLACES_EARLY_LABEL: str(early).lower()}
+    return workload(cluster(item), "web")
 
 
 def counted(pods):
-    """O and N are available old and new pods, o and n unavailable ones; x marks one for deletion."""
-    found = re.findall("([oOnN])(x?)", pods)
-    return [CountedPod(letter in "nN", letter.isupper(), bool(mark)) for letter, mark in found]
+    """O and N are available old and new pods, o and n unavailable ones.
+
+    x marks a pod for deletion, and d says that it is in the state PreparingDelete.
+    """
+    found = re.findall("([oOnN])([xd]?)", pods)
+    return [CountedPod(c in "nN", c.isupper(), mark == "x", mark == "d") for c, mark in found]
 
 
-# The figures of TestCalculateDiffsWithExpectation, without lifecycle hooks and partition rollbacks.
+# The figures of TestCalculateDiffsWithExpectation. Equal cases have one row.
 # Each row has (replicas, partition, maxUnavailable, maxSurge), other settings, pods and the plan.
 PLANS = [
     ((0, 0, 1, 0), {}, "", {}),
@@ -90,9 +120,15 @@ PLANS = [
     ((3, 0, 1, 0), {}, "NNNx", {"delete_ready": 1}),
     ((3, 0, 1, 0), {}, "NN", {"missing": 1, "create": 1}),
     ((3, 0, 1, 0), {}, "NNn", {}),
-    ((3, 0, 1, 0), {}, "NNNn", {"surplus": 1, "delete_ready": 1}),
-    ((3, 0, 1, 0), {}, "NNN", {}),
-    ((2, 0, 1, 0), {}, "NNNx", {"delete_ready": 2}),
+    ((3, 0, 1, 0), {}, "NNnd", {}),
+    ((3, 0, 1, 0), EARLY, "NNNx", {"delete_ready": 1}),
+    ((3, 0, 1, 0), EARLY, "NNnd", {"missing": 1, "create": 1}),
+    ((3, 0, 1, 0), EARLY, "NNndn", {}),
+    ((3, 0, 1, 0), EARLY, "NNNn", {"surplus": 1, "delete_ready": 1}),
+    ((3, 0, 1, 0), EARLY, "NNN", {}),
+    ((2, 0, 1, 0), EARLY, "NNNx", {"delete_ready": 2}),
+    ((2, 0, 1, 0), EARLY, "NNnd", {}),
+    ((3, 0, 1, 0), EARLY, "NNn", {}),
     (
         (5, 0, 0, 3),
         {"paused": True},
@@ -133,14 +169,14 @@ def test_plan_has_upstreams_figures(numbers, settings, pods, expected):
     assert {name: number for name, number in used.items() if number} == expected
 
 
-# The figures of TestCalculateUpdateCount, without its partition rollback.
+# The figures of TestCalculateUpdateCount.
 UPDATES = [
     ((3,), "OOO", 1),
     ((3,), "OoO", 0),
     ((3,), "oOO", 1),
     ((10,), "oOOOOOOOoN", 1),
     ((3, 2, 3), "oON", 0),
-    ((8, 2, 3), "OOOOOOON", 3),
+    ((8, 2, "50%"), "oOoOOOOn", 3),
     ((5, 0, 2), "ooooo", 2),
     ((5, 0, 2), "ooonn", 0),
     ((5, 0, 2), "oooNn", 1),
@@ -148,8 +184,8 @@ UPDATES = [
     ((5, 0, 2, 1), "ooooNn", 2),
     ((5, 0, 2, 1), "ooonNn", 1),
     ((5, 0, 2, 1), "ooonnn", 0),
-    ((4, 0, 2, 1), "OONNN", 1),
-    ((4, 0, 2, 1), "OOOONN", 2),
+    ((4, 0, 0, 2), "OONNN", 1),
+    ((4, 0, 0, 2), "OOOONN", 2),
 ]
 
 
@@ -228,6 +264,95 @@ def test_new_requests_recreate_the_pods_although_updates_in_place_are_allowed():
 
     assert rollout.complete
     assert not {"web-x0k7q", "web-x1k7q"} & places(rollout).keys()
+
+
+def hooked(objects, hook, state="", number=0):
+    """Give the workload a lifecycle hook, and one of its pods a state."""
+    objects[0]["spec"]["lifecycle"] = {hook: {"finalizersHandler": ["example.com/unregister"]}}
+    for index, each in enumerate(objects[1:]):
+        each["metadata"]["labels"][STATE_LABEL] = state if state and index == number else "Normal"
+    return objects
+
+
+THREE = ("1", "n1", "n1", "n2")
+IN_PLACE = "InPlaceIfPossible"
+
+
+@pytest.mark.parametrize(
+    ("objects", "hook", "state", "updated"),
+    [
+        (clone_set(*THREE), "preDelete", "PreparingDelete", 0),
+        (clone_set(*THREE, maxUnavailable=2), "preDelete", "PreparingDelete", 2),
+        (clone_set(*THREE, type=IN_PLACE), "inPlaceUpdate", "PreparingUpdate", 0),
+        (advanced_set(*THREE), "preDelete", "PreparingDelete", 0),
+        (advanced_set(*THREE, podUpdatePolicy=IN_PLACE), "inPlaceUpdate", "PreparingUpdate", 0),
+    ],
+)
+def test_pod_that_waits_for_a_hook_holds_the_rollout(objects, hook, state, updated):
+    report = upgrade(cluster(NODES, hooked(objects, hook, state, 2)), "web")
+
+    assert (report.outcome, report.worst.updated) == ("held", updated)
+    assert report.cause == f"{objects[3]['metadata']['name']} waits for its {hook} hook"
+
+
+@pytest.mark.parametrize(
+    ("hook", "state", "waiting"),
+    [
+        ("preDelete", "", ""),
+        ("preNormal", "PreparingDelete", ""),
+        ("preNormal", "PreparingNormal", ", although web-x0k7q is waiting for preNormal"),
+    ],
+)
+def test_hooks_that_hold_no_pod_now_are_assumed_to_pass(hook, state, waiting):
+    objects = hooked(clone_set(*THREE, maxUnavailable=2), hook, state)
+    report = upgrade(cluster(NODES, objects), "web")
+
+    assert report.outcome == "completes"
+    assert f"This assumes that its lifecycle hooks pass at once{waiting}." in report.warnings
+
+
+def test_waiting_hook_does_not_hide_a_deadlock():
+    held = cluster(NODES, hooked(clone_set(*THREE), "preDelete", "PreparingDelete"))
+    report = upgrade(held, "web", requests=[("", {"cpu": "5"})])
+
+    assert (report.outcome, deleted(report.worst)) == ("deadlock", ["web-x0k7q"])
+    assert any("although web-x0k7q is waiting for preDelete" in w for w in report.warnings)
+
+
+@pytest.mark.parametrize(("early", "updated"), [("true", 3), ("false", 2)])
+def test_label_replaces_a_pod_that_still_waits_also_after_redaction(early, updated, tmp_path):
+    objects = hooked(clone_set(*THREE, maxUnavailable=2), "preDelete", "PreparingDelete")
+    objects[0]["metadata"]["labels"] = {REPLACES_EARLY_LABEL: early}
+    report = after_redaction([*NODES, *objects], tmp_path, "simulate-upgrade", "--all")
+
+    assert report["outcome"] == "held"
+    assert upgrade(cluster(NODES, objects), "web").worst.updated == updated
+
+
+def under_way(objects, new):
+    """Give the first `new` pods the revision that is being rolled out."""
+    objects[0]["status"]["updateRevision"] = "web-new"
+    for each in objects[1 : new + 1]:
+        each["metadata"]["labels"]["controller-revision-hash"] = "web-new"
+    return objects
+
+
+@pytest.mark.parametrize(("replicas", "partition", "new"), [(5, 4, 4), (5, 4, 2), (8, 7, 5)])
+def test_partition_above_the_old_pods_states_the_gate_for_rollbacks(replicas, partition, new):
+    objects = clone_set("100m", *["n1"] * replicas, partition=partition, maxUnavailable=2)
+    held = cluster(NODES, under_way(objects, new))
+    report = simulate_upgrade(held, [workload(held, "web")], choice(), options())
+
+    assert (report.outcome, deleted(report.worst)) == ("held", [])
+    assert any("(CloneSetPartitionRollback is off)" in each for each in report.warnings)
+
+
+@pytest.mark.parametrize("partition", ["90%", 2])
+def test_pod_in_preparing_update_states_the_gate_that_would_count_it_as_new(partition):
+    objects = clone_set(*THREE, own={"replicas": 4}, type=IN_PLACE, partition=partition)
+    report = upgrade(cluster(NODES, hooked(objects, "inPlaceUpdate", "PreparingUpdate")), "web")
+
+    assert any("(PreparingUpdateAsUpdate is off)" in each for each in report.warnings)
 
 
 def claims(world):

@@ -11,6 +11,7 @@ from tests.simulate.clusters import Raw, budget, deployment
 from tests.simulate.drains import HOST, Parts, answer, budget_over, pool, with_volumes
 from tests.simulate.operators import (
     ECK,
+    after_redaction,
     cloudnative_pg,
     eck,
     owned,
@@ -22,6 +23,7 @@ from tests.simulate.operators import (
 
 UPGRADE = "simulate-upgrade --nodes pool=a"
 CNPG = "postgresql.cnpg.io/v1"
+ZALANDO = ("acid.zalan.do/v1", "postgresql", "db")
 
 
 def postgres(*nodes: str, name: str = "pg") -> list[Raw]:
@@ -154,11 +156,27 @@ def test_custom_resource_can_remove_the_budget_of_a_single_instance(
 
 
 def spilo(
-    *nodes: str, name: str = "postgres-db-pdb", primary: bool = True, count: int = 1
+    *nodes: str,
+    name: str = "postgres-db-pdb",
+    primary: bool = True,
+    count: int = 1,
+    has_owner: bool = False,
 ) -> Parts:
     labels = {"application": "spilo", "cluster-name": "db"}
     labels |= {"spilo-role": "master"} if primary else {}
-    return [pool("aaa"), zalando("db", "1", *nodes), budget_over(name, labels, minAvailable=count)]
+    guard = budget_over(name, labels, minAvailable=count)
+    guard = owned(guard, *ZALANDO) if has_owner else guard
+    return [pool("aaa"), zalando("db", "1", *nodes), guard]
+
+
+def critical(*nodes: str, marked: bool = True, has_owner: bool = False, **limit: Any) -> Parts:
+    """Return a database with both budgets, whose pods may be marked for a critical operation."""
+    parts: Any = spilo(*nodes, has_owner=has_owner)
+    for each in parts[1][1:] if marked else ():
+        each["metadata"]["labels"]["critical-operation"] = "true"
+    labels = {"application": "spilo", "cluster-name": "db", "critical-operation": "true"}
+    guard = budget_over("postgres-db-critical-op-pdb", labels, **limit)
+    return [*parts, owned(guard, *ZALANDO) if has_owner else guard]
 
 
 @pytest.mark.parametrize(
@@ -168,8 +186,9 @@ def spilo(
         ({"count": 0}, []),
         ({"name": "postgres-db-databass-budget"}, [1]),
         ({"primary": False, "count": 2}, []),
+        ({"has_owner": True}, [1]),
     ],
-    ids=["default", "disabled", "other name", "over all pods, synchronous"],
+    ids=["default", "disabled", "other name", "over all pods, synchronous", "with an owner"],
 )
 def test_zalando_primary_leaves_under_each_budget_of_upstreams_test(
     own: Any, refused: list[int]
@@ -179,6 +198,35 @@ def test_zalando_primary_leaves_under_each_budget_of_upstreams_test(
 
     assert (got.outcome, got.ready("StatefulSet default/db")) == ("completes", (3, 2, 3))
     assert [each["needed"] for each in got.report["worst"]["budgets"]] == refused
+
+
+@pytest.mark.parametrize(
+    ("own", "waits"),
+    [
+        ({"maxUnavailable": 0}, True),
+        ({"maxUnavailable": 0, "has_owner": True}, True),
+        ({"maxUnavailable": "100%"}, False),
+        ({"maxUnavailable": 0, "marked": False}, False),
+        ({"minAvailable": 3}, True),
+    ],
+    ids=["default", "with an owner", "disabled", "no operation", "before 2.0"],
+)
+def test_zalando_keeps_all_pods_during_a_critical_operation(own: Any, waits: bool) -> None:
+    """The first three are the figures of TestGeneratePodDisruptionBudget for the second budget."""
+    got = answer(critical("n1", "n2", "n3", **own), "simulate-drain n2")
+
+    assert (got.outcome, got.commands) == (("at-risk", [""]) if waits else ("completes", []))
+    assert ("critical operation" in got.text, "numberOfInstances" in got.text) == (waits, False)
+
+
+def test_zalando_budgets_for_zero_instances_let_the_last_pod_go() -> None:
+    """The figures of TestGeneratePodDisruptionBudget: minAvailable 0 and maxUnavailable 100%."""
+    parts: Any = critical("n1", maxUnavailable="100%")
+    parts[1][0]["spec"]["replicas"] = parts[2]["spec"]["minAvailable"] = 0
+    parts[1][1]["metadata"]["deletionTimestamp"] = "2026-03-01T09:00:00Z"
+    got = answer(parts, "simulate-drain n1")
+
+    assert (got.outcome, got.report["worst"]["budgets"]) == ("completes", [])
 
 
 @pytest.mark.parametrize(
@@ -383,22 +431,17 @@ def test_pods_of_an_unknown_operator_are_assumed_to_come_back() -> None:
     [
         ([pool("aaa"), postgres("n1", "n2")], "completes"),
         (spilo("n1", "n2"), "completes"),
+        (critical("n2", "n1", maxUnavailable=0), "at-risk"),
         (ceph(), "completes"),
         ([*kafka(3, "n1", "n2"), deployment("strimzi-drain-cleaner", "1", "n3")], "at-risk"),
     ],
 )
 def test_redaction_keeps_what_decides_an_operators_reaction(
-    parts: Parts, outcome: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    parts: Parts, outcome: str, tmp_path: Path
 ) -> None:
-    plain, redacted = tmp_path / "plain.json", str(tmp_path / "redacted.json")
     items = [item for part in parts for item in (part if isinstance(part, list) else [part])]
-    plain.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
-    run(["snapshot", redacted, "--redact", "-f", str(plain), "--complete"])
-    capsys.readouterr()
 
-    run(["simulate-drain", "node-1", "-f", redacted, "-o", "json"])
-
-    assert json.loads(capsys.readouterr().out)["outcome"] == outcome
+    assert after_redaction(items, tmp_path, "simulate-drain", "node-1")["outcome"] == outcome
 
 
 def test_check_finds_no_drain_problem_in_a_healthy_cloudnative_pg_cluster(tmp_path: Path) -> None:

@@ -1,19 +1,24 @@
 """The controller for an operator's named pods.
 
-The figures of ECK's TestUpgradePodsDeletion_Delete and Test_calculateCreatesAllowed are here, as far
-as a snapshot decides them, and those of two tests in Strimzi's KafkaRollerTest.
+The figures of ECK's TestUpgradePodsDeletion_Delete and Test_calculateCreatesAllowed are here, and
+those of two tests in Strimzi's KafkaRollerTest. Six cases of the first depend on what only
+Elasticsearch knows, so their answers must state an assumption instead. They are in `ECK_UNSEEN`: two
+with the last started copy of a shard, a relocating shard while yellow, two pods that share shards, a
+node shutdown in progress, and a Ready pod that has not joined the cluster.
 """
 
 import pytest
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.record import replace
+from kschedx.ecosystem.pod_replacement import GUARDS_ANNOTATION, REPLACEMENTS, Guard
 from kschedx.simulate.controllers.ordered import creates_allowed
 from kschedx.simulate.named_pods import named_pods
 from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from tests.simulate.clusters import choice, cluster, node, options, pod, rolled
 from tests.simulate.operators import (
     ECK,
+    after_redaction,
     cloudnative_pg,
     deleted,
     eck,
@@ -49,52 +54,169 @@ def elasticsearch(**budget):
     return resource(f"{ECK}/v1", "Elasticsearch", "x", updateStrategy={"changeBudget": budget})
 
 
-# Each node set is (roles, one letter for each pod): outdated pods are Ready (o), unhealthy (u),
-# terminating (t) or missing (-), and "n" is a Ready pod that is up to date.
-BOTH = "master data"
-ECK_CASES = {
-    "all are upgraded": ({"m": (BOTH, "nnn")}, 1, []),
-    "the last master": ({"m": (BOTH, "onn")}, 1, ["m-0"]),
-    "three masters": ({"m": (BOTH, "ooo")}, 1, ["m-2"]),
-    "one master whatever the budget": ({"m": (BOTH, "ooo")}, 2, ["m-2"]),
-    "only the unhealthy of five masters": ({"m": (BOTH, "ouooo")}, 2, ["m-1"]),
-    "unhealthy although the budget is used": ({"m": (BOTH, "oou")}, 1, ["m-2"]),
-    "not the last healthy master": ({"m": (BOTH, "nu")}, 1, ["m-1"]),
-    "a missing pod uses the budget": ({"m": (BOTH, "oo-")}, 1, []),
-    "data before the master": ({"m": ("master", "o"), "n": ("data", "o")}, 1, ["n-0"]),
-    "the last master waits": ({"m": ("master", "o"), "n": ("data", "o")}, 2, ["n-0"]),
-    "not a terminating pod": ({"m": ("master", "o"), "n": ("data", "oot")}, 2, ["n-1"]),
-    "not all of a tier": ({"i": ("ingest", "o"), "i2": ("ingest ml", "oo")}, 3, ["i-0", "i2-1"]),
-    "a tier of one": ({"i": ("ingest", "o")}, 1, ["i-0"]),
-    "the unhealthy pod of a tier": ({"i": ("ingest", "uo")}, 2, ["i-0"]),
-    "a negative budget": ({"n": ("data", "oooo")}, -1, ["n-3", "n-2", "n-1"]),
-}
+def search(sets, budget=1, health="green", off=""):
+    """Return an Elasticsearch in the middle of a rollout.
 
-
-@pytest.mark.parametrize(("sets", "budget", "first"), ECK_CASES.values(), ids=ECK_CASES)
-def test_eck_deletes_first(sets, budget, first):
-    objects = []
+    Each node set is (roles, one letter for each pod). Outdated pods are Ready (o), Ready with an older
+    version (v), unhealthy (u), terminating (t) or missing (-). Pods that are up to date are Ready (n)
+    or unhealthy (s).
+    """
+    stored = elasticsearch(maxUnavailable=budget)
+    stored["status"] = {"health": health, "phase": "ApplyingChanges"}
+    stored["metadata"]["annotations"] = {GUARDS_ANNOTATION: off}
+    objects = [BIG, stored]
     for name, (roles, states) in sets.items():
-        item, *pods = eck("x", "1", *["n1"] * len(states), node_set=name, roles=roles)
+        own = eck("x", "1", *["n1"] * len(states), node_set=name, roles=roles)
+        item, *pods = with_image(own, "es:7.15.0")
         item["status"]["updateRevision"] = "new"
         for state, each in zip(states, pods, strict=True):
-            if state == "n":
+            with_image([each], "es:7.14.0" if state == "v" else "es:7.15.0")
+            if state in "ns":
                 each["metadata"]["labels"]["controller-revision-hash"] = "new"
-            elif state == "u":
+            if state in "us":
                 not_ready(each)
-            elif state == "t":
+            if state == "t":
                 each["metadata"]["deletionTimestamp"] = "2026-03-01T09:00:00Z"
         objects += [item, *(each for state, each in zip(states, pods, strict=True) if state != "-")]
-    snapshot = cluster(BIG, objects, elasticsearch(maxUnavailable=budget))
-    report = simulate_upgrade(snapshot, named_pods(snapshot), choice(), options())
-    assert deleted_at_once(report.worst) == [f"x-es-{name}" for name in first]
-    assert report.outcome == "completes"
+    return objects
 
 
-def tiers(masters):
+def continued(objects):
+    snapshot = cluster(objects)
+    return simulate_upgrade(snapshot, named_pods(snapshot), choice(), options())
+
+
+@pytest.fixture
+def without_full_restart(monkeypatch):
+    """Upstream's test calls the rolling step even where too few masters would make all pods go."""
+    key = (ECK, "Elasticsearch")
+    monkeypatch.setitem(REPLACEMENTS, key, replace(REPLACEMENTS[key], quorum=0))
+
+
+def masters(states):
+    return {"m": ("master data", states)}
+
+
+# Each case has the arguments of `search`, and the pods that are deleted first.
+ECK_CASES = {
+    "frozen first": (
+        {
+            "m": ("master", "v"),
+            "cold": ("data_cold", "v"),
+            "frozen": ("data_frozen", "v"),
+            "hot": ("data_warm data_hot", "v"),
+        },
+        "frozen-0",
+    ),
+    "hot before the last master": (
+        {**masters("vnn"), "cold": ("data_cold", "n"), "hot": ("data_hot", "v")},
+        "hot-0",
+    ),
+    "one of two content nodes": ({"m": ("master", "v"), "n": ("data_content", "vv")}, 2, "n-1"),
+    "not a terminating pod": ({"m": ("master", "o"), "n": ("data", "oot")}, 2, "n-1"),
+    "all are upgraded": (masters("nnn"), ""),
+    "the last master": (masters("onn"), "m-0"),
+    "three masters": (masters("ooo"), "m-2"),
+    "two masters without the guard": (masters("ooo"), 2, "green", Guard.ONE_AT_A_TIME, "m-2 m-1"),
+    "all unhealthy masters without guards": (masters("uuu"), 6, "red", "*", "m-2 m-1 m-0"),
+    "one master whatever the budget": (masters("ooo"), 2, "m-2"),
+    "only the unhealthy of five masters": (masters("ouooo"), 2, "m-1"),
+    "data before the master": ({"m": ("master", "o"), "n": ("data", "o")}, "n-0"),
+    "red": (masters("o"), 1, "red", ""),
+    "red without its guard": (masters("o"), 1, "red", Guard.UNHEALTHY, "m-0"),
+    "red without any guard": (masters("o"), 1, "red", "*", "m-0"),
+    "unknown health": (masters("o"), 1, "unknown", ""),
+    "unknown health, an unhealthy pod": (masters("oou"), 1, "unknown", "m-2"),
+    "yellow, the new pod is unhealthy": (masters("vs"), 1, "yellow", ""),
+    "yellow, two old versions": (masters("vv"), 1, "yellow", "m-1"),
+    "yellow, one pod with an old version": (masters("v"), 1, "yellow", "m-0"),
+    "yellow, one pod": (masters("o"), 1, "yellow", "m-0"),
+    "yellow, an unhealthy pod": (masters("oou"), 1, "yellow", "m-2"),
+    "yellow, a new version under way": (masters("vvn"), 1, "yellow", "m-1"),
+    "green, a new version under way": (masters("vvn"), "m-1"),
+    "yellow, the last old version": (masters("vn"), 1, "yellow", "m-0"),
+    "not the last healthy master": (masters("nu"), "m-1"),
+    "not all of a tier": ({"i": ("ingest", "o"), "i2": ("ingest ml", "oo")}, 3, "i-0 i2-1"),
+    "a tier of one": ({"i": ("ingest", "o")}, "i-0"),
+    "the unhealthy pod of a tier": ({"i": ("ingest", "uo")}, 2, "i-0"),
+    "a missing pod uses the budget": (masters("oo-"), ""),
+    "one pod": (masters("o"), "m-0"),
+}
+OWN_ECK_CASES = {
+    "the last master waits": ({"m": ("master", "o"), "n": ("data", "o")}, 2, "n-0"),
+    "unless its guard is off": (
+        {"m": ("master", "o"), "n": ("data", "o")},
+        *(2, "green", Guard.LAST_OF_ROLE, "n-0 m-0"),
+    ),
+    "a negative budget": ({"n": ("data", "oooo")}, -1, "n-3 n-2 n-1"),
+    "no guard for budget and tier": (
+        {"n": ("data", "ooo")},
+        *(1, "green", f"{Guard.BUDGET}, {Guard.LAST_OF_TIER}", "n-2 n-1 n-0"),
+    ),
+    "no guard for the order of tiers": (
+        {"cold": ("data_cold", "v"), "frozen": ("data_frozen", "v")},
+        *(1, "green", Guard.TIER_ORDER, "cold-0"),
+    ),
+    "yellow": (masters("ooo"), 1, "yellow", ""),
+    "yellow without its guard": (masters("ooo"), 1, "yellow", Guard.DEGRADED, "m-2"),
+}
+ECK_UNSEEN = [
+    (masters("vvnvv"), 1, "yellow"),
+    (masters("vvo"), 1, "yellow"),
+    (masters("vvn"), 1, "yellow"),
+    ({"m": ("master", "ooo"), "n": ("data", "ooooo")}, 2),
+    (masters("o"),),
+    (masters("on"),),
+]
+
+
+@pytest.mark.usefixtures("without_full_restart")
+@pytest.mark.parametrize("name", [*ECK_CASES, *OWN_ECK_CASES])
+def test_eck_deletes_first(name):
+    *arguments, first = {**ECK_CASES, **OWN_ECK_CASES}[name]
+    report = continued(search(*arguments))
+    assert deleted_at_once(report.worst) == [f"x-es-{each}" for each in first.split()]
+
+
+@pytest.mark.parametrize("arguments", ECK_UNSEEN)
+def test_eck_answer_assumes_what_only_elasticsearch_knows(arguments):
+    report = continued(search(*arguments))
+    assert any("health and shards allow each restart" in each for each in report.warnings)
+
+
+@pytest.mark.parametrize(
+    ("states", "health", "outcome"),
+    [("ooo", "red", "held"), ("ooo", "yellow", "held"), ("oou", "red", "completes")],
+)
+def test_eck_waits_for_health_unless_a_pod_that_it_replaces_explains_it(states, health, outcome):
+    report = continued(search(masters(states), 1, health))
+    waits = f"ECK restarts no Ready pod while the health is {health}"
+    assert (report.outcome, report.cause == waits) == (outcome, outcome == "held")
+
+
+def test_bad_health_does_not_hide_a_deadlock():
+    snapshot = cluster(search(masters("nnn"), 1, "yellow"))
+    report = upgrade(snapshot, "x", requests=[("", {"cpu": "100"})])
+    assert report.outcome == "deadlock"
+    assert any("the application recovers from yellow health" in w for w in report.warnings)
+
+
+def test_full_restart_for_a_new_version_does_not_wait_for_health():
+    assert len(deleted_at_once(continued(search(masters("vv"), 1, "red")).worst)) == 2
+
+
+@pytest.mark.parametrize(
+    ("off", "outcome"), [("a", "held"), (f"a, {Guard.UNHEALTHY}", "completes")]
+)
+def test_redaction_keeps_health_and_guards(off, outcome, tmp_path):
+    objects = search(masters("ooo"), 1, "red", off)
+    assert after_redaction(objects, tmp_path, "simulate-upgrade", "--all")["outcome"] == outcome
+
+
+def tiers(count):
     sets = {"cold": "data_cold", "frozen": "data_frozen", "hot": "data_hot data_warm"}
     objects = [o for name, r in sets.items() for o in eck("x", "1", "n1", node_set=name, roles=r)]
-    objects += eck("x", "1", *["n1"] * masters, node_set="a", roles="master")
+    objects += eck("x", "1", *["n1"] * count, node_set="a", roles="master")
     return cluster(BIG, with_image(objects, "es:7.14.0"))
 
 
@@ -161,8 +283,23 @@ def test_strimzi_takes_controllers_first_and_in_each_group_the_unready_pods():
 def test_strimzi_replaces_stuck_outdated_pods_one_after_another():
     pods = strimzi("x", "100", *[""] * 5)
     report = upgrade(cluster(BIG, pods), "kafka/x", requests=[("", {"cpu": "1"})])
-    # Upstream's mock calls its stuck pods Ready, and so takes the same five from 0 upwards.
     assert (report.outcome, node_ids(report.worst)) == ("completes", [4, 3, 2, 1, 0])
+
+
+@pytest.mark.parametrize(
+    "reason", ["CrashLoopBackOff", "ImagePullBackOff", "ContainerCreating", "InvalidImageName"]
+)
+@pytest.mark.parametrize(("ready", "order"), [(True, [0, 1, 2, 3, 4]), (False, [4, 3, 2, 1, 0])])
+def test_strimzi_replaces_outdated_pods_whose_container_waits(reason, ready, order):
+    """Upstream's mock calls such pods Ready. Real ones are not, which reverses the order."""
+    pods = strimzi("x", "1", *["n1"] * 5)
+    for each in pods:
+        each["status"]["conditions"] = [{"type": "Ready", "status": str(ready)}]
+        each["status"]["containerStatuses"] = [
+            {"name": "c", "state": {"waiting": {"reason": reason}}}
+        ]
+    report = upgrade(cluster(BIG, pods), "kafka/x")
+    assert (report.outcome, node_ids(report.worst)) == ("completes", order)
 
 
 def test_strimzi_touches_no_pod_after_a_stuck_new_one():

@@ -15,6 +15,7 @@ from kschedx.api.record import replace
 from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.cloneset import UpdateOrder
 from kschedx.api.workloads.in_place import IN_PLACE, IN_PLACE_IF_POSSIBLE, IN_PLACE_ONLY
+from kschedx.api.workloads.lifecycle import Lifecycle
 from kschedx.api.workloads.statefulset import (
     RollingUpdateStatefulSet,
     StatefulSet,
@@ -42,6 +43,7 @@ class AdvancedUpdateStrategy(StatefulSetUpdateStrategy, frozen=True):
 class AdvancedStatefulSetSpec(StatefulSetSpec, frozen=True):
     update_strategy: AdvancedUpdateStrategy = AdvancedUpdateStrategy()
     reserve_ordinals: tuple[IntOrString, ...] = ()
+    lifecycle: Lifecycle | None = None
 
 
 class AdvancedStatefulSet(StatefulSet, frozen=True, kw_only=True):

@@ -16,6 +16,7 @@ from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.in_place import IN_PLACE, IN_PLACE_IF_POSSIBLE, IN_PLACE_ONLY, RECREATE
+from kschedx.api.workloads.lifecycle import Lifecycle
 from kschedx.api.workloads.strategy import ON_DELETE, RolloutLimits, int_or_percent
 from kschedx.api.workloads.workload import REVISION_LABEL, Rollable, Scalable, WorkloadCondition
 
@@ -58,6 +59,7 @@ class CloneSetSpec(Struct, frozen=True):
     scale_strategy: CloneSetScaleStrategy = CloneSetScaleStrategy()
     update_strategy: CloneSetUpdateStrategy = CloneSetUpdateStrategy()
     min_ready_seconds: Int32 = 0
+    lifecycle: Lifecycle | None = None
 
 
 class CloneSetStatus(Struct, frozen=True):

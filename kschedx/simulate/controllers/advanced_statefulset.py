@@ -12,9 +12,11 @@ from typing import ClassVar
 
 from kschedx.api.record import replace
 from kschedx.api.workloads.advanced_statefulset import AdvancedStatefulSet
+from kschedx.api.workloads.lifecycle import PREPARING_DELETE
 from kschedx.ecosystem.pod_replacement import ADVANCED_STATEFUL_SET
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.in_place import assumptions_of, needs_recreation
+from kschedx.simulate.controllers.lifecycle_hooks import blocked_state, hook_wait
 from kschedx.simulate.controllers.ordered import Slot, next_deletions
 from kschedx.simulate.controllers.statefulset import StatefulSetController, StatefulSetSync
 from kschedx.simulate.live_pod import LivePod
@@ -30,7 +32,9 @@ class _Sync(StatefulSetSync):
             super().run()
 
     def unavailable(self, live: LivePod | None) -> bool:
-        return live is None or live.terminating or not self.available(live)
+        if live is None or live.terminating or blocked_state(self.world, live):
+            return True
+        return not self.available(live)
 
     def update(self) -> None:
         item, world = self.item, self.world
@@ -46,6 +50,8 @@ class _Sync(StatefulSetSync):
             slots.append(Slot(row.roles[0], live, outdated))
         unordered = item.rolling_update.unordered_update
         for live in list(next_deletions(slots, row)):
+            if blocked_state(world, live) == PREPARING_DELETE:
+                continue
             if unordered is not None and unordered.priority_strategy is not None:
                 world.not_checked[str(self.owner)] = "its priorityStrategy is not modelled"
             policy, revision = item.pod_update_policy, self.revision(live)
@@ -61,6 +67,9 @@ class AdvancedStatefulSetController(StatefulSetController):
 
     def stated_assumptions(self) -> Iterator[str]:
         return assumptions_of(self.world, self.item)
+
+    def outside_wait(self) -> str:
+        return hook_wait(self.world, self.owner)
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         if healthy and self.item.paused:

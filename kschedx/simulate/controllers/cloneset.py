@@ -1,8 +1,8 @@
 """OpenKruise's CloneSet controller, which scales pods with generated names and updates them.
 
 Upstream: openkruise/kruise pkg/controller/cloneset/sync (1.9).
-Differences: lifecycle hooks take no time, and the gate CloneSetPartitionRollback is off, as it is
-by default. With a priorityStrategy or scatterStrategy, any order of the pods counts as possible.
+Differences: the gates CloneSetPartitionRollback and PreparingUpdateAsUpdate are off, as they are by
+default. With a priorityStrategy or scatterStrategy, any order of the pods counts as possible.
 """
 
 from __future__ import annotations
@@ -15,11 +15,13 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.cloneset import CloneSet
+from kschedx.api.workloads.lifecycle import PREPARING_DELETE, PREPARING_UPDATE, REPLACES_EARLY_LABEL
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.deletion_order import DeletionOrder
 from kschedx.simulate.controllers.in_place import assumptions_of, needs_recreation
+from kschedx.simulate.controllers.lifecycle_hooks import blocked_state, hook_wait, lifecycle_state
 from kschedx.simulate.controllers.replicaset import choose_pods_to_delete
 from kschedx.simulate.controllers.revisions import RevisionController, Revisions, stored_revisions
 from kschedx.simulate.controllers.statefulset import with_claims
@@ -38,6 +40,8 @@ class CountedPod(Record):
     available: bool
     condemned: bool = False
     """Whether the pod is marked for deletion, which happens as soon as the limits allow it."""
+    leaving: bool = False
+    """Whether its deletion has begun with the preDelete hook. It is then neither of the above."""
 
 
 class CloneSetPlan(Record, kw_only=True):
@@ -59,16 +63,19 @@ class CloneSetPlan(Record, kw_only=True):
 def plan_of(item: CloneSet, pods: Sequence[CountedPod]) -> CloneSetPlan:
     """Return what a sync may do with these pods. Upstream: calculateDiffsWithExpectation."""
     replicas, partition, limits = item.replicas, item.partition, item.limits
-    old = [pod for pod in pods if not pod.new]
+    staying = [pod for pod in pods if not pod.leaving]
+    outdated = sum(not pod.new for pod in staying)
+    present = staying if item.metadata.labels.get(REPLACES_EARLY_LABEL) == "true" else pods
+    old = [pod for pod in present if not pod.new]
     condemned, condemned_old = (sum(pod.condemned for pod in part) for part in (pods, old))
     unavailable = sum(not pod.available and not pod.condemned for pod in pods)
-    update = max(min(len(old) - partition, replicas - partition - (len(pods) - len(old))), 0)
+    update = max(min(outdated - partition, replicas - partition - (len(staying) - outdated)), 0)
     # A condemned pod that the limit does not cover gets its replacement first.
     replaced_first = min(max(unavailable + condemned - limits.max_unavailable, 0), condemned)
     surge = min(limits.max_surge, max(replaced_first, update))
     surge_old = max(replaced_first - (condemned - condemned_old), 0) * (replaced_first >= update)
     wanted, wanted_old = replicas + surge, partition + min(surge, surge_old)
-    missing = max(wanted - len(pods), 0)
+    missing = max(wanted - len(present), 0)
     stated = item.spec.scale_strategy.max_unavailable
     pace = scaled_value(stated, replicas, default=missing + unavailable, round_up=True)
     limit = limits.max_unavailable + len(pods) - replicas
@@ -76,7 +83,7 @@ def plan_of(item: CloneSet, pods: Sequence[CountedPod]) -> CloneSetPlan:
         missing=missing,
         create=min(missing, max(pace - unavailable, 0)),
         missing_old=max(wanted_old - len(old), 0),
-        surplus=max(len(pods) - condemned - wanted, 0),
+        surplus=max(len(present) - condemned - wanted, 0),
         surplus_old=max(len(old) - condemned_old - wanted_old, 0),
         delete_ready=max(limit - unavailable, 0),
         update=update,
@@ -92,7 +99,7 @@ def count_updates(plan: CloneSetPlan, pods: Sequence[CountedPod]) -> int:
     unavailable = sum(not pod.available for pod in pods)
     room = min(plan.update, plan.max_unavailable - sum(p.new and not p.available for p in pods))
     count = 0
-    for pod in (pod for pod in pods if not pod.new):
+    for pod in (pod for pod in pods if not (pod.new or pod.leaving)):
         if count >= room or (pod.available and unavailable >= plan.max_unavailable):
             break
         unavailable += pod.available
@@ -145,13 +152,15 @@ class CloneSetController(RevisionController[CloneSet]):
         world.resync_when_available(self.owner, pods, item.min_ready_seconds)
 
     def _count(self, live: LivePod, *, new: bool) -> CountedPod:
+        if lifecycle_state(self.world, live) == PREPARING_DELETE:
+            return CountedPod(new, available=False, leaving=True)
         condemned = (
             live.key in self._condemned
             or _SPECIFIED_DELETE in live.pod.labels
             or live.pod.name in self.item.spec.scale_strategy.pods_to_delete
         )
         available = live.available(self.item.min_ready_seconds, self.world.now)
-        return CountedPod(new, available, condemned)
+        return CountedPod(new, available and not blocked_state(self.world, live), condemned)
 
     def _grow(self, plan: CloneSetPlan, existing: int) -> bool:
         """Create the missing pods, and return whether there are any new ones."""
@@ -200,8 +209,13 @@ class CloneSetController(RevisionController[CloneSet]):
     ) -> bool:
         """Delete condemned pods or else surplus ones, and return whether any was deleted."""
         chosen = [live for live in pods if counted[live.key].condemned]
+        leaving = [live for live in pods if counted[live.key].leaving]
         why = "its revision is old" if chosen else "one too many"
-        if not chosen:
+        if released := [live for live in leaving if not blocked_state(self.world, live)]:
+            for live in released:
+                self._delete(live, "its preDelete hook has passed")
+            return True
+        if not chosen and not leaving:
             surplus_old = min(plan.surplus_old, plan.surplus)
             for new, count in ((False, surplus_old), (True, plan.surplus - surplus_old)):
                 part = [live for live in pods if counted[live.key].new == new]
@@ -239,9 +253,9 @@ class CloneSetController(RevisionController[CloneSet]):
         revisions: Revisions,
     ) -> None:
         world, item = self.world, self.item
-        old = sorted((live for live in pods if not counted[live.key].new), key=self._rank)
-        new = [each for each in counted.values() if each.new]
-        count = count_updates(plan, [*new, *(counted[live.key] for live in old)])
+        done = {key: each for key, each in counted.items() if each.new or each.leaving}
+        old = sorted((live for live in pods if live.key not in done), key=self._rank)
+        count = count_updates(plan, [*done.values(), *(counted[live.key] for live in old)])
         order = DeletionOrder(world, world.cluster.view(Pod(spec=item.template.spec)))
         for _ in range(count):
             first = self._rank(old[0])
@@ -257,14 +271,27 @@ class CloneSetController(RevisionController[CloneSet]):
         """Return the pod's place in the order of updates. Upstream: ActivePods.Less."""
         strategy = self.item.spec.update_strategy
         running = live.pod.status.phase in ("", "Running")
-        state = (bool(live.node), running, live.ready, live.key not in self._condemned)
+        later = lifecycle_state(self.world, live) != PREPARING_UPDATE
+        state = (later, bool(live.node), running, live.ready, live.key not in self._condemned)
         if strategy.priority_strategy is not None or strategy.scatter_strategy:
             return state
         restarts = max((s.restart_count for s in live.pod.status.container_statuses), default=0)
         return *state, -(live.ready_since or 0), -restarts, -live.created
 
     def stated_assumptions(self) -> Iterator[str]:
-        return assumptions_of(self.world, self.item)
+        world, item, revisions = self.world, self.item, self.revisions
+        yield from assumptions_of(world, item)
+        if not item.partition or revisions is None or revisions.current == revisions.update:
+            return
+        pods = [live for live in world.store.pods_of(self.owner) if live.active]
+        if len(pods) - len(self.updated_pods(pods)) < item.partition:
+            yield "a higher partition rolls no pod back (CloneSetPartitionRollback is off)"
+        first = world.initial.store.pods_of(self.owner)
+        if any(lifecycle_state(world, live) == PREPARING_UPDATE for live in first):
+            yield "a pod in PreparingUpdate counts as old (PreparingUpdateAsUpdate is off)"
+
+    def outside_wait(self) -> str:
+        return hook_wait(self.world, self.owner)
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         item = self.item

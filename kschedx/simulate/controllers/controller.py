@@ -101,6 +101,13 @@ class Controller(ABC, Generic[W]):
         """
         return ""
 
+    def outside_wait(self) -> str:
+        """Return a clause on what the controller waits for in the snapshot, such as a hook; else "".
+
+        Something that is not simulated ends such a wait. `World.keeps_waiting` says whether it lasts.
+        """
+        return ""
+
     def is_sure_to_complete(self) -> bool:
         """Return whether the running rollout is known to complete without evicting a pod.
 

@@ -1,7 +1,7 @@
 """The update of one pod by OpenKruise: in place if its policy and the change allow that.
 
 Upstream: openkruise/kruise pkg/util/inplaceupdate/inplace_update.go (1.9).
-Differences: lifecycle hooks and the grace period of an update in place take no time.
+Differences: the grace period of an update in place takes no time.
 """
 
 from __future__ import annotations
@@ -11,9 +11,11 @@ from typing import Final
 
 from kschedx.api.record import replace
 from kschedx.api.workloads.in_place import IN_PLACE, IN_PLACE_ONLY, fits_in_place, with_images_of
+from kschedx.api.workloads.lifecycle import PREPARING_UPDATE
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, REVISION_LABEL, Workload
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate import kubelet
+from kschedx.simulate.controllers.lifecycle_hooks import blocked_state, hook_assumptions
 from kschedx.simulate.controllers.revisions import Revisions
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
@@ -37,6 +39,8 @@ def needs_recreation(
         if policy == IN_PLACE_ONLY:
             world.not_checked[str(live.owner)] = _REFUSED
         return policy != IN_PLACE_ONLY
+    if blocked_state(world, live) == PREPARING_UPDATE:
+        return False
     pod = live.pod
     kept = {key: value for key, value in pod.labels.items() if key not in old.metadata.labels}
     labels = {**kept, **new.metadata.labels, REVISION_LABEL: revisions.update}
@@ -52,6 +56,7 @@ def needs_recreation(
 
 def assumptions_of(world: World, item: Workload) -> Iterator[str]:
     """Yield what is assumed about OpenKruise's settings, if they matter to the workload's change."""
+    yield from hook_assumptions(world, Owner.of(item))
     before = world.initial.store.workloads.get(Owner.of(item), item)
     old, new = ([c.resources for c in each.template.spec.containers] for each in (before, item))
     if item.pod_update_policy in IN_PLACE and old != new:

@@ -19,7 +19,7 @@ from kschedx.api.record import Record, replace
 from kschedx.api.words import as_sentence, format_count, join_names
 from kschedx.api.workloads.named_pods import NamedPod, NamedPods
 from kschedx.cluster.ownership import Owner
-from kschedx.ecosystem.pod_replacement import UNLISTED, Replacement, Role, StuckPod
+from kschedx.ecosystem.pod_replacement import UNLISTED, Guard, Replacement, Role, StuckPod
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.statefulset import StatefulSetController
@@ -82,22 +82,26 @@ def next_deletions(slots: Sequence[Slot], row: Replacement) -> Iterator[LivePod]
             if outdated and _replaces_stuck(outdated, row) and (has_room or row.counts_later_pods):
                 yield outdated
             down += [] if row.counts_later_pods else [slot]
-        elif outdated and has_room and not _is_needed(slot, slots, down):
+        elif outdated and has_room and not _is_needed(slot, slots, down, row.guards_off):
             yield outdated
             down.append(slot)
         elif outdated and not row.passes_waiting_pods:
             return
 
 
-def _is_needed(slot: Slot, slots: Sequence[Slot], down: Sequence[Slot]) -> bool:
+def _is_needed(
+    slot: Slot, slots: Sequence[Slot], down: Sequence[Slot], off: frozenset[Guard]
+) -> bool:
     """Whether a Ready pod must stay for now, for the sake of its role or of one of its tiers."""
     others, gone = [each for each in slots if each is not slot], set(map(id, down))
     if slot.role.one_at_a_time:
         left = {each.role for each in others if each.outdated and each.live is not None}
-        if any(each.role == slot.role for each in down) or (left and slot.role not in left):
+        if Guard.ONE_AT_A_TIME not in off and any(each.role == slot.role for each in down):
+            return True
+        if Guard.LAST_OF_ROLE not in off and left and slot.role not in left:
             return True
     peers = ([id(each) for each in others if tier in each.tiers] for tier in slot.tiers)
-    return any(ids and gone.issuperset(ids) for ids in peers)
+    return Guard.LAST_OF_TIER not in off and any(ids and gone.issuperset(ids) for ids in peers)
 
 
 def creates_allowed(max_surge: int, actual: int, wanted: int) -> int:
@@ -109,13 +113,14 @@ def _replaces_stuck(live: LivePod, row: Replacement) -> bool:
     return row.stuck is StuckPod.ANY or (row.stuck is StuckPod.UNSCHEDULABLE and not live.node)
 
 
-def _version_of(template: PodTemplate, main: str, default: str = "") -> tuple[int, ...]:
-    """Return the version in the image tag of the container `main`, or else of the first one.
+def _image_of(spec: PodSpec, main: str) -> str:
+    """Return the image of the container `main`, or else of the first one."""
+    containers = sorted(spec.containers, key=lambda container: container.name != main)
+    return next((container.image for container in containers), "")
 
-    `default` applies if the tag has none, as in a redacted snapshot.
-    """
-    containers = sorted(template.spec.containers, key=lambda container: container.name != main)
-    image = next((container.image for container in containers), "")
+
+def _version_of(image: str, default: str = "") -> tuple[int, ...]:
+    """Return the version in an image's tag. `default` applies if it has none, as after redaction."""
     found = _VERSION_TAG.search(image) or _VERSION_TAG.search(f":{default}")
     return tuple(map(int, found[1].split("."))) if found else ()
 
@@ -173,6 +178,13 @@ class OrderedController(Controller[NamedPods]):
         """The row with the resource's settings, as it applies to the latest version."""
         self._order: list[tuple[str, Role]] = []
         self._resized = 0
+        self._health = self.resource.health if self.resource else ""
+        self._kept: set[str] = set()
+        """The names of the pods that are not deleted while they are Ready and the health is bad."""
+        up = sum(p.ready and p.active for p in world.initial.store.pods_of_workload(owner))
+        self._may_recover = up < len(pods)
+        """Whether a pod that is down explains the health, which then recovers with that pod."""
+        self._recovered = False
         if not item.deletes_pods:
             self.basis = Basis.COMPARED
         elif self.row is UNLISTED:
@@ -188,21 +200,43 @@ class OrderedController(Controller[NamedPods]):
         """Work out the rules and the order for the workload's present version."""
         item, row = self.item, self.row
         limit = self._setting(row.max_unavailable_path, row.max_unavailable)
-        row = replace(row, max_unavailable=len(item.pods) if limit < 0 else limit)
-        versions = ((self._first.get(pod.name, pod.template), pod.template) for pod in item.pods)
-        main, stated = item.main_container, self._setting("version", "")
-        if any(
-            () < _version_of(old, main, stated) < _version_of(new, main)
-            for old, new in versions
-            if old != new
-        ):
-            row = replace(row, roles=row.roles_for_new_version or row.roles)
+        off = row.guards_off_by(self.resource.metadata.annotations if self.resource else {})
+        limit = len(item.pods) if limit < 0 or Guard.BUDGET in off else limit
+        row = replace(row, max_unavailable=limit, guards_off=off)
+        images, stated = self._images(), self._setting("version", "")
+        if any(() < _version_of(old, stated) < _version_of(new) for old, new in images.values()):
+            if Guard.TIER_ORDER not in off:
+                row = replace(row, roles=row.roles_for_new_version or row.roles)
             last = sum(row.rank_of(pod.labels) == len(row.roles) - 1 for pod in item.pods)
             if 0 < last < row.quorum:
                 row = replace(row, roles=(Role("pod"),), tiers=(), max_unavailable=len(item.pods))
+                row = replace(row, bad_health=())
+        self._kept = self._kept_by_health(row, images)
         labels = {pod.name: pod.labels for pod in item.pods}
         self._rules, self._order = row, replacement_order(labels, row, self.world.choose)
         self._versions.append(item)
+
+    def _images(self) -> dict[str, tuple[str, str]]:
+        """Return the main image that each pod has in the snapshot, and the one that it is to get."""
+        item, images = self.item, {}
+        for pod in item.pods:
+            live = self.world.initial.store.pods.get(f"{item.namespace}/{pod.name}")
+            old = live.pod if live else self._first.get(pod.name, pod.template)
+            main = item.main_container
+            images[pod.name] = _image_of(old.spec, main), _image_of(pod.template.spec, main)
+        return images
+
+    def _kept_by_health(self, row: Replacement, images: Mapping[str, tuple[str, str]]) -> set[str]:
+        guard = dict(row.bad_health).get(self._health)
+        if guard is None or guard in row.guards_off:
+            return set()
+        if guard is not Guard.DEGRADED:
+            return set(images)
+        return {
+            name
+            for name, (old, new) in images.items()
+            if len(images) > 1 and (_version_of(old) or old) == (_version_of(new) or new)
+        }
 
     def _holds(self, role: Role) -> bool:
         hold = self.row.hold
@@ -321,12 +355,16 @@ class OrderedController(Controller[NamedPods]):
         pods = self.world.store.pods_of_workload(self.owner)
         updated = {live.pod.name for live in self.updated_pods(pods)}
         named, slots = {pod.name: pod for pod in self.item.pods}, []
+        if self._may_recover and sum(live.ready and live.active for live in pods) >= len(named):
+            self._recovered = True
+        kept = self._kept if self.world.keeps_waiting and not self._recovered else ()
         for name, role in self._order:
             live, pod = self._live(name), named[name]
             own = self._stateful_set(self._controller_of(pod))
             stays = (own is not None and own.item.replaces_pods) or (
                 self._holds(role) and live is not None and bool(live.node)
             )
+            stays = stays or (name in kept and live is not None and live.ready)
             tiers = frozenset(pod.labels.items() & self._rules.tiers)
             slots.append(Slot(role, live, name not in updated and not stays, tiers))
         return slots
@@ -373,6 +411,11 @@ class OrderedController(Controller[NamedPods]):
             return f"{row.hold.path} is {row.hold.value}, so the {row.roles[-1].name} waits for you"
         return "" if self._rules.max_unavailable else f"{row.max_unavailable_path} is 0"
 
+    def outside_wait(self) -> str:
+        if not self._kept or self._pause:
+            return ""
+        return f"{self.row.operator} restarts no Ready pod while the health is {self._health}"
+
     def method(self) -> str:
         row, item = self._rules, self.item
         if not item.deletes_pods:
@@ -398,7 +441,9 @@ class OrderedController(Controller[NamedPods]):
         if row is UNLISTED:
             yield "its operator, which kschedx does not know, replaces one pod at a time while the others are Ready"
             return
-        yield "the application stays healthy"
+        if self._kept and not self.world.keeps_waiting:
+            yield f"the application recovers from {self._health} health"
+        yield row.assumption
         resizes = any(_only_resources_differ(self._first, pod) for pod in item.pods)
         paths = (row.max_unavailable_path, row.hold and row.hold.path)
         defaults = [f"the default {path.rpartition('.')[2]}" for path in paths if path]

@@ -11,7 +11,7 @@ from kschedx.api.feature_gates import HISTORIES
 from kschedx.api.karpenter import READY_CONDITIONS, REGISTRATION_FAILED, REGISTRATION_HEALTHY
 from kschedx.api.quantity import is_quantity
 from kschedx.api.volcano import CONFIG_MAP
-from kschedx.api.workloads import leaderworkerset
+from kschedx.api.workloads import leaderworkerset, lifecycle
 from kschedx.ecosystem.deploy_tools import MARK_LABELS, MARK_WORDS
 from kschedx.ecosystem.event_phrases import EVENT_WORDS
 from kschedx.ecosystem.gates import GATES
@@ -20,11 +20,11 @@ from kschedx.ecosystem.karpenter_providers import PROVIDERS
 from kschedx.ecosystem.node_groups import CREATOR_LABEL, GROUP_LABELS, OWN_LABEL
 from kschedx.ecosystem.node_kinds import KIND_LABELS, MADE_BY_PROVIDER
 from kschedx.ecosystem.node_selectors import OPENSHIFT_NODE_LABEL
-from kschedx.ecosystem.operator_budgets import COMPONENT_NAMES, DOMAIN_LABELS
+from kschedx.ecosystem.operator_budgets import BUDGET_LABELS, COMPONENT_NAMES
 from kschedx.ecosystem.operator_pods import OPERATOR_LABELS
 from kschedx.ecosystem.operator_roles import NODE_ROLES, ROLES
 from kschedx.ecosystem.operators import PAUSE_ANNOTATIONS
-from kschedx.ecosystem.pod_replacement import ROLE_LABELS
+from kschedx.ecosystem.pod_replacement import GUARD_WORDS, ROLE_LABELS
 from kschedx.ecosystem.replica_scalers import SCALERS_BY_LABEL
 from kschedx.ecosystem.schedulers import SCHEDULERS, UNLISTED
 from kschedx.ecosystem.service_pods import SERVICE_LABELS
@@ -124,8 +124,10 @@ KEYS: Final = frozenset(
         CREATOR_LABEL,
         OWN_LABEL,
         "apps.kruise.io/specified-delete",
+        lifecycle.REPLACES_EARLY_LABEL,
+        lifecycle.STATE_LABEL,
         *leaderworkerset.LABELS,
-        *DOMAIN_LABELS,
+        *BUDGET_LABELS,
         *GROUP_LABELS,
         *MARK_LABELS,
         *KIND_LABELS,
@@ -303,6 +305,8 @@ WORDS: Final = (
     | set(MARK_WORDS)
     | {value for _, value in _PRODUCT_MARKS}
     | COMPONENT_NAMES
+    | GUARD_WORDS
+    | lifecycle.HOOKS.keys()
     | {NODE_ROLES, *ROLES, *(value for _, value in PAUSE_ANNOTATIONS)}
     | EVENT_WORDS
     | {"amd64", "arm64", "linux", "windows"}

@@ -207,6 +207,9 @@ _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
     Text.VALUE: _value,
     Text.VERSION: _version,
     Text.VPA_UPDATES: lambda names, text: vpa_updates_by(names.text(vpa_name_in(text), "name")),
+    Text.WORDS: lambda names, text: ",".join(
+        names.text(w.strip(), "word") for w in text.split(",")
+    ),
 }
 """The redaction function for each category of string. Other categories are treated as names."""
 

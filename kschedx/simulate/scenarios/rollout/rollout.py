@@ -7,7 +7,7 @@ from functools import cached_property, partial
 from itertools import pairwise
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, field, replace
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.clock import Timing
@@ -57,6 +57,8 @@ class Rollout(Record):
     """Whether the old pods of a changed OnDelete workload are deleted one by one."""
     through_abort: bool = False
     """Whether to go on when the controller aborts the last version, instead of ending just before."""
+    keeps_waiting: bool = False
+    """Whether the controller's `outside_wait` lasts, instead of ending at once."""
     until: Callable[[World], bool] | None = None
     """A function that ends the rollout of the first version early, by returning True."""
 
@@ -86,7 +88,7 @@ class Rollout(Record):
         )
         if self.never_ready:
             world.never_ready = self._make_never_ready_test(world)
-        world.arrivals = dict(self.arrivals)
+        world.arrivals, world.keeps_waiting = dict(self.arrivals), self.keeps_waiting
         world.watched.update(map(Owner.of, self.first_changes))
         simulation = Simulation(world)
         simulation.start()
@@ -218,8 +220,21 @@ class SimulatedRollout(Record, dict=True):
         """
         if self.complete:
             return ""
+        if self.rollout.keeps_waiting:
+            return self.controller.outside_wait()
         healthy = not self.not_ready and len(self.pods) == self.wanted
         return self.controller.held_by(self.old, healthy=healthy)
+
+    def with_lasting_wait(self) -> SimulatedRollout:
+        """Return the run in which the controller's `outside_wait` lasts, if that holds the rollout.
+
+        A run that fails even without the wait is returned as it is, so that no wait hides a finding.
+        """
+        if not self.succeeds or self.world.not_checked or not self.controller.outside_wait():
+            return self
+        waiting = replace(self.rollout, keeps_waiting=True).simulate()
+        same = (waiting.updated, len(waiting.pods)) == (self.updated, len(self.pods))
+        return self if same else waiting
 
     @property
     def refusals(self) -> Iterator[QuotaRefusal]:

@@ -14,6 +14,7 @@ from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.drain.operators.domains import DomainReaction
+from kschedx.simulate.scenarios.drain.operators.freeze import FreezeReaction
 from kschedx.simulate.scenarios.drain.operators.health import HealthReaction
 from kschedx.simulate.scenarios.drain.operators.reaction import Obstacle, Reaction, lifted
 from kschedx.simulate.scenarios.drain.operators.switchover import (
@@ -218,6 +219,8 @@ class Operators:
             yield SwitchoverReaction(simulation, owner, rules, instances)
         if rules.health is not None and len(budgets := self.budgets_of(managed)) == 1:
             yield HealthReaction(simulation, owner, rules, key_of(budgets[0]))
+        if rules.freeze_label:
+            yield FreezeReaction(simulation, owner, rules)
         if rules.domains is not None:
             yield DomainReaction(simulation, owner, rules)
 
