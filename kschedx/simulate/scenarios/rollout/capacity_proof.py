@@ -186,7 +186,9 @@ class CapacityProof:
             if any(r.workload is None and not r.is_rejected(node) for r in self._competitors):
                 continue  # a pending pod may take this capacity first
             filled = node
-            while surge > 0 and rules.fits(filled):
+            while rules.fits(filled):
                 surge -= 1
+                if surge == 0:
+                    return True
                 filled = filled.with_pod(copy)
-        return surge == 0
+        return False
