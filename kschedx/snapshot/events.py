@@ -6,7 +6,7 @@ These are the Events of Pending pods, of their volume claims, and of workloads t
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 from kschedx.api.event import Event
@@ -46,20 +46,23 @@ def event_subjects(pods: Iterable[Pod], snapshot: Snapshot) -> Iterator[Object]:
                 yield claim
 
 
-def short_workloads(snapshot: Snapshot) -> Iterator[Workload]:
-    """Yield the workloads that have fewer pods than they should.
+def short_workloads(
+    snapshot: Snapshot, wanted: Callable[[Workload], bool] = lambda item: True
+) -> list[Workload]:
+    """Return those of the `wanted` workloads that have fewer pods than they should.
 
-    Only direct owners of pods count, so a ReplicaSet is yielded and not its Deployment.
+    Only direct owners of pods count, so a ReplicaSet is returned and not its Deployment.
     """
+    kinds = (kind for kind in WORKLOADS if not kind.uses_replica_sets)
+    items = [item for kind in kinds for item in snapshot.all(kind).values() if wanted(item)]
+    namespaces = {item.namespace for item in items}
     living = Counter(
         (owner.kind, pod.namespace, owner.name)
-        for pod in snapshot.all(Pod).values()
+        for key, pod in snapshot.all(Pod).items()
+        if key.partition("/")[0] in namespaces  # faster than to look into each pod
         if (owner := pod.metadata.controller) is not None and not (pod.terminal or pod.terminating)
     )
-    for kind in WORKLOADS:
-        for item in () if kind.uses_replica_sets else snapshot.all(kind).values():
-            if item.desired_pods > living[item.kind, item.namespace, item.name]:
-                yield item
+    return [o for o in items if o.desired_pods > living[o.kind, o.namespace, o.name]]
 
 
 def with_relevant_events(snapshot: Snapshot) -> Snapshot:

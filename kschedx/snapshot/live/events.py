@@ -18,6 +18,7 @@ from kschedx.api.event import Event
 from kschedx.api.meta import Object
 from kschedx.api.pod import MIRROR, Pod
 from kschedx.api.record import replace
+from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.events import (
     FAILED_CREATE,
     event_subjects,
@@ -72,12 +73,14 @@ class EventScope(NamedTuple):
         a Deployment's status already has the reason.
         """
         name = (self.target or "").rpartition("/")[2][:_MAX_NAME_PREFIX]
-        short = list(short_workloads(snapshot)) if snapshot.read(Pod) else []
-        asked = (
-            item.namespace
-            for item in short
-            if item.name.startswith(name) and (name or self.namespace in (None, item.namespace))
-        )
+
+        def is_asked(item: Workload) -> bool:
+            return item.name.startswith(name) if name else self.namespace in (None, item.namespace)
+
+        if not snapshot.read(Pod):
+            return []
+        short = short_workloads(snapshot, lambda item: item.one_per_node or is_asked(item))
+        asked = (item.namespace for item in short if is_asked(item))
         agents = {item.namespace for item in short if item.one_per_node}
         others = sorted(agents) if agents and self.pods(snapshot) else []
         first = [own for own in others if own == "kube-system"]
