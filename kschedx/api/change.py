@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 from typing import Any, TypeVar, cast
 
 import msgspec
@@ -17,6 +16,8 @@ def fingerprint(item: Struct) -> str:
 
     Fields that are set to their default do not affect the hash.
     """
+    import hashlib  # it loads OpenSSL, which most commands do not need
+
     return hashlib.sha256(msgspec.json.encode(item, order="sorted")).hexdigest()[:10]
 
 

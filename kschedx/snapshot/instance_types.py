@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import gzip
 from collections.abc import Iterable, Iterator, Mapping
-from importlib import resources
 from pathlib import Path
 from typing import Any, Final
 
@@ -77,6 +76,8 @@ class _Ec2Spec(Record):
 
 def ec2_instance_types(zones: Iterable[str] = ()) -> tuple[InstanceType, ...]:
     """Return all EC2 instance types, offered in these zones or, by default, in any zone."""
+    from importlib import resources
+
     content = gzip.decompress(
         (resources.files("kschedx") / "snapshot" / "machines" / _TABLE).read_bytes()
     )

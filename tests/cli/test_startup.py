@@ -2,9 +2,12 @@
 
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
+from benchmarks.clusters import large
+from benchmarks.clusters.objects import write_list
 from kschedx import __version__
 
 HEAVY = ("kubernetes", "urllib3", "yaml", "msgspec", "mcp", "socketserver")
@@ -40,6 +43,17 @@ def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
         for name in ("kubernetes", "mcp", "pydantic", "re2", "rich", "tarfile")
         if name in loaded
     ] == []
+
+
+@pytest.mark.slow
+def test_a_small_why_loads_no_slow_library_that_it_does_not_use(tmp_path: Path) -> None:
+    cluster = tmp_path / "cluster.json"
+    write_list(cluster, large.cluster(nodes=10, pods=100))
+
+    loaded = loaded_by(["why", "pending-1", "-f", str(cluster), "-o", "text", "--details"])
+
+    assert "rich" in loaded
+    assert {"hashlib", "pydantic", "ssl", "tempfile", "yaml", "zipfile"}.isdisjoint(loaded)
 
 
 @pytest.mark.slow

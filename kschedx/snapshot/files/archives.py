@@ -9,7 +9,6 @@ from __future__ import annotations
 import gzip
 import io
 import stat
-import zipfile
 import zlib
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Final
@@ -58,6 +57,7 @@ def files_in_archive(content: bytes, name: str, limit: Limit) -> dict[str, bytes
     Raises KschedxError if the archive is broken, too large or unsafe.
     """
     import tarfile
+    import zipfile
 
     try:
         if content.startswith(_ZIP_MAGIC):
@@ -101,6 +101,8 @@ def _read_tar(archive: tarfile.TarFile, name: str, limit: Limit) -> dict[str, by
 
 def _read_zip(content: bytes, name: str, limit: Limit) -> dict[str, bytes]:
     """Return the JSON and YAML files of a zip archive, without unpacking any other files."""
+    import zipfile
+
     if content.count(_ZIP_ENTRY) > MAX_FILES:  # zipfile reads the whole list at once
         raise _too_many(name)
     files: dict[str, bytes] = {}
