@@ -55,6 +55,7 @@ def simulate_manifests(
     uncertainty = find_unknown_removals(delivery, change)
     variants = (delivery,) if uncertainty is None else (delivery, uncertainty.removing)
     unchecked = {own.shown: own.unchecked for own in delivery.resources if own.unchecked}
+    unchecked |= {own.shown: "a run has no rollout" for own in delivery.resources if own.stages}
     unchecked |= {own.shown: own.why_not_simulated for own in delivery.targets if own.unread}
     if unchecked and not any(target.before and target.rollable for target in delivery.targets):
         return RolloutList(

@@ -47,6 +47,7 @@ _MAKE_NONE: Final = frozenset(
         "mutations.gatekeeper.sh",
         "opentelemetry.io/Instrumentation",
         "tekton.dev",
+        "trainer.kubeflow.org",
     }
 )
 """API groups and kinds of custom resources that create no pods.

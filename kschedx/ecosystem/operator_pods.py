@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, field, replace
 from kschedx.ecosystem.operator_roles import ECK_ROLES, STRIMZI_ROLES, RoleLabels
+from kschedx.ecosystem.operators import DEVICE_SETS, MIN_SCALE, OWNER_KINDS
 
 Amounts = Mapping[str, Mapping[str, str]]
 
@@ -46,6 +47,11 @@ class PodRules(Record):
     """The name of each set whose field has another name."""
     replicas: Mapping[str, int] = field(default_factory=dict)
     """The number of pods if the resource states none, by the field of the set. Otherwise it is 1."""
+    at_least: tuple[str | int, ...] = ()
+    """The fields or numbers that raise the number of pods, such as an autoscaler's minimum."""
+    at_most: str = ""
+    doubled_by: str = ""
+    """The flag that gives each pod a standby."""
     times: str = ""
     """The field that multiplies the number of pods, such as Prometheus's shards."""
     default_resources: Amounts = field(default_factory=dict)
@@ -55,9 +61,27 @@ class PodRules(Record):
     """Whether `resources: {}` means no requests, and not `default_resources`."""
     amounts: Mapping[str, str] = field(default_factory=dict)
     """The fields that hold one request each, with its resource. A later one overrides."""
+    memory_overhead: str = ""
+    """The field whose size is added to the memory of `amounts`."""
+    device: str = ""
+    """The field with the `name` and the `quantity` of an extended resource."""
+    steps: tuple[str, ...] = ()
+    """The `other_paths` whose items are containers, unless the pod has resources as a whole."""
     anti_affinity: GeneratedAntiAffinity | None = None
     shared_part: str = ""
     """The set that has no pods, and whose settings apply to all other sets."""
+    unshared_by: str = ""
+    """The flag with which `shared_part` does not apply."""
+    inherits: tuple[str, ...] = ()
+    """The `other_paths` whose settings apply to the set, unless it has its own."""
+    optional: tuple[str, ...] = ()
+    """The sets that have no pods if their field is absent."""
+    of_part: Mapping[str, PodRules] = field(default_factory=dict)
+    """The rules of each set that has its own, by its field."""
+    child: tuple[str, str, str] | None = None
+    """The resource that owns the pods on behalf of this one: its group, its kind, and a pattern for
+    the rest of its name.
+    """
     own_template: str = ""
     """The field without which a part inherits the placement of its whole."""
     idle: tuple[tuple[str, str | bool], ...] = ()
@@ -95,6 +119,56 @@ def _monitoring(program: str, times: str = "") -> PodRules:
     labels |= {"operator.prometheus.io/name": "{name}"} if program == "prometheus" else {}
     return PodRules(program, f"{program}-{{name}}", labels=labels, times=times)
 
+
+def _ray(kind: str, not_modelled: tuple[str, ...] = ()) -> PodRules:
+    group = OWNER_KINDS["ray.io", kind].placeholder
+    root = group.partition("(")[0]
+    return PodRules(
+        prefix="{name}-{part}",
+        labels={"ray.io/cluster": "{name}", "ray.io/group": "{part}"},
+        part_label="ray.io/group",
+        part_names={f"{root}headGroupSpec": "headgroup"},
+        replicas={f"{root}workerGroupSpecs": 0},
+        at_least=(f"{group}.minReplicas",),
+        at_most=f"{group}.maxReplicas",
+        times=f"{group}.numOfHosts",
+        child=("ray.io", "RayCluster", "(-raycluster)?-[a-z0-9]{5}") if root else None,
+        idle=(*_SUSPENDED, (f"{group}.suspend", True)),
+        not_modelled=not_modelled,
+        left_out="workers that Ray's autoscaler adds" + ", and its submitter" * (kind == "RayJob"),
+    )
+
+
+def _ceph_daemon(daemon: str, label: str) -> PodRules:
+    labels = {"app": f"rook-ceph-{daemon}", label: "{name}"}
+    return PodRules(daemon, f"rook-ceph-{daemon}-{{name}}", labels=labels, at_least=(1,))
+
+
+_CEPH: Final = PodRules(
+    prefix="rook-ceph-{part}",
+    labels={"app": "rook-ceph-{part}"},
+    part_label="app",
+    replicas={"mon": 3},
+    shared_part="all",
+    idle=(("external.enable", True),),
+    left_out="daemons other than mon, mgr and the OSDs of device sets, and resources.osd",
+)
+_OSDS: Final = replace(
+    _CEPH,
+    container="osd",
+    prefix="rook-ceph-osd-{part}",
+    labels={"app": "rook-ceph-osd", "ceph.rook.io/DeviceSet": "{part}"},
+    part_label="ceph.rook.io/DeviceSet",
+    unshared_by="storage.onlyApplyOSDPlacement",
+    inherits=("priorityClassNames",),
+)
+_WORKFLOW: Final = PodRules(
+    "main",
+    "{name}-{part}",
+    labels={"workflows.argoproj.io/workflow": "{name}"},
+    idle=_SUSPENDED,
+    left_out="steps that run at the same time, sidecars, hooks and the controller's defaults",
+)
 
 POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
     (_ECK, "Elasticsearch"): PodRules(
@@ -159,14 +233,9 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         },
         empty_resources_count=True,
     ),
-    ("ray.io", "RayCluster"): PodRules(
-        prefix="{name}-{part}",
-        labels={"ray.io/cluster": "{name}", "ray.io/group": "{part}"},
-        part_label="ray.io/group",
-        part_names={"headGroupSpec": "headgroup"},
-        replicas={"workerGroupSpecs": 0},
-        idle=_SUSPENDED,
-    ),
+    ("ray.io", "RayCluster"): _ray("RayCluster"),
+    ("ray.io", "RayJob"): _ray("RayJob", not_modelled=("clusterSelector",)),
+    ("ray.io", "RayService"): _ray("RayService"),
     ("jobset.x-k8s.io", "JobSet"): PodRules(
         prefix="{name}-{part}",
         labels={
@@ -181,28 +250,30 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
     ("serving.knative.dev", "Service"): PodRules(
         "user-container",
         labels={"serving.knative.dev/service": "{name}"},
-        left_out="replicas beyond the first",
+        at_least=MIN_SCALE,
+        left_out="replicas beyond its minimum, and whether Knative's flags allow its fields",
     ),
     ("serving.kserve.io", "InferenceService"): PodRules(
         "kserve-container",
-        "{name}-predictor",
-        labels={"serving.kserve.io/inferenceservice": "{name}", "component": "predictor"},
+        "{name}-{part}",
+        labels={"serving.kserve.io/inferenceservice": "{name}", "component": "{part}"},
         part_label="component",
-        left_out="its transformer and explainer",
+        at_least=(1,),
+        optional=("transformer", "explainer"),
+        left_out="its runtime, its workers, and resources outside of model and containers",
     ),
     ("actions.github.com", "AutoscalingRunnerSet"): PodRules(
         "runner",
         labels={"actions.github.com/scale-set-name": "{name}"},
+        at_least=(1,),
         left_out="runners beyond its minimum",
     ),
-    ("ceph.rook.io", "CephCluster"): PodRules(
-        prefix="rook-ceph-{part}",
-        labels={"app": "rook-ceph-{part}"},
-        part_label="app",
-        replicas={"mon": 3},
-        shared_part="all",
-        idle=(("external.enable", True),),
-        left_out="daemons other than mon and mgr",
+    ("ceph.rook.io", "CephCluster"): replace(_CEPH, of_part={DEVICE_SETS: _OSDS}),
+    ("ceph.rook.io", "CephFilesystem"): replace(
+        _ceph_daemon("mds", "rook_file_system"), doubled_by="metadataServer.activeStandby"
+    ),
+    ("ceph.rook.io", "CephObjectStore"): replace(
+        _ceph_daemon("rgw", "rook_object_store"), idle=(("gateway.externalRgwEndpoints", True),)
     ),
     ("sparkoperator.k8s.io", "SparkApplication"): PodRules(
         prefix="{name}-{part}",
@@ -213,9 +284,12 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
             "(driver or executor).coreRequest": "cpu",
             "(driver or executor).memory": "memory",
         },
+        memory_overhead="(driver or executor).memoryOverhead",
+        device="(driver or executor).gpu",
+        inherits=("",),
         idle=_SUSPENDED,
         not_modelled=("(driver or executor).template", "batchScheduler"),
-        left_out="its memory overhead and GPUs",
+        left_out="the default memory overhead, and sparkConf",
     ),
     ("kubevirt.io", "VirtualMachine"): PodRules(
         "compute",
@@ -223,15 +297,30 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         labels={"kubevirt.io": "virt-launcher", "vm.kubevirt.io/name": "{name}"},
         idle=(("running", False), ("runStrategy", "Halted")),
         not_modelled=("instancetype",),
-        left_out="its overhead and devices",
+        left_out="its overhead and devices, domain.cpu and domain.memory",
     ),
     ("tekton.dev", "TaskRun"): PodRules(
-        labels={"tekton.dev/taskRun": "{name}"}, left_out="the resources of single steps"
+        labels={"tekton.dev/taskRun": "{name}"},
+        steps=("taskSpec.steps[name]", "stepSpecs[name]"),
+        left_out="the Task that it refers to, its step template and its sidecars",
+    ),
+    ("argoproj.io", "Workflow"): _WORKFLOW,
+    ("argoproj.io", "CronWorkflow"): _WORKFLOW,
+    ("trainer.kubeflow.org", "TrainJob"): PodRules(
+        "node",
+        "{name}-node-0",
+        labels={
+            "jobset.sigs.k8s.io/jobset-name": "{name}",
+            "jobset.sigs.k8s.io/replicatedjob-name": "node",
+        },
+        child=("jobset.x-k8s.io", "JobSet", ""),
+        idle=_SUSPENDED,
+        left_out="the placement rules and other pods of its runtime",
     ),
 }
 """The rules for each kind whose pods `check` derives, by (API group, kind)."""
 
 OPERATOR_LABELS: Final = frozenset(
-    key for rules in POD_RULES.values() for key in rules.labels if "/" in key
+    key for rules in (*POD_RULES.values(), _OSDS) for key in rules.labels if "/" in key
 )
 """The label keys in the operators' own domains. Redaction keeps them."""

@@ -20,6 +20,7 @@ REPLICAS: Final = "replicas"
 LABELS: Final = "labels"
 POD_SPEC: Final = "podSpec"
 """The setting that stands for a whole pod spec."""
+CONTAINERS: Final = "containers"
 SELECTOR: Final = "nodeSelector"
 TOLERATIONS: Final = "tolerations"
 _NODE_AFFINITY: Final = "affinity.nodeAffinity"
@@ -71,7 +72,7 @@ class OwnerKind(Record):
     """The fields in which one kind of custom resource holds the settings of its pods.
 
     All paths are relative to its `spec`. A word in capitals is a placeholder. For example, NAME in
-    "nodeSets[NAME].count" stands for the pod's node set.
+    "nodeSets[NAME].count" stands for the pod's node set. A backslash escapes a dot in a key.
     """
 
     pod_spec: str = ""
@@ -99,6 +100,11 @@ class OwnerKind(Record):
     """The values of `placeholder`. "nodeSets[name]" means each item of that list, named by `name`."""
     exact: Mapping[str, str] = field(default_factory=dict)
     """The path to read for each setting whose entry in `fields` is only advice; "" reads nothing."""
+    other_paths: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """Further places, written like `parts`, each with the path of each setting below it.
+
+    One that is among `parts` is a set of pods whose fields differ from those of the other sets.
+    """
     settings: Mapping[str, Scalar] = field(default_factory=dict)
     """Further fields to keep, such as the update strategy. All other fields are dropped."""
     pause: Pause | None = None
@@ -138,6 +144,109 @@ _SUSPEND: Final = {"suspend": Scalar.FLAG}
 _PAUSED: Final = {"paused": Scalar.FLAG}
 _POD_METADATA: Final = {LABELS: "podMetadata.labels"}
 _RELEASE: Final = {"image": Scalar.IMAGE, "version": Scalar.VERSION}
+_STEP: Final = {RESOURCES: "computeResources"}
+DEVICE_SETS: Final = "storage.storageClassDeviceSets"
+MIN_SCALE: Final = tuple(
+    rf"template.metadata.annotations.autoscaling\.knative\.dev/{key}"
+    for key in ("min-scale", "minScale")
+)
+TRAINER_PATCHES: Final = {
+    "runtimePatches[].trainingRuntimeSpec.template.spec.replicatedJobs[name]": (
+        "template.spec.template.spec."
+    ),
+    "podTemplateOverrides[]": "spec.",  # Trainer 2.1
+    "podSpecOverrides[]": "",  # Trainer 2.0
+}
+"""The lists with which a TrainJob changes its runtime, each with the way to an item's pod spec."""
+WORKFLOW_CALLS: Final = ("steps[][]", "dag.tasks[]")
+"""The lists in which a template of a Workflow calls others."""
+WORKFLOW_UNREAD: Final = ("podSpecPatch", "schedulerName", "podResources", "resourceClaims")
+"""The fields of a Workflow or of its templates that affect scheduling, and are not modelled."""
+WORKFLOW_DEFAULTS: Final = tuple(
+    f"templateDefaults.{name}"
+    for name in (
+        *(*WORKFLOW_UNREAD, SELECTOR, TOLERATIONS, "affinity", _PRIORITY),
+        *("container.resources", "script.resources"),
+    )
+)
+
+
+def _ray(resource: str, root: str = "", **settings: Scalar) -> OwnerKind:
+    """Return the row of a kind that has the spec of a RayCluster at `root`."""
+    group = f"{root}{_RAY_GROUP}"
+    counts = ("minReplicas", "maxReplicas", "numOfHosts")
+    return OwnerKind(
+        f"{group}.template.spec",
+        resource=resource,
+        listed=False,
+        placeholder=group,
+        parts=(f"{root}headGroupSpec", f"{root}workerGroupSpecs[groupName]"),
+        exact={REPLICAS: f"{group}.replicas", LABELS: f"{group}.template.metadata.labels"},
+        settings={
+            **_SUSPEND,
+            f"{group}.suspend": Scalar.FLAG,
+            **{f"{group}.{name}": Scalar.NUMBER for name in counts},
+            **settings,
+        },
+    )
+
+
+def _ceph_placement(prefix: str) -> dict[str, str]:
+    names = (TOLERATIONS, _NODE_AFFINITY, _AFFINITY, ANTI_AFFINITY, _SPREAD)
+    return {name: f"{prefix}{name.removeprefix('affinity.')}" for name in names}
+
+
+def _ceph_daemon(resource: str, root: str, count: str, more: Mapping[str, Scalar]) -> OwnerKind:
+    """Return the row of a kind of Rook that has one type of daemon, described at `root`."""
+    own = {RESOURCES: RESOURCES, _PRIORITY: _PRIORITY, REPLICAS: count}
+    paths = {**_ceph_placement("placement."), **own}
+    return OwnerKind(
+        fields={setting: f"{root}.{path}" for setting, path in paths.items()},
+        then="",
+        resource=resource,
+        listed=False,
+        exact={LABELS: f"{root}.labels"},
+        settings={f"{root}.{path}": scalar for path, scalar in more.items()},
+    )
+
+
+def _workflow(resource: str, short: str, root: str = "") -> OwnerKind:
+    """Return the row of a kind that has the spec of an Argo Workflow at `root`."""
+    template = f"{root}templates[NAME]"
+    placement = {**_below("", without=(_SPREAD,)), _PRIORITY: "podPriorityClassName"}
+    call = {"template": Scalar.NAME} | dict.fromkeys(
+        ("templateRef", "inline", "when"), Scalar.PRESENCE
+    )
+    unread = (*WORKFLOW_UNREAD, *WORKFLOW_DEFAULTS, "workflowTemplateRef")
+    marks = (*WORKFLOW_UNREAD, "containerSet", "dag.target")
+    return OwnerKind(
+        fields={
+            **{setting: f"{root}{path}" for setting, path in placement.items()},
+            RESOURCES: f"{template}.container.resources or .script.resources",
+        },
+        then=_NEW_OBJECT,
+        resource=resource,
+        short=(short,),
+        listed=False,
+        placeholder=template,
+        parts=(f"{root}templates[name]",),
+        exact={
+            **_below(f"{template}.", without=(_SPREAD,)),
+            RESOURCES: f"{template}.container.resources",
+        },
+        other_paths={
+            root.removesuffix("."): placement,
+            f"{root}templates[].script": {RESOURCES: RESOURCES},
+        },
+        settings={
+            **_SUSPEND,
+            **{f"{root}{name}": Scalar.NAME for name in ("entrypoint", "onExit")},
+            **{f"{root}{name}": Scalar.PRESENCE for name in unread},
+            **{f"{template}.{name}": Scalar.PRESENCE for name in marks},
+            **{f"{template}.{at}.{name}": call[name] for at in WORKFLOW_CALLS for name in call},
+        },
+    )
+
 
 OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ("helm.cattle.io", "HelmChart"): OwnerKind(instead="make the change in a copy of its Job"),
@@ -165,18 +274,9 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
         pause=Pause("unmanaged", ("eck.k8s.elastic.co/managed", "false")),
     ),
-    ("ray.io", "RayCluster"): OwnerKind(
-        f"{_RAY_GROUP}.template.spec",
-        resource="rayclusters/v1",
-        listed=False,
-        placeholder=_RAY_GROUP,
-        parts=("headGroupSpec", "workerGroupSpecs[groupName]"),
-        exact={
-            REPLICAS: f"{_RAY_GROUP}.replicas",
-            LABELS: f"{_RAY_GROUP}.template.metadata.labels",
-        },
-        settings=_SUSPEND,
-    ),
+    ("ray.io", "RayCluster"): _ray("rayclusters/v1"),
+    ("ray.io", "RayJob"): _ray("rayjobs/v1", "rayClusterSpec.", clusterSelector=Scalar.PRESENCE),
+    ("ray.io", "RayService"): _ray("rayservices/v1", "rayClusterConfig."),
     ("jobset.x-k8s.io", "JobSet"): OwnerKind(
         "replicatedJobs[NAME].template.spec.template.spec",
         then=_NEW_OBJECT,
@@ -203,6 +303,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         resource="services/v1",
         short=("ksvc",),
         listed=False,
+        settings=dict.fromkeys(MIN_SCALE, Scalar.WORD),
     ),
     ("serving.kserve.io", "InferenceService"): OwnerKind(
         fields={
@@ -214,6 +315,15 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         resource="inferenceservices/v1beta1",
         short=("isvc",),
         listed=False,
+        placeholder="COMPONENT",
+        parts=("predictor", "transformer", "explainer"),
+        exact={
+            **_below("COMPONENT."),
+            CONTAINERS: "COMPONENT.containers",
+            RESOURCES: "COMPONENT.model.resources",
+            REPLICAS: "COMPONENT.minReplicas",
+            LABELS: "COMPONENT.labels",
+        },
     ),
     ("actions.github.com", "AutoscalingRunnerSet"): OwnerKind(
         _TEMPLATE,
@@ -326,10 +436,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("ceph.rook.io", "CephCluster"): OwnerKind(
         fields={
-            **{
-                name: f"placement.DAEMON.{name.removeprefix('affinity.')}"
-                for name in (TOLERATIONS, _NODE_AFFINITY, _AFFINITY, ANTI_AFFINITY, _SPREAD)
-            },
+            **_ceph_placement("placement.DAEMON."),
             RESOURCES: "resources.DAEMON",
             _PRIORITY: "priorityClassNames.DAEMON",
         },
@@ -338,9 +445,23 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         resource="cephclusters/v1",
         listed=False,
         placeholder="DAEMON",
-        parts=("mon", "mgr", "all"),
+        parts=("mon", "mgr", "all", f"{DEVICE_SETS}[name]"),
         exact={REPLICAS: "DAEMON.count"},
-        settings={"external.enable": Scalar.FLAG},
+        other_paths={
+            f"{DEVICE_SETS}[name]": {
+                **_ceph_placement("placement."),
+                RESOURCES: RESOURCES,
+                REPLICAS: "count",
+            },
+            "priorityClassNames": {_PRIORITY: "osd"},
+        },
+        settings={"external.enable": Scalar.FLAG, "storage.onlyApplyOSDPlacement": Scalar.FLAG},
+    ),
+    ("ceph.rook.io", "CephFilesystem"): _ceph_daemon(
+        "cephfilesystems/v1", "metadataServer", "activeCount", {"activeStandby": Scalar.FLAG}
+    ),
+    ("ceph.rook.io", "CephObjectStore"): _ceph_daemon(
+        "cephobjectstores/v1", "gateway", "instances", {"externalRgwEndpoints": Scalar.PRESENCE}
     ),
     ("sparkoperator.k8s.io", "SparkApplication"): OwnerKind(
         fields={
@@ -358,17 +479,33 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             REPLICAS: f"{_SPARK_ROLE}.instances",
             LABELS: f"{_SPARK_ROLE}.labels",
         },
+        other_paths={"": {SELECTOR: SELECTOR}},
         settings={
             **_SUSPEND,
             "batchScheduler": Scalar.PRESENCE,
             f"{_SPARK_ROLE}.coreRequest": Scalar.WORD,
             f"{_SPARK_ROLE}.cores": Scalar.NUMBER,
+            f"{_SPARK_ROLE}.gpu.name": Scalar.KEY,
+            f"{_SPARK_ROLE}.gpu.quantity": Scalar.NUMBER,
             f"{_SPARK_ROLE}.memory": Scalar.WORD,
+            f"{_SPARK_ROLE}.memoryOverhead": Scalar.WORD,
             f"{_SPARK_ROLE}.template": Scalar.PRESENCE,
         },
     ),
     ("trainer.kubeflow.org", "TrainJob"): OwnerKind(
-        fields={RESOURCES: "trainer.resourcesPerNode"}, then=_NEW_OBJECT
+        fields={RESOURCES: "trainer.resourcesPerNode", REPLICAS: "trainer.numNodes"},
+        then=_NEW_OBJECT,
+        resource="trainjobs/v1alpha1",
+        listed=False,
+        other_paths={
+            patches: _below(pod_spec, without=(_SPREAD, _PRIORITY))
+            for patches, pod_spec in TRAINER_PATCHES.items()
+        },
+        settings={
+            **_SUSPEND,
+            "podTemplateOverrides[].targetJobs[].name": Scalar.NAME,
+            "podSpecOverrides[].targetJobs[].name": Scalar.NAME,
+        },
     ),
     ("kubevirt.io", "VirtualMachine"): OwnerKind(
         fields={**_below("template.spec."), RESOURCES: "template.spec.domain"},
@@ -383,19 +520,14 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             "running": Scalar.FLAG,
         },
     ),
-    ("argoproj.io", "Workflow"): OwnerKind(
-        fields={
-            **_below("", without=(_SPREAD,)),
-            RESOURCES: "templates[NAME].container.resources",
-            _PRIORITY: "podPriorityClassName",
-        },
-        then=_NEW_OBJECT,
-    ),
+    ("argoproj.io", "Workflow"): _workflow("workflows/v1alpha1", "wf"),
+    ("argoproj.io", "CronWorkflow"): _workflow("cronworkflows/v1alpha1", "cwf", "workflowSpec."),
     ("tekton.dev", "TaskRun"): OwnerKind(
         fields={**_below("podTemplate."), RESOURCES: "computeResources"},
         then=_NEW_OBJECT,
         resource="taskruns/v1",
         listed=False,
+        other_paths={"taskSpec.steps[name]": _STEP, "stepSpecs[name]": _STEP},
     ),
 }
 """For each known custom resource, by (API group, kind), the fields that configure its pods."""

@@ -45,6 +45,10 @@ def run_rules(
     )
     places = {ObjectName.of(i): delivery.manifests.source(i) for i in delivery.manifests.items}
     findings = (*context.findings(), *check_hooks(context))
+    if any(change.stages for change in delivery.resources):
+        from kschedx.gate.runs import check_runs
+
+        findings = (*findings, *check_runs(context))
     placed = (replace(f, place=f.place or places.get(f.object)) for f in findings)
     return [_in_custom_resource(finding, applied) for finding in placed], applied
 

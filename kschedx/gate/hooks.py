@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.api.meta import Object
 from kschedx.api.record import replace
@@ -22,6 +22,9 @@ from kschedx.snapshot.admission.apply import Applier
 from kschedx.snapshot.files.hooks import Hook, HookRules
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, key_of
+
+if TYPE_CHECKING:
+    from kschedx.gate.operated import ResourceChange
 
 _NO_HOOKS: Final = HookRules(replace(UNKNOWN, hooks=()))
 
@@ -65,17 +68,23 @@ def _check_group(context: CheckContext, start: Snapshot, hooks: Sequence[Hook]) 
     earlier = (start.get(type(hook.item), key_of(hook.item)) for hook in hooks)
     start = delete_objects(start, [item for item in earlier if item is not None])
     manifests = _manifests_of_hooks(applied.delivery.manifests, hooks)
-    applier = Applier(start, manifests.written, applied.control_plane.server)
-    delivery = Delivery(start, manifests, applier, targets(manifests, applier))
-    with_hooks = apply(delivery, applied.control_plane, with_fixes=applied.with_fixes)
-    rules = [
-        rule
-        for rule in context.rules
-        if rule.scope in (RuleScope.POD_CREATION, RuleScope.PLACEMENT)
-    ]
-    findings = CheckContext(with_hooks, context.simulate, rules).findings()
     events = {ObjectName.of(hook.item): hook.event for hook in hooks}
+    findings = check_alone(context, start, manifests)
     return [f.as_hook(events[f.object]) for f in findings if f.object in events]
+
+
+def check_alone(
+    context: CheckContext, start: Snapshot, manifests: Manifests, *resources: ResourceChange
+) -> Iterator[Finding]:
+    """Apply only these objects to the cluster `start`, and run the rules about new pods."""
+    plane = context.applied.control_plane
+    applier = Applier(start, manifests.written, plane.server)
+    own = targets(manifests, applier, filter(None, (change.target for change in resources)))
+    delivery = Delivery(start, manifests, applier, own, resources=resources)
+    applied = apply(delivery, plane, with_fixes=context.applied.with_fixes)
+    scopes = RuleScope.POD_CREATION, RuleScope.PLACEMENT
+    rules = [rule for rule in context.rules if rule.scope in scopes]
+    return CheckContext(applied, context.simulate, rules).findings()
 
 
 def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifests:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
-from typing import Any, Final
+from typing import Final
 
 from kschedx.api import kueue as api
 from kschedx.api.kueue import QUEUE_LABEL, LocalQueue, PodSet
@@ -44,7 +44,9 @@ _TIMING: Final = (
     KueueGap.UNREAD_HOLDERS,
 )
 """The gaps that affect when a workload is admitted, but not whether it can be."""
-_JOB_RESOURCES: Final = ("JobSet", "RayCluster")
+_JOB_RESOURCES: Final = ("JobSet", "RayCluster", "RayJob")
+_NO_PODS: Final = (PodSet(count=0),)
+"""The pod sets of a resource whose pods are unknown, so that only its queue is checked."""
 _LABEL_PLACES: Final = (("spec", "jobTemplate"), (), ("spec", "template"))
 
 
@@ -222,28 +224,20 @@ def _submitted_resources(applied: Applied) -> Iterator[_Submitted]:
     manifests = applied.delivery.manifests
     for change in applied.delivery.resources:
         item = change.written[0]
-        is_queued = item.kind in _JOB_RESOURCES and QUEUE_LABEL in item.metadata.labels
-        if is_queued and "{{" not in repr(item.spec) and not any(item.unreadable_paths()):
-            sets = pod_sets_of([item], whole_of(item))
-            if pod_sets := [PodSet(s.place.name, s.replicas, template=s.template) for s in sets]:
-                yield _Submitted(change.shown, manifests.source(item), item.metadata, pod_sets)
+        if QUEUE_LABEL not in item.metadata.labels:
+            continue
+        is_known = "{{" not in repr(item.spec) and not any(item.unreadable_paths())
+        is_known &= item.kind in _JOB_RESOURCES and not item.value("clusterSelector")
+        # Kueue resumes a suspended resource when it admits it.
+        resumed = replace(item, spec={**item.spec, "suspend": None})
+        sets = pod_sets_of([resumed], whole_of(item)) if is_known else ()
+        pod_sets = [PodSet(s.place.name, s.replicas, template=s.template) for s in sets]
+        yield _Submitted(change.shown, manifests.source(item), item.metadata, pod_sets or _NO_PODS)
     for custom in (own for own in manifests.custom if QUEUE_LABEL in own.labels):
         try:
             labels = convert({"labels": custom.labels}, ObjectMeta).labels
-            pod_sets = list(_pod_sets_of_ray_job(custom.spec)) if custom.kind == "RayJob" else []
-        except (WrongTypeError, AttributeError, TypeError, ValueError, OverflowError):
+        except WrongTypeError:
             continue  # it is reported as a custom resource that is not checked
         name = ObjectName(custom.kind, custom.namespace, custom.name)
         metadata = ObjectMeta(name.name, name.namespace, labels=labels)
-        # The pods of other kinds are unknown, so only their queue is checked.
-        yield _Submitted(name, custom.source, metadata, pod_sets or [PodSet(count=0)])
-
-
-def _pod_sets_of_ray_job(spec: Any) -> Iterator[PodSet]:
-    """Yield the head and the worker groups of a RayJob. The submitter is left out."""
-    cluster = spec.get("rayClusterSpec", {})
-    head = [{**cluster["headGroupSpec"], "groupName": "head"}] if "headGroupSpec" in cluster else []
-    for own in (*head, *cluster.get("workerGroupSpecs", ())):
-        count = int(own.get("replicas", 1)) * int(own.get("numOfHosts", 1))
-        value = {"name": own.get("groupName"), "count": count, "template": own.get("template")}
-        yield convert(value, PodSet)
+        yield _Submitted(name, custom.source, metadata, _NO_PODS)

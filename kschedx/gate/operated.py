@@ -6,6 +6,7 @@ its running pods.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count, islice
 from typing import Any, Final
@@ -24,6 +25,7 @@ from kschedx.fixes.owners import Operated, operators_of_pod
 from kschedx.gate.findings import Change, Checked, Suspect
 from kschedx.gate.pod_set_change import changed_fields, changed_template
 from kschedx.gate.pod_sets import Place, PodSet, pod_sets_of, resources_in, whole_of
+from kschedx.gate.run_pods import STAGES, Stage
 from kschedx.gate.targets import CHANGED, NEW, SAME, SCALED, CheckTarget
 from kschedx.simulate.named_pods import MAX_SET_SIZE, named_pods, replacement_for
 from kschedx.snapshot.admission.apply import Applier
@@ -34,6 +36,8 @@ from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _QUEUE_LABEL: Final = "kueue.x-k8s.io/queue-name"
 _NO_CONTROLLER: Final = "the way in which its operator replaces running pods is not modelled"
+MAX_STAGES: Final = 30
+"""Maximum number of different pods that are checked for one run. Each takes a simulation."""
 
 
 class ResourceChange(Record):
@@ -53,6 +57,12 @@ class ResourceChange(Record):
     """Whether pods are added without their volume claims."""
     unchecked: str = ""
     """The reason why the change is not checked, or only partly."""
+    stages: tuple[PlannedStage, ...] = ()
+    """The pods of a run such as a Workflow. They are checked apart from `target`, which is None."""
+
+    @property
+    def is_new(self) -> bool:
+        return bool(self.stages) or (self.target is not None and self.target.change == NEW)
 
     @property
     def shown(self) -> ObjectName:
@@ -60,8 +70,10 @@ class ResourceChange(Record):
 
     def checked(self, manifests: Manifests) -> Iterator[Checked]:
         """Yield the written resources that have a verdict, but no workload of their own."""
-        change = SAME if self.target is None else self.target.change
-        for item in self.written[self.target is not None :] if not self.unchecked else ():
+        change = self.target.change if self.target else NEW if self.stages else SAME
+        for item in (
+            self.written[self.target is not None :] if self.stages or not self.unchecked else ()
+        ):
             yield Checked(ObjectName.of(item), manifests.source(item), change)
 
     def translate(self, suspects: Iterable[Suspect], waiting: Iterable[str]) -> tuple[Suspect, ...]:
@@ -72,9 +84,17 @@ class ResourceChange(Record):
         return (*fields, *self.triggers)
 
 
+class PlannedStage(Record):
+    """A stage of a run, with its pods as a workload."""
+
+    stage: Stage
+    change: ResourceChange
+    best_case: ResourceChange | None
+
+
 def limits(changes: Sequence[ResourceChange]) -> Iterator[str]:
     """Yield notes on what the verdicts about custom resources do not cover."""
-    new = [own for own in changes if own.target is not None and own.target.change == NEW]
+    new = [own for own in changes if own.is_new]
     if new:
         names = join_names([str(own.shown) for own in new])
         yield f"for {names}, volumes and whatever the operator adds to the pods are not checked"
@@ -136,6 +156,7 @@ class _Planner:
             whole,
             *(Owner(StatefulSet.kind_name, "", own.prefix) for own in sets),
         )
+        keys += tuple(self._children(written[0]))
         pods = [pod for key in keys for pod in self._pods.get((namespace, key), ())]
         metadata = ObjectMeta(name=whole.name, namespace=namespace)
         empty = NamedPods(metadata=metadata, group=whole.group, resource_kind=whole.kind, pods=())
@@ -150,17 +171,52 @@ class _Planner:
             return change if unchanged else replace(change, unchecked=reason)
         if before is None:
             exists = all(self._cluster.get(type(item), key_of(item)) for item in written)
-            return (
-                change
-                if unchanged and exists
-                else self._without_rollout(change, empty, pods, was, sets)
-            )
+            if unchanged and exists:
+                return change
+            if (whole.group, whole.kind) in STAGES:
+                return self._run(change, empty, new[change.shown], pods)
+            return self._without_rollout(change, empty, pods, was, sets)
         names = {pod.name for pod in before.pods}  # without helpers, such as an entity operator
         named = (pod for pod in pods if pod.name in names)
         parts = {own.kind for pod in named for own in operators_of_pod(pod, self._cluster)[:1]}
         if parts <= {own.place.resource.kind for own in sets}:
             return self._with_rollout(change, before, was, sets)
         return self._without_parts(change, before, was, replace(sets[0], replicas=before.replicas))
+
+    def _children(self, item: CustomResource) -> Iterator[Operated]:
+        """Yield the resources that own pods on behalf of this one, such as a RayJob's RayCluster."""
+        if child := Place(item).rules.child:
+            name = re.compile(re.escape(item.name) + child[2])
+            for namespace, top in self._pods:
+                is_child = isinstance(top, Operated) and (top.group, top.kind) == child[:2]
+                if is_child and namespace == item.namespace and name.fullmatch(top.name):
+                    yield Operated(child[0], child[1], top.name)
+
+    def _run(
+        self, change: ResourceChange, empty: NamedPods, item: CustomResource, pods: Sequence[Pod]
+    ) -> ResourceChange:
+        """Plan each stage of a run whose pods differ from those of the stages before it."""
+        if pods and item.kind != "CronWorkflow":
+            return replace(change, unchecked="a run with this name has already started")
+        if item.value("suspend"):
+            return change
+        parts = list(STAGES[item.group, item.kind](item))
+        left_out = list(dict.fromkeys(own for own in parts if isinstance(own, str)))
+        different: dict[str, Stage] = {}
+        for stage in (own for own in parts if isinstance(own, Stage) and own.pods.replicas):
+            different.setdefault(repr((stage.pods.spec, stage.doubt)), stage)
+        if len(different) > MAX_STAGES:
+            left_out.append(f"only {MAX_STAGES} of its different pods were simulated")
+
+        def planned(pods: PodSet) -> ResourceChange:
+            return self._without_rollout(change, empty, (), {}, [pods])
+
+        stages = tuple(
+            PlannedStage(own, planned(own.pods), planned(own.best_case) if own.best_case else None)
+            for own in islice(different.values(), MAX_STAGES)
+        )
+        more = f" (and {len(left_out) - 1} more)" if left_out[1:] else ""
+        return replace(change, stages=stages, unchecked="".join(left_out[:1]) + more)
 
     def _without_parts(
         self, change: ResourceChange, before: NamedPods, was: Mapping[str, PodSet], pods: PodSet
@@ -334,7 +390,8 @@ def _why_unknown(
     for item in written:
         for path in item.unreadable_paths():
             return f"the value of {path} is not valid"
-        if "{{" in repr(item.spec):
+        # Argo writes its parameters in the same way.
+        if "{{" in repr(item.spec) and item.group != "argoproj.io":
             return "it must be rendered first"
         if _QUEUE_LABEL in item.metadata.labels:
             return "Kueue decides when its pods are created"

@@ -11,12 +11,13 @@ from typing import Any, Final
 
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import PodSpec, PodTemplate
-from kschedx.api.quantity import MEMORY, is_quantity
+from kschedx.api.quantity import CPU, MEMORY, is_quantity
 from kschedx.api.record import Record, replace
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
 from kschedx.ecosystem.operators import (
     ANTI_AFFINITY,
+    CONTAINERS,
     LABELS,
     PLACEMENT,
     POD_SPEC,
@@ -28,7 +29,13 @@ from kschedx.ecosystem.operators import (
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.fixes.owners import Operated
 from kschedx.gate.findings import Suspect
-from kschedx.snapshot.custom_resources import TYPES, CustomResource, value_at
+from kschedx.snapshot.custom_resources import (
+    TYPES,
+    CustomResource,
+    key_of_items,
+    steps_of,
+    value_at,
+)
 from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.files.field_path import FieldPath, Where
 from kschedx.snapshot.snapshot import Snapshot
@@ -37,6 +44,8 @@ REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
 _JVM_SIZE: Final = re.compile(r"(\d{1,9})([kmgt]?)b?")
 _CONTAINER_LISTS: Final = ("containers", "initContainers")
+_HERE: Final = "@"
+"""The start of a path that is relative to its place, and not to the spec."""
 
 
 class Place(Record):
@@ -49,10 +58,13 @@ class Place(Record):
     """The set's position, if the field is a list."""
     key: str = ""
     """The field that names the items of that list."""
+    paths: Mapping[str, str] | None = None
+    """The path of each setting below this place, if it is one of the kind's `other_paths`."""
 
     @property
     def rules(self) -> PodRules:
-        return POD_RULES[self.resource.group, self.resource.kind]
+        rules = POD_RULES[self.resource.group, self.resource.kind]
+        return rules.of_part.get(self.field, rules)
 
     @property
     def name(self) -> str:
@@ -62,13 +74,24 @@ class Place(Record):
 
     def _concrete(self, path: str) -> str:
         own = self.field if self.index is None else f"{self.field}.{self.index}"
-        return path.replace(self.resource.known.placeholder, own)
+        marker = _HERE if path.startswith(_HERE) else self.resource.known.placeholder
+        return path.replace(marker, own).lstrip(".") if marker else path
+
+    def below(self, path: str) -> Any:
+        """Return the value at a path that starts at this place, or None."""
+        return self.value(f"{_HERE}.{path}")
+
+    def places_below(self, part: str) -> Iterator[Place]:
+        """Yield the places that a part such as "steps[]" stands for, starting at this place."""
+        return places_in(self.resource, self._concrete(f"{_HERE}.{part}"))
 
     def value(self, path: str, default: Any = None) -> Any:
         """Return the value at a path of the table, which may contain the placeholder."""
         return self.resource.value(self._concrete(path), default) if path else default
 
     def path_of(self, setting: str) -> str:
+        if self.paths is not None:
+            return f"{_HERE}.{self.paths[setting]}" if setting in self.paths else ""
         return self.resource.known.read_paths.get(setting, "")
 
     def setting(self, setting: str, default: Any = None) -> Any:
@@ -83,8 +106,14 @@ class Place(Record):
     def suspects(self, path: str, rest: FieldPath = ()) -> Iterator[Suspect]:
         """Yield the manifest field at a path of the table, followed by `rest`."""
         if path:
-            steps = self._concrete(path).split(".")
-            named = (Where((self.key,), self.name) if own.isdecimal() else own for own in steps)
+            steps = steps_of(self._concrete(path))
+            item = self.field.count(".") + 1 if self.key else None
+            has_name = self.key and self.below(self.key) is not None
+            named = (
+                Where((self.key,), self.name) if own.isdecimal() else own
+                for n, own in enumerate(steps)
+                if not own.isdecimal() or (n == item and has_name)
+            )
             yield Suspect(("spec", *named, *rest), object=ObjectName.of(self.resource))
 
 
@@ -104,6 +133,8 @@ class PodSet(Record):
     """The pod spec as plain values."""
     image: str
     version: str
+    containers: tuple[tuple[str, Place], ...] = ()
+    """The places that give single containers their resources, by name; the deciding one first."""
 
     @property
     def shards(self) -> int:
@@ -144,12 +175,17 @@ class PodSet(Record):
     def suspects(self, setting: str, rest: FieldPath = ()) -> Iterator[Suspect]:
         """Yield the manifest fields that may hold a setting, such as "tolerations"."""
         for place in (self.place, *((self.top,) if setting == RESOURCES else self.inherited)):
-            yield from place.suspects(place.path_of(setting), rest)
             rules = place.rules
+            for path in rules.at_least if setting == REPLICAS else ():
+                if isinstance(path, str) and _number(place, path) * self.shards == self.replicas:
+                    yield from place.suspects(path)
+            yield from place.suspects(place.path_of(setting), rest)
             if setting == ANTI_AFFINITY and rules.anti_affinity is not None:
                 yield from place.suspects(rules.anti_affinity.type)
             for path, name in reversed(list(rules.amounts.items())):
                 yield from place.suspects(path) if setting == RESOURCES and name in rest else ()
+            if setting == RESOURCES and rules.device and _device(place).keys() & set(rest):
+                yield from place.suspects(f"{rules.device}.quantity")
 
     def translate(self, suspect: Suspect) -> Iterator[Suspect]:
         """Yield the resource's fields that stand for a field of a pod or of a workload."""
@@ -158,7 +194,14 @@ class PodSet(Record):
             yield from self.suspects(REPLICAS) if path[-1] == REPLICAS else (suspect,)
             return
         if path[0] in _CONTAINER_LISTS and RESOURCES in path:
-            yield from self.suspects(RESOURCES, path[path.index(RESOURCES) + 1 :])
+            rest = path[path.index(RESOURCES) + 1 :]
+            named = [own.value for own in path if isinstance(own, Where)]
+            for name, place in self.containers:
+                if name in named or not named:
+                    yield from place.suspects(place.path_of(RESOURCES), rest)
+            yield from self.suspects(RESOURCES, rest)
+        if path[0] == CONTAINERS:
+            yield from self.suspects(CONTAINERS, path[1:])
         for setting in PLACEMENT:
             steps = tuple(setting.split("."))
             if path[: len(steps)] == steps:
@@ -188,46 +231,124 @@ def pod_sets_of(resources: Sequence[CustomResource], whole: Operated) -> list[Po
 
 def places_of(resource: CustomResource) -> Iterator[Place]:
     """Yield the place of each set of pods in a resource."""
+    rules = Place(resource).rules
     for part in resource.known.parts or ("",):
-        field, bracket, key = part.removesuffix("]").partition("[")
-        if bracket:
-            yield from (
-                Place(resource, field, n, key) for n in range(len(resource.value(field, ())))
-            )
-        elif not field or field != Place(resource).rules.shared_part:
-            yield Place(resource, field)
+        if not part:
+            yield Place(resource)
+        elif part != rules.shared_part and (
+            part not in rules.optional or resource.value(part) is not None
+        ):
+            yield from places_in(resource, part)
 
 
-def pod_set(place: Place, whole_name: str, whole: CustomResource | None) -> PodSet:
-    """Derive one set of pods. `whole` is the resource that this one is a part of, or itself."""
+def places_in(resource: CustomResource, part: str) -> Iterator[Place]:
+    """Yield the places that a part such as "nodeSets[name]" stands for: one for each item."""
+    paths = resource.known.other_paths.get(part)
+
+    def expand(path: str) -> Iterator[Place]:
+        field, bracket, rest = path.partition("[")
+        if not bracket:
+            yield Place(resource, path, paths=paths)
+            return
+        rest = rest.partition("]")[2]
+        for n in range(len(resource.value(field, ()))):
+            last = Place(resource, field, n, key_of_items(part), paths)
+            yield from expand(f"{field}.{n}{rest}") if rest else (last,)
+
+    return expand(part)
+
+
+def pod_set(
+    place: Place, whole_name: str, whole: CustomResource | None, patches: Sequence[Place] = ()
+) -> PodSet:
+    """Derive one set of pods. `whole` is the resource that this one is a part of, or itself.
+
+    The placement rules of `patches` apply too.
+    """
     resource, rules = place.resource, place.rules
     names = {"name": resource.name, "part": place.name, "whole": whole_name}
     labels = {key: value.format(**names) for key, value in rules.labels.items()}
     above = [Place(whole)] if whole is not None and whole.kind != resource.kind else []
     inherited = above if place.value(rules.own_template) is None else []
-    inherited = [Place(resource, rules.shared_part)] if rules.shared_part else inherited
-    spec = place.setting(POD_SPEC, {})
-    for source in (*inherited, place):
-        for setting in PLACEMENT:
-            if value := source.setting(setting):
-                before = value_at(spec, setting) if setting == TOLERATIONS else None
-                spec = with_value(spec, setting, [*before, *value] if before else value)
+    if rules.shared_part and not place.value(rules.unshared_by):
+        inherited = [Place(resource, rules.shared_part)]
+    inherited = [*inherited, *(own for part in rules.inherits for own in places_in(resource, part))]
+    inherited += patches
+    spec = placement_in((*inherited, place), place.setting(POD_SPEC, {}))
+    if containers := place.setting(CONTAINERS):
+        spec = {**spec, CONTAINERS: containers}
     resources = next(filter(None, (own.setting(RESOURCES) for own in (place, *above))), None)
     if rules.empty_resources_count and place.setting(RESOURCES) is not None:
         rules = replace(rules, default_resources={})
     spec = _with_resources(spec, rules, resources or _amounts(place))
+    steps = [
+        (f"step-{own.name}", own)
+        for part in (() if resources else rules.steps)
+        for own in places_in(resource, part)
+    ]
+    spec = _with_steps(spec, steps)
     spec = _with_anti_affinity(spec, place, labels)
     for source in (*inherited, place):
         labels = source.setting(LABELS, {}) | labels
-    replicas = place.setting(REPLICAS, rules.replicas.get(place.field, 1)) * place.value(
-        rules.times, 1
-    )
-    idle = any(place.value(path) == value for path, value in rules.idle)
     top = (place, *above)[-1]
     image, version = (top.value(top.scalar(own), "") for own in (Scalar.IMAGE, Scalar.VERSION))
     prefix = rules.prefix.format(**names)
-    replicas = 0 if idle else max(replicas, 0)
-    return PodSet(place, tuple(inherited), top, prefix, replicas, labels, spec, image, version)
+    replicas, sources = _replicas(place), tuple(reversed(steps))
+    return PodSet(
+        place, tuple(inherited), top, prefix, replicas, labels, spec, image, version, sources
+    )
+
+
+def placement_in(places: Sequence[Place], spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a pod spec with the places' rules. Tolerations add up; else a later rule overrides."""
+    for source in places:
+        for setting in PLACEMENT:
+            if value := source.setting(setting):
+                before = value_at(spec, setting) if setting == TOLERATIONS else None
+                spec = with_value(spec, setting, [*before, *value] if before else value)
+    return spec
+
+
+def _replicas(place: Place) -> int:
+    rules = place.rules
+    if any(place.value(path) == value for path, value in rules.idle):
+        return 0
+    count = place.setting(REPLICAS, rules.replicas.get(place.field, 1))
+    count = min(count, place.value(rules.at_most, count))
+    count = max(count, 0, *(_number(place, own) for own in rules.at_least))
+    times = place.value(rules.times, 1) * (2 if place.value(rules.doubled_by) else 1)
+    return int(max(count * times, 0))
+
+
+def _number(place: Place, path: str | int) -> int:
+    """Return the number in a field, which may be an annotation; 0 if there is none."""
+    text = str(place.value(path) if isinstance(path, str) else path)
+    return int(text) if re.fullmatch(r"[0-9]{1,10}", text) else 0
+
+
+def without_implied_requests(resources: dict[str, Any]) -> dict[str, Any]:
+    """Drop the limits that would act as requests, for a container that may inherit lower ones.
+
+    The request of an extended resource always equals its limit.
+    """
+    implied = {CPU, MEMORY, "ephemeral-storage"} - resources.get("requests", {}).keys()
+    limits = {name: own for name, own in resources.get("limits", {}).items() if name not in implied}
+    return {**resources, "limits": limits}
+
+
+def _with_steps(spec: dict[str, Any], steps: Sequence[tuple[str, Place]]) -> dict[str, Any]:
+    """Return the spec with one container for each step. A later amount of a step overrides."""
+    merged: dict[str, dict[str, Any]] = {}
+    for name, place in steps:
+        merged[name] = _overridden(merged.get(name, {}), place.setting(RESOURCES, {}))
+    containers = [
+        {"name": n, RESOURCES: without_implied_requests(own)} for n, own in merged.items()
+    ]
+    return {**spec, CONTAINERS: containers} if containers else spec
+
+
+def _overridden(own: dict[str, Any], stated: dict[str, Any]) -> dict[str, Any]:
+    return {side: own.get(side, {}) | stated.get(side, {}) for side in ("requests", "limits")}
 
 
 def with_value(document: dict[str, Any], path: str, value: Any) -> dict[str, Any]:
@@ -250,8 +371,7 @@ def _with_resources(spec: dict[str, Any], rules: PodRules, stated: Any) -> dict[
     ):
         containers.insert(0, {"name": rules.container or "main"})
     index = main_index(containers, rules)
-    own = containers[index].get(RESOURCES, {})
-    sides = {side: own.get(side, {}) | stated.get(side, {}) for side in ("requests", "limits")}
+    sides = _overridden(containers[index].get(RESOURCES, {}), stated)
     resources = sides if any(sides.values()) else rules.default_resources
     containers[index] = {**containers[index], RESOURCES: resources}
     return {**spec, "containers": containers}
@@ -263,11 +383,23 @@ def _amounts(place: Place) -> dict[str, Any]:
     for path, name in place.rules.amounts.items():
         text = str(place.value(path, ""))
         if name == MEMORY:
-            size = _JVM_SIZE.fullmatch(text.lower())
-            text = f"{size[1]}{size[2].upper() or 'M'}i" if size else ""
+            size, overhead = map(_kibibytes, (text, place.value(place.rules.memory_overhead, "")))
+            text = f"{size + overhead}Ki" if size else ""
         if text and is_quantity(text):
             requests[name] = text
-    return {"requests": requests} if requests else {}
+    sides = {"requests": requests, "limits": _device(place)}
+    return {side: amounts for side, amounts in sides.items() if amounts}
+
+
+def _kibibytes(text: str) -> int:
+    size = _JVM_SIZE.fullmatch(text.lower())
+    return int(size[1]) << 10 * "kmgt".index(size[2] or "m") if size else 0
+
+
+def _device(place: Place) -> dict[str, str]:
+    device = place.value(place.rules.device, {})
+    name, quantity = device.get("name"), device.get("quantity")
+    return {name: str(quantity)} if name and isinstance(quantity, int) and quantity > 0 else {}
 
 
 def _with_anti_affinity(

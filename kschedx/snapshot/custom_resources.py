@@ -6,6 +6,7 @@ when the object is created.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from typing import Any, ClassVar, Final
@@ -18,6 +19,7 @@ from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodSpec
 from kschedx.ecosystem.operator_roles import only_roles
 from kschedx.ecosystem.operators import (
+    CONTAINERS,
     LABELS,
     OWNER_KINDS,
     POD_SPEC,
@@ -95,9 +97,14 @@ class CustomResource(Object, frozen=True, kw_only=True):
         return list(_unreadable(self.spec, "spec"))
 
 
+def steps_of(path: str) -> tuple[str, ...]:
+    """Split a path at its dots, except those after a backslash."""
+    return tuple(step.replace("\\", "") for step in re.split(r"(?<!\\)\.", path))
+
+
 def value_at(value: Any, path: str) -> Any:
     """Return the part of plain values at a dotted path, in which numbers select items; else None."""
-    for step in path.split("."):
+    for step in steps_of(path):
         if isinstance(value, list) and step.isdecimal():
             value = value[int(step)] if int(step) < len(value) else None
         else:
@@ -129,22 +136,32 @@ def shape_of(group: str, kind: str) -> Shape:
     leaves: dict[str, Leaf] = {path: setting for setting, path in known.read_paths.items()}
     leaves |= known.settings
     paths: dict[str, Leaf] = {}
-    for part in known.parts or ("",):
-        start, bracket, key = part.removesuffix("]").partition("[")
-        if bracket:
-            paths[f"{start}[].{key}"] = Scalar.NAME
-        for path, leaf in leaves.items():
-            concrete = path.replace(known.placeholder, f"{start}[]" if bracket else start)
-            paths[concrete] = Scalar.NUMBER if leaf == REPLICAS else leaf
+    for part in (*(known.parts or ("",)), *known.other_paths):
+        start = re.sub(r"\[\w+\]", "[]", part)
+        if key := key_of_items(part):
+            paths[f"{start}.{key}"] = Scalar.NAME
+        if part in known.other_paths:
+            paths |= {f"{start}.{p}".lstrip("."): own for own, p in known.other_paths[part].items()}
+        else:
+            paths |= {path.replace(known.placeholder, start): own for path, own in leaves.items()}
     shape: Shape = {}
     for path, leaf in paths.items():
-        *steps, last = path.split(".")
+        *steps, last = steps_of(path)
         place: Any = shape
         for step in steps:
-            listed = step.endswith("[]")
-            place = place.setdefault(step[:-2], [{}])[0] if listed else place.setdefault(step, {})
-        place[last] = leaf
+            inner: Any = {}
+            for _ in range(step.count("[]")):
+                inner = [inner]
+            place = place.setdefault(step.replace("[]", ""), inner)
+            while isinstance(place, list):
+                place = place[0]
+        place[last] = Scalar.NUMBER if leaf == REPLICAS else leaf
     return shape
+
+
+def key_of_items(part: str) -> str:
+    """Return "name" for "nodeSets[name]", and "" for a part that is no list of named items."""
+    return part[:-1].rpartition("[")[2] if part.endswith("]") else ""
 
 
 def field_names() -> set[str]:
@@ -207,6 +224,7 @@ def through_pod_spec(setting: str, value: Any, change: Callable[[PodSpec], PodSp
 
 
 _EMPTY: Final[Mapping[str, Callable[[], Any]]] = {
+    CONTAINERS: list,
     "tolerations": list,
     "topologySpreadConstraints": list,
     "priorityClassName": str,

@@ -245,15 +245,15 @@ def test_why_for_a_queue_points_to_the_queues_command(target):
 def test_owner_of_a_workload_is_not_called_skipped(names, skipped, tmp_path):
     def change(items):
         workload = next(item for item in items if item["kind"] == "Workload")
-        ray = {"apiVersion": "ray.io/v1", "kind": "RayJob"}
-        workload["metadata"]["ownerReferences"] = [{**ray, "name": "a"}]
+        job = {"apiVersion": "kubeflow.org/v1", "kind": "MPIJob"}
+        workload["metadata"]["ownerReferences"] = [{**job, "name": "a"}]
         namespace = workload["metadata"]["namespace"]
-        items += [{**ray, "metadata": {"name": name, "namespace": namespace}} for name in names]
+        items += [{**job, "metadata": {"name": name, "namespace": namespace}} for name in names]
 
-    err = ask("why", "rayjob/a", "-f", changed("evicts-others", tmp_path, change)[-1]).err
+    err = ask("why", "mpijob/a", "-f", changed("evicts-others", tmp_path, change)[-1]).err
 
     assert ("skipped" in err) == skipped
-    assert ("in place of their owners: 1 RayJob" in err) != skipped
+    assert ("in place of their owners: 1 MPIJob" in err) != skipped
 
 
 def test_check_points_at_the_queue_of_a_job_with_a_generated_name(tmp_path):

@@ -3,15 +3,14 @@
 import json
 
 import pytest
-import yaml
 
 from kschedx.ecosystem.operator_pods import POD_RULES
 from kschedx.snapshot.custom_resources import TYPES
-from tests.questions import ask
 from tests.simulate import operators
 from tests.simulate.clusters import deployment, node, pod
 from tests.simulate.operators import resource
 
+ROOK = "ceph.rook.io/v1"
 NODES = [node(name, "4") for name in "abc"]
 TAINT = {"key": "db", "effect": "NoSchedule"}
 TAINTED = [{**each, "spec": {"taints": [TAINT]}} for each in NODES]
@@ -65,31 +64,20 @@ def pool(amount="1", replicas=3, **spec):
     return item
 
 
-@pytest.fixture
-def run(tmp_path):
-    def run(cluster, manifests, *options, base=None, command=("check",)):
-        files = {name: tmp_path / f"{name}.yaml" for name in ("cluster", "new", "base")}
-        for name, items in (("cluster", cluster), ("new", manifests), ("base", base or ())):
-            files[name].write_text(yaml.safe_dump_all(json.loads(json.dumps(items))))
-        options += ("--base", str(files["base"])) if base else ()
-        return ask(*command, str(files["new"]), "-f", str(files["cluster"]), "--complete", *options)
-
-    return run
-
-
-@pytest.fixture
-def found(run):
-    """The rule and the field of each finding."""
-
-    def found(cluster, manifests, base=None):
-        findings = json.loads(run(cluster, manifests, "-o", "json", base=base).out)["findings"]
-        return [(each["rule"], each["field"] and each["field"]["path"]) for each in findings]
-
-    return found
-
-
 def other(api_version, kind, spec):
     return lambda amount: resource(api_version, kind, "x", **spec(amount))
+
+
+def ray(amount, **workers):
+    group = {"groupName": "w", "replicas": 2, "template": template(amount), **workers}
+    return {"headGroupSpec": {"template": template("1")}, "workerGroupSpecs": [group]}
+
+
+def one_step(amount):
+    return {
+        "entrypoint": "a",
+        "templates": [{"name": "a", "container": {"resources": cpu(amount)}}],
+    }
 
 
 OWN_FIELD = "spec.resources.requests.cpu"
@@ -114,15 +102,40 @@ NEW = {
         "spec.kafka.resources.requests.cpu",
     ),
     "RayCluster": (
-        other(
-            "ray.io/v1",
-            "RayCluster",
-            lambda a: {
-                "headGroupSpec": {"template": template("1")},
-                "workerGroupSpecs": [{"groupName": "w", "replicas": 2, "template": template(a)}],
-            },
-        ),
+        other("ray.io/v1", "RayCluster", ray),
         f"spec.workerGroupSpecs[0].template.{IN_POD}",
+    ),
+    "RayJob": (
+        other("ray.io/v1", "RayJob", lambda a: {"rayClusterSpec": ray(a)}),
+        f"spec.rayClusterSpec.workerGroupSpecs[0].template.{IN_POD}",
+    ),
+    "RayService": (
+        other("ray.io/v1", "RayService", lambda a: {"rayClusterConfig": ray(a)}),
+        f"spec.rayClusterConfig.workerGroupSpecs[0].template.{IN_POD}",
+    ),
+    "Workflow": (
+        other("argoproj.io/v1alpha1", "Workflow", one_step),
+        "spec.templates[0].container.resources.requests.cpu",
+    ),
+    "CronWorkflow": (
+        other("argoproj.io/v1alpha1", "CronWorkflow", lambda a: {"workflowSpec": one_step(a)}),
+        "spec.workflowSpec.templates[0].container.resources.requests.cpu",
+    ),
+    "TrainJob": (
+        other(
+            "trainer.kubeflow.org/v1alpha1",
+            "TrainJob",
+            lambda a: {"trainer": {"resourcesPerNode": cpu(a)}},
+        ),
+        "spec.trainer.resourcesPerNode.requests.cpu",
+    ),
+    "CephFilesystem": (
+        other(ROOK, "CephFilesystem", lambda a: {"metadataServer": {"resources": cpu(a)}}),
+        "spec.metadataServer.resources.requests.cpu",
+    ),
+    "CephObjectStore": (
+        other(ROOK, "CephObjectStore", lambda a: {"gateway": {"resources": cpu(a)}}),
+        "spec.gateway.resources.requests.cpu",
     ),
     "JobSet": (
         other(
@@ -270,6 +283,139 @@ RULES = {
 @pytest.mark.parametrize(("cluster", "manifests", "expected"), RULES.values(), ids=RULES.keys())
 def test_rules_of_the_operators(found, cluster, manifests, expected):
     assert found(cluster, manifests) == expected
+
+
+def ray_cluster(amount, **workers):
+    return resource("ray.io/v1", "RayCluster", "x", **ray(amount, **workers))
+
+
+def knative(key, value):
+    metadata = {"annotations": {f"autoscaling.knative.dev/{key}": value}}
+    spec = {"template": {**template("3"), "metadata": metadata}}
+    return resource("serving.knative.dev/v1", "Service", "x", **spec)
+
+
+def kserve(**spec):
+    return resource("serving.kserve.io/v1beta1", "InferenceService", "x", **spec)
+
+
+def spark(**spec):
+    return resource("sparkoperator.k8s.io/v1beta2", "SparkApplication", "x", **spec)
+
+
+def task_run(inline=(), overrides=()):
+    def steps(amounts):
+        return [{"name": name, "computeResources": own} for name, own in dict(amounts).items()]
+
+    spec = {"taskSpec": {"steps": steps(inline)}, "stepSpecs": steps(overrides)}
+    return resource("tekton.dev/v1", "TaskRun", "x", **spec)
+
+
+def device_sets(*sets, storage=(), **spec):
+    storage = {"storageClassDeviceSets": list(sets), **dict(storage)}
+    return resource(ROOK, "CephCluster", "x", storage=storage, **spec)
+
+
+def file_system(**server):
+    return resource(ROOK, "CephFilesystem", "x", metadataServer={"resources": cpu("3"), **server})
+
+
+WORKERS = "spec.workerGroupSpecs[0].template." + IN_POD
+SETS = "spec.storage.storageClassDeviceSets"
+OSDS_APART = {
+    "podAntiAffinity": {
+        "requiredDuringSchedulingIgnoredDuringExecution": [
+            {
+                "topologyKey": "kubernetes.io/hostname",
+                "labelSelector": {"matchLabels": {"app": "rook-ceph-osd"}},
+            }
+        ]
+    }
+}
+FIELDS = {
+    "Ray's minimum": (ray_cluster("3", replicas=0, minReplicas=4), WORKERS),
+    "Ray's maximum": (ray_cluster("3", replicas=9, maxReplicas=2), None),
+    "Ray's hosts": (ray_cluster("3", numOfHosts=2), WORKERS),
+    "a suspended group": (ray_cluster("5", suspend=True), None),
+    "min-scale": (knative("min-scale", "4"), f"spec.template.{IN_POD}"),
+    "minScale": (knative("minScale", "4"), f"spec.template.{IN_POD}"),
+    "a min-scale that fits": (knative("min-scale", "3"), None),
+    "a predictor that scales to zero": (
+        kserve(predictor={"minReplicas": 0, "model": {"resources": cpu("5")}}),
+        "spec.predictor.model.resources.requests.cpu",
+    ),
+    "a transformer": (
+        kserve(predictor={}, transformer=template("5")["spec"]),
+        "spec.transformer.containers[0].resources.requests.cpu",
+    ),
+    "an explainer": (
+        kserve(predictor={}, explainer={"nodeSelector": {"disk": "ssd"}}),
+        "spec.explainer.nodeSelector.disk",
+    ),
+    "Spark's memory": (spark(executor={"memory": "1g", "memoryOverhead": "512"}), None),
+    "Spark's overhead": (
+        spark(executor={"memory": "1g", "memoryOverhead": "1t"}),
+        "spec.executor.memory",
+    ),
+    "Spark's GPUs": (
+        spark(executor={"gpu": {"name": "nvidia.com/gpu", "quantity": 1}}),
+        "spec.executor.gpu.quantity",
+    ),
+    "Spark's own selector": (spark(nodeSelector={"disk": "ssd"}), "spec.nodeSelector.disk"),
+    "steps add up": (
+        task_run({"a": cpu("2")}, {"b": cpu("3")}),
+        "spec.stepSpecs[0].computeResources.requests.cpu",
+    ),
+    "stepSpecs override": (task_run({"a": cpu("5")}, {"a": cpu("3")}), None),
+    "the Task may request less than a limit": (task_run((), {"a": {"limits": {"cpu": 5}}}), None),
+    "a device set": (
+        device_sets({"name": "a", "count": 3}, {"name": "b", "count": 1, "resources": cpu("5")}),
+        f"{SETS}[1].resources.requests.cpu",
+    ),
+    "a device set's placement": (
+        device_sets({"name": "a", "count": 4, "placement": OSDS_APART}),
+        f"{SETS}[0].placement.podAntiAffinity",
+    ),
+    "two active metadata servers": (file_system(activeCount=2), None),
+    "and their standbys": (
+        file_system(activeCount=2, activeStandby=True),
+        "spec.metadataServer.resources.requests.cpu",
+    ),
+    "an external gateway": (
+        resource(
+            ROOK,
+            "CephObjectStore",
+            "x",
+            gateway={"resources": cpu("5"), "externalRgwEndpoints": [{"ip": "192.0.2.1"}]},
+        ),
+        None,
+    ),
+}
+
+
+@pytest.mark.parametrize(("manifest", "field"), FIELDS.values(), ids=FIELDS.keys())
+def test_further_fields_decide_whether_the_pods_fit(found, manifest, field):
+    assert found(NODES, [manifest]) == ([("unschedulable", field)] if field else [])
+
+
+@pytest.mark.parametrize(("alone", "rules"), [(False, []), (True, ["unschedulable"])])
+def test_a_device_set_has_the_placement_for_all_unless_it_opts_out(found, alone, rules):
+    item = device_sets(
+        {"name": "a", "count": 1},
+        storage={"onlyApplyOSDPlacement": alone},
+        placement={"all": {"tolerations": TOLERATIONS}},
+    )
+
+    assert [rule for rule, _ in found(TAINTED, [item])] == rules
+
+
+def test_the_running_pods_of_a_ray_service_are_not_created_again(found):
+    pods = [pod(f"p{n}", amount, on=on) for n, (amount, on) in enumerate(("1a", "3b", "3c"))]
+    for each, group in zip(pods, ("headgroup", "w", "w"), strict=True):
+        operators.owned(each, "ray.io/v1", "RayCluster", "x-b7k2p")
+        each["metadata"]["labels"] = {"ray.io/group": group}
+
+    assert found([*NODES, *pods], [NEW["RayService"][0]("3")]) == []
 
 
 RUNNING = {

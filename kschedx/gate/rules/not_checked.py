@@ -75,7 +75,9 @@ class NotChecked(CheckRule):
         """
         for change in applied.delivery.resources:
             if change.unchecked:
-                yield self._shared_finding(change.shown, change.unchecked, "custom resource")
+                finding = self._shared_finding(change.shown, change.unchecked, "custom resource")
+                partly = replace(finding, headline=f"{change.shown} is only partly checked")
+                yield partly if change.stages else finding
         for target in applied.targets:
             if reason := target.why_not_simulated:
                 yield self._shared_finding(target.shown, reason, "controller")

@@ -1,0 +1,66 @@
+"""Checks each stage of a Workflow or TrainJob alone, after the other manifests are applied."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kschedx.api.record import replace
+from kschedx.api.words import as_sentence
+from kschedx.gate.findings import Finding
+from kschedx.gate.hooks import check_alone
+from kschedx.gate.operated import PlannedStage, ResourceChange
+from kschedx.gate.rules.not_checked import NotChecked
+from kschedx.gate.rules.rule import CheckContext
+from kschedx.gate.rules.table import is_error
+from kschedx.gate.rules.unschedulable import Unschedulable
+from kschedx.snapshot.files.manifests import Manifests
+from kschedx.snapshot.snapshot import Snapshot
+
+
+def check_runs(context: CheckContext) -> Iterator[Finding]:
+    """Yield the findings about the stages of all runs in the manifests."""
+    for change in context.applied.delivery.resources:
+        found = (own for stage in change.stages for own in _check_stage(context, stage))
+        # A template may be called with several placements.
+        yield from {finding.key: finding for finding in found}.values()
+
+
+def _check_stage(context: CheckContext, planned: PlannedStage) -> Iterator[Finding]:
+    stage, findings = planned.stage, _findings(context, planned.change)
+    errors = list(filter(is_error, findings))
+    if errors and planned.best_case is not None:
+        best = _findings(context, planned.best_case)
+        if certain := [own for own in best if own.rule == Unschedulable.code]:
+            yield from certain
+            return
+    for finding in findings:
+        subject = " of ".join(filter(None, (stage.name, str(finding.object))))
+        finding = replace(finding, about=f"{stage.name} {finding.about}".strip())
+        if stage.doubt and is_error(finding):
+            verb = "get no node" if finding.rule == Unschedulable.code else "not get its pods"
+            yield replace(
+                finding,
+                rule=NotChecked.code,
+                headline=f"{subject} may {verb}",
+                notes=(as_sentence(f"this is not certain, because {stage.doubt}"),),
+                about=f"{finding.about} {finding.rule}".strip(),
+                fixes=(),
+                cause=(),
+            )
+        elif stage.name and finding.rule == Unschedulable.code:
+            yield replace(finding, headline=f"{subject} would not get a node", cause=())
+        elif stage.name:
+            yield replace(finding, headline=f"in {stage.name}, {finding.headline}", cause=())
+        else:
+            yield finding
+
+
+def _findings(context: CheckContext, change: ResourceChange) -> list[Finding]:
+    assert change.target is not None
+    start = context.applied.rolled_out.after
+    findings = check_alone(context, start, Manifests(Snapshot()), change)
+    return [
+        replace(own, suspects=change.translate(own.suspects, ()))
+        for own in findings
+        if own.object == change.shown
+    ]
