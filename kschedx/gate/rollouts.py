@@ -69,6 +69,7 @@ class RolloutProblem(Record):
     target: CheckTarget
     result: RolloutResult
     suspects: tuple[Suspect, ...]
+    remedy: str = ""
 
     def finding(self, code: str, verb: str) -> Finding:
         """Return the finding that says where the rollout gets stuck.
@@ -85,6 +86,7 @@ class RolloutProblem(Record):
             result.cause,
             notes,
             tuple(_lines(run)),
+            self.remedy,
             fixes=first_complete_fix(result),
             suspects=self.suspects,
         )
@@ -102,18 +104,32 @@ def stuck_fields(
         return ()
     edits = (edit for fix in result.fixes if fix.complete for edit in fix.edits)
     strategy = STRATEGY if any(edit.changes_strategy for edit in edits) else ()
-    cluster, plane = applied.world.cluster, applied.control_plane
-    pod = next_pod_of(target.item, Admission(cluster.snapshot, plane.server))
-    for live in applied.pods(target)[:1]:
-        owners = live.pod.metadata.owner_references
-        pod = replace(pod, metadata=replace(pod.metadata, owner_references=owners))
-    new = DiagnosedPod.of(cluster.view(pod), cluster, plane.scheduler_for(pod))
+    new = _new_pod(applied, target)
     # The pod is tried before the rollout, where something else may keep it out.
     same = new.suspects if new.reason == result.cause else ()
     in_template = (*same, *oversized_requests(new.evidence))
     if source := template_source_of(target.item):
         in_template = tuple(replace(s, object=s.object or ObjectName(*source)) for s in in_template)
     return (*strategy, *in_template)
+
+
+def _new_pod(applied: Applied, target: CheckTarget) -> DiagnosedPod:
+    """Return a pod of the new template, tried in the cluster as it is before the rollout."""
+    cluster, plane = applied.world.cluster, applied.control_plane
+    pod = next_pod_of(target.item, Admission(cluster.snapshot, plane.server))
+    for live in applied.pods(target)[:1]:
+        owners = live.pod.metadata.owner_references
+        pod = replace(pod, metadata=replace(pod.metadata, owner_references=owners))
+    return DiagnosedPod.of(cluster.view(pod), cluster, plane.scheduler_for(pod))
+
+
+def _lower_requests(applied: Applied, target: CheckTarget, result: RolloutResult) -> str:
+    """Return the advice to lower requests that no node can meet. A rollout's fixes never do that."""
+    if not applied.with_fixes or not result.outcome.finding:
+        return ""
+    new = _new_pod(applied, target)
+    steps = new.diagnosis.last_steps(new.evidence, ()) if new.reason == result.cause else ()
+    return next((step.action for step in steps if step.corrects and step.in_template), "")
 
 
 def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutProblem]:
@@ -133,7 +149,8 @@ def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutPr
         if result.outcome is RolloutOutcome.NOT_CHECKED or (
             result.outcome.finding and not _completes_in_manifest_order(applied, target, simulate)
         ):
-            yield RolloutProblem(target, result, stuck_fields(applied, target, result))
+            fields = stuck_fields(applied, target, result)
+            yield RolloutProblem(target, result, fields, _lower_requests(applied, target, result))
 
 
 def _completes_in_manifest_order(applied: Applied, target: CheckTarget, simulate: Simulate) -> bool:

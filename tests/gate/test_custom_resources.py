@@ -453,6 +453,17 @@ def test_pods_that_are_scaled_away_need_no_room(found):
         assert found([*small, *pods, make("3", 3)], [make("5", 1)]) == []
 
 
+def test_a_request_that_no_node_can_meet_gets_the_advice_to_lower_it(run):
+    cluster = [*NODES, *RUNNING["Prometheus"][1]]
+
+    def remedy(cluster, amount):
+        (finding,) = json.loads(run(cluster, [prometheus(amount, 3)], "-o", "json").out)["findings"]
+        return finding["remedy"]
+
+    assert remedy(cluster, "64").startswith("Lower the pod's requests to at most 4 cpu")
+    assert remedy([*cluster, pod("waiting", "3")], "3500m") == ""
+
+
 def test_a_new_image_restarts_the_pods(found):
     cluster = [*NODES, *RUNNING["CloudNativePG"][1], pod("waiting", "3")]
 
