@@ -98,9 +98,11 @@ def limits(changes: Sequence[ResourceChange]) -> Iterator[str]:
     if new:
         names = join_names([str(own.shown) for own in new])
         yield f"for {names}, volumes and whatever the operator adds to the pods are not checked"
+    left_out: dict[str, list[str]] = {}
     for own in new:
-        if left_out := Place(own.written[0]).rules.left_out:
-            yield f"also not checked for {own.shown}: {left_out}"
+        left_out.setdefault(Place(own.written[0]).rules.left_out, []).append(str(own.shown))
+    for what, owners in left_out.items():
+        yield from [f"also not checked for {join_names(owners)}: {what}"] if what else ()
     if more := [str(own.shown) for own in changes if own.adds_pods and own not in new]:
         yield f"the volumes of the added pods of {join_names(more)} are not checked"
     same = [str(own.shown) for own in changes if own.target and own.target.change == SAME]
