@@ -14,6 +14,8 @@ from pathlib import Path
 from threading import Timer
 from time import perf_counter
 
+from benchmarks.servers import SERVERS
+
 VERSION = "1.35.4"
 JUDGES = Path(os.environ.get("KSCHEDX_ORACLE_DIR", "~/.cache/kschedx-oracle")).expanduser()
 CONTROL_PLANE = Path(os.environ.get("KSCHEDX_CONTROL_PLANE", JUDGES / VERSION)).absolute()
@@ -53,14 +55,21 @@ class Bench:
             source = self.folder / arguments.pop()
             arguments.remove("<")
         errors = self.folder / "errors.txt"
+        ask = SERVERS.get(words[0]) if words else None
         with source.open("rb") as stdin, errors.open("wb") as stderr:
             began = perf_counter()
             process = subprocess.Popen(
-                arguments, cwd=self.folder, stdin=stdin, stdout=subprocess.DEVNULL, stderr=stderr
+                arguments,
+                cwd=self.folder,
+                stdin=subprocess.PIPE if ask else stdin,
+                stdout=subprocess.PIPE if ask else subprocess.DEVNULL,
+                stderr=stderr,
             )
             patience = Timer(PATIENCE_SECONDS, process.kill)
             patience.start()
             try:
+                if ask is not None:
+                    ask(process)
                 _, status, usage = os.wait4(process.pid, 0)
             finally:
                 patience.cancel()

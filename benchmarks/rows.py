@@ -166,6 +166,18 @@ ROWS = (
         AtMost(15),
     ),
     Row(
+        "pending-different",
+        "the same pods for an agent: `mcp`, until `pending` has answered",
+        "kschedx mcp -f crowded.json",
+        AtMost(15),
+    ),
+    Row(
+        "watch-different",
+        "the same pods as metrics: `watch`, until it has read the cluster once",
+        "kschedx watch -f crowded.json --port 0",
+        AtMost(15),
+    ),
+    Row(
         "why-daemon",
         f"`why` for one pod of a DaemonSet, beside an ordinary pod: {VARIED}",
         "kschedx why agent-0 -f full.json --complete",

@@ -14,8 +14,9 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import Accounting
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import FilterPlugin, ScorePlugin
 from kschedx.schedulers.kube.configuration import KubeConfiguration

@@ -22,10 +22,11 @@ from kschedx.cluster.attachments import (
     find_attachments,
 )
 from kschedx.cluster.device_claims import with_claims
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import TerminatingPod
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome

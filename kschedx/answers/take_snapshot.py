@@ -14,7 +14,8 @@ from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.api.volcano import PodGroup
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.scheduler import Ability
 from kschedx.engine.verdict import Verdict

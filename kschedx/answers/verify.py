@@ -10,9 +10,10 @@ from kschedx.answers.setup import Setup
 from kschedx.api.node import Node
 from kschedx.api.pod import MIRROR, Pod
 from kschedx.api.words import OnProgress
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import PodReference
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import Rules

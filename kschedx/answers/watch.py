@@ -5,19 +5,22 @@ It shows their age and what would help them.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections import ChainMap
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime
 from typing import Final
 
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.setup import Setup
-from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.why import MIN_PODS_FOR_PARALLEL, WhyQuestion, why_pending
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.spread import ParallelMap, map_sequentially
+from kschedx.api.spread import ParallelMap, map_sequentially, split_into_parts
+from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.ownership import top_controller_of
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.placement import ZONE
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import TEMPORARY
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
@@ -31,7 +34,6 @@ from kschedx.fixes.edits.nodes import AddNode
 from kschedx.reports.watch import PendingWorkload, WatchReport
 from kschedx.snapshot.snapshot import Snapshot
 
-_ZONE: Final = "topology.kubernetes.io/zone"
 _UNKNOWN: Final = (
     Situation.NOT_CHECKED,
     Situation.NO_NODES,
@@ -58,9 +60,15 @@ def watch(
         now = datetime.fromisoformat(snapshot.taken_at or "")
     workloads: dict[tuple[str, str, str], PendingWorkload] = {}
     question = WhyQuestion(namespace=namespace, with_kueue=False, spread=spread)
-    for explanation in why(snapshot, question, setup).explanations:
+    explanations = why_pending(question, replays).explanations
+
+    def try_new_nodes(part: Sequence[Explanation], _: OnProgress) -> dict[str, int | None]:
+        return {each.pod.key: _new_node_helps(each, snapshot, replays) for each in part}
+
+    parts = split_into_parts(explanations, MIN_PODS_FOR_PARALLEL)
+    new_node_helps = ChainMap(*spread(try_new_nodes, parts, no_progress))
+    for explanation in explanations:
         evicts = _preemption_helps(explanation)
-        new_node = _new_node_helps(explanation, snapshot, replays)
         cause, reason = _cause(explanation)
         for reference in explanation.pods:
             pod = snapshot.all(Pod)[reference.key]
@@ -74,7 +82,7 @@ def watch(
                 cause=cause,
                 pods=1,
                 preemption_helps=evicts,
-                new_node_helps=new_node,
+                new_node_helps=new_node_helps[explanation.pod.key],
                 seconds=_age(pod, now),
                 reason=reason,
             )
@@ -147,7 +155,7 @@ def _new_node_helps(
         return None
     helps: int | None = 0
     present = replay.scheduler.rules(replay.cluster.view(pod), replay.cluster)
-    for edit in _new_nodes(explanation, replay.cluster.nodes):
+    for edit in _new_nodes(explanation, replay.cluster):
         _, cluster = edit.apply(pod, replay.cluster)
         try:
             if present.rejected_by_node_alone(cluster.nodes[edit.name]):
@@ -163,19 +171,16 @@ def _new_node_helps(
     return helps
 
 
-def _new_nodes(explanation: Explanation, nodes: Mapping[str, NodeView]) -> Iterator[AddNode]:
+def _new_nodes(explanation: Explanation, cluster: ClusterView) -> Iterator[AddNode]:
     """Yield hypothetical new nodes on which to try the pod.
 
     Each is a copy of an existing node, with one copy per combination of size and zone. A node is
     skipped if its copy would reject the pod too, for example because of a missing label.
     """
     unsuitable = {name for b in explanation.blockers if _affects_new_node(b) for name in b.nodes}
-    tried = set()
-    for name, node in nodes.items():
-        kind = (tuple(sorted(node.allocatable.items())), node.labels.get(_ZONE))
-        if name not in unsuitable and kind not in tried:
-            tried.add(kind)
-            yield AddNode.of(node)
+    for nodes in cluster.index.by_size:
+        by_zone = {n.labels.get(ZONE): n for n in reversed(nodes) if n.name not in unsuitable}
+        yield from map(AddNode.of, by_zone.values())
 
 
 def _affects_new_node(blocker: Blocker) -> bool:

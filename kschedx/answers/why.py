@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from kschedx.answers.admission import Admissions
     from kschedx.explain.kueue.owners import Queued
 
-_MIN_PODS_FOR_PARALLEL: Final = 20
+MIN_PODS_FOR_PARALLEL: Final = 20
 """Explanations are computed in parallel if there are at least this many distinct pods."""
 _MISSING_RIGHTS_NOTE: Final = (
     "to replay the scheduler and test fixes, kschedx needs the rights to list nodes, and pods in "
@@ -83,7 +83,7 @@ def why(
     """
     replays = AllReplays(snapshot, setup, on_progress)
     if question.target is None:
-        return _why_pending(snapshot, question, replays)
+        return why_pending(question, replays)
     admissions = admissions_of(replays)
     target = find_target_or_queued(snapshot, question.target, question.namespace, admissions)
     if isinstance(target, list):
@@ -167,7 +167,9 @@ def _count_alike(pod: Pod, replays: AllReplays) -> int:
     )
 
 
-def _why_pending(snapshot: Snapshot, question: WhyQuestion, replays: AllReplays) -> WhyReport:
+def why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+    """Explain all Pending pods that the question's namespace and selector match."""
+    snapshot = replays.snapshot
     namespace = question.namespace or snapshot.only_namespace
     pods = [
         pod
@@ -265,7 +267,7 @@ def _explain_all(
         return results
 
     # The first is explained before the work is shared: what it finds out helps the others.
-    parts = [pods[:1], *split_into_parts(pods[1:], _MIN_PODS_FOR_PARALLEL)]
+    parts = [pods[:1], *split_into_parts(pods[1:], MIN_PODS_FOR_PARALLEL)]
     results_by_part = [explain(parts[0], no_progress)]
     results_by_part += question.spread(explain, parts[1:], replays.on_progress)
     replays.on_progress("kinds of pods", len(pods), len(pods))

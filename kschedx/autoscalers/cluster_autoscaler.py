@@ -22,9 +22,10 @@ from kschedx.api.words import format_count, join_names
 from kschedx.autoscalers.autoscaler import AddedNode, new_names
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.new_nodes import clone_node, lasting_taints
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import ZONE
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter_labels import INSTANCE_TYPE
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Scheduler

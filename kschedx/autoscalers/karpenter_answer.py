@@ -49,7 +49,8 @@ from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.volumes import unread_kind
 from kschedx.cluster.daemon_pods import first_pods
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPE, NODE_POOL, ZONE
 from kschedx.ecosystem.karpenter_providers import PROVIDERS
 from kschedx.engine.scheduler import Ability, Scheduler

@@ -15,8 +15,9 @@ from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node
 from kschedx.api.pod import Container, Pod, Toleration
 from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 
 _PREFIX: Final = "node.kubernetes.io/"
 _EXECUTE: Final = ("not-ready", "unreachable")

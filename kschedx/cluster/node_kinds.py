@@ -6,7 +6,8 @@ import re
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem import node_kinds as known
 from kschedx.ecosystem.taints import CONTROL_PLANE
 

@@ -17,7 +17,7 @@ from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, Toleration
 from kschedx.api.record import Record
 from kschedx.api.selectors import NodeTerm, any_term, node_terms
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 
 HOSTNAME: Final = "kubernetes.io/hostname"
 ZONE: Final = "topology.kubernetes.io/zone"

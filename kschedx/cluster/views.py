@@ -1,8 +1,7 @@
-"""Immutable views of the cluster and its nodes, which scheduling rules read."""
+"""The immutable view of a whole cluster, which scheduling rules read."""
 
 from __future__ import annotations
 
-import math
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
@@ -12,169 +11,14 @@ from kschedx.api.meta import Object
 from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.quantity import PODS, amount
-from kschedx.api.selectors import Selector
-from kschedx.cluster.accounting import Accounting, Amounts
+from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms, required_anti_terms
 from kschedx.cluster.clock import Calendar, latest_time
 from kschedx.cluster.device_claims import release_devices, with_claims
-from kschedx.cluster.host_ports import (
-    HostPort,
-)
-from kschedx.cluster.ownership import is_one_per_node
+from kschedx.cluster.node_index import NodeIndex
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.snapshot import Snapshot
-
-
-class NodeView:
-    """A node and the pods that use its resources. Upstream: framework NodeInfo."""
-
-    def __init__(self, node: Node, pods: tuple[PodView, ...] = ()) -> None:
-        self.node = node
-        self.name = node.metadata.name
-        self.labels = node.metadata.labels
-        self.pods = pods
-
-    def __repr__(self) -> str:
-        return f"NodeView({self.name}, {len(self.pods)} pods)"
-
-    @cached_property
-    def allocatable(self) -> Amounts:
-        """The node's allocatable resources. A resource that is not listed counts as 0."""
-        return {name: amount(name, q) for name, q in self.node.status.allocatable.items()}
-
-    @cached_property
-    def image_names(self) -> frozenset[str]:
-        return frozenset([name for image in self.node.status.images for name in image.names])
-
-    def max_copies_of(self, pod: PodView) -> int:
-        """Return how many copies of the pod would fit in the node's resources if it were empty."""
-        needs = {PODS: 1, **pod.requests}
-        return min(
-            self.allocatable.get(name, 0) // need for name, need in needs.items() if need > 0
-        )
-
-    @cached_property
-    def requested(self) -> Amounts:
-        """Total requests of the pods on the node."""
-        total: dict[str, int] = {}
-        for pod in self.pods:
-            for name, value in pod.requests.items():
-                total[name] = total.get(name, 0) + value
-        return total
-
-    @cached_property
-    def daemon_pods(self) -> tuple[PodView, ...]:
-        """The node's DaemonSet pods and static pods."""
-        return tuple([pod for pod in self.pods if is_one_per_node(pod.pod)])
-
-    @cached_property
-    def nonzero_requested(self) -> tuple[int, int]:
-        """Total (millicores, memory bytes) of the node's pods, as scoring counts them."""
-        cpu = memory = 0
-        for pod in self.pods:
-            more_cpu, more_memory = pod.nonzero
-            cpu += more_cpu
-            memory += more_memory
-        return cpu, memory
-
-    @cached_property
-    def load(self) -> str:
-        """A key for grouping nodes by their resources.
-
-        Two nodes have the same key if both their allocatable and their requested resources are
-        equal.
-        """
-        return repr((self.allocatable, self.requested, self.nonzero_requested))
-
-    @cached_property
-    def lowest_priority(self) -> float:
-        """Lowest priority of the pods on the node, or infinity if it has no pods."""
-        return min((pod.priority for pod in self.pods), default=math.inf)
-
-    @cached_property
-    def host_ports(self) -> frozenset[HostPort]:
-        return frozenset(port for pod in self.pods for port in pod.host_ports)
-
-    @cached_property
-    def pods_with_affinity(self) -> tuple[PodView, ...]:
-        return tuple([pod for pod in self.pods if pod.has_affinity])
-
-    @cached_property
-    def pods_with_required_anti_affinity(self) -> tuple[PodView, ...]:
-        return tuple(pod for pod in self.pods_with_affinity if pod.has_required_anti_affinity)
-
-    @cached_property
-    def required_anti_affinities(self) -> frozenset[AffinityTerms]:
-        """The distinct AffinityTerms of this node's pods that have required anti-affinity."""
-        return frozenset(pod.affinity for pod in self.pods_with_required_anti_affinity)
-
-    def select(self, pods: Sequence[PodView], selector: Selector) -> list[PodView]:
-        """Return the pods that match the selector. All of `pods` must be on this node."""
-        if len(pods) > 1 and not self._pod_labels.issuperset(selector.exact):
-            return []
-        return [pod for pod in pods if selector.matches(pod.labels)]
-
-    @cached_property
-    def _pod_labels(self) -> frozenset[tuple[str, str]]:
-        return frozenset([label for pod in self.pods for label in pod.labels.items()])
-
-    def with_pod(self, pod: PodView) -> NodeView:
-        """Return a copy of the node view with one more pod."""
-        return self._with_pods((*self.pods, pod), (pod,), ())
-
-    def without(self, pods: Iterable[PodView]) -> NodeView:
-        """Return a copy of the node view without these pods, which are matched by key."""
-        here = {pod.key for pod in self.pods}
-        gone = tuple([pod for pod in pods if pod.key in here])
-        keys = {pod.key for pod in gone}
-        return self._with_pods(tuple(p for p in self.pods if p.key not in keys), (), gone)
-
-    def without_lower(self, priority: int) -> tuple[NodeView, tuple[PodView, ...]]:
-        """Return the node view without its pods of a lower priority, and these pods.
-
-        The result is kept, because every pending pod of this priority asks for it.
-        """
-        if priority not in self._without_lower:
-            lower = tuple([pod for pod in self.pods if pod.priority < priority])
-            self._without_lower[priority] = self.without(lower), lower
-        return self._without_lower[priority]
-
-    @cached_property
-    def _without_lower(self) -> dict[int, tuple[NodeView, tuple[PodView, ...]]]:
-        return {}
-
-    def _with_pods(
-        self, pods: tuple[PodView, ...], added: tuple[PodView, ...], gone: tuple[PodView, ...]
-    ) -> NodeView:
-        """Return a view of this node that holds exactly `pods`.
-
-        `added` and `gone` are the differences from the current pods. They are used to update the
-        cached totals without recomputing them.
-        """
-        view = NodeView(self.node, pods)
-        own, new = self.__dict__, view.__dict__
-        if "allocatable" in own:
-            new["allocatable"] = own["allocatable"]
-        # As upstream's set of ports does: a port that two pods hold is free once either is gone.
-        if any(pod.host_ports for pod in gone) or "host_ports" in own:
-            left = self.host_ports.difference(port for pod in gone for port in pod.host_ports)
-            new["host_ports"] = left.union(port for pod in added for port in pod.host_ports)
-        if "requested" in own:
-            total = dict(own["requested"])
-            for sign, changed in ((1, added), (-1, gone)):
-                for pod in changed:
-                    for name, value in pod.requests.items():
-                        total[name] = total.get(name, 0) + sign * value
-            new["requested"] = total
-        if "nonzero_requested" in own:
-            cpu, memory = own["nonzero_requested"]
-            for sign, changed in ((1, added), (-1, gone)):
-                for pod in changed:
-                    cpu += sign * pod.nonzero[0]
-                    memory += sign * pod.nonzero[1]
-            new["nonzero_requested"] = (cpu, memory)
-        return view
 
 
 class ClusterView:
@@ -273,6 +117,11 @@ class ClusterView:
     def cordoned(self) -> tuple[str, ...]:
         """Names of the nodes that are marked as unschedulable."""
         return tuple([name for name, node in self.nodes.items() if node.node.spec.unschedulable])
+
+    @cached_property
+    def index(self) -> NodeIndex:
+        """The nodes, grouped by their taints or labels."""
+        return NodeIndex(self.nodes.values())
 
     @cached_property
     def affinity_nodes(self) -> tuple[NodeView, ...]:

@@ -228,7 +228,7 @@ class Attempt(Record, dict=True):
     @cached_property
     def feasible(self) -> tuple[str, ...]:
         """Names of the nodes that the pod fits, in the cluster's node order."""
-        return tuple([name for name, outcome in self.outcomes.items() if outcome is FITS])
+        return self.grouped.with_outcome(FITS)
 
     @cached_property
     def outcome(self) -> Outcome:
@@ -242,4 +242,4 @@ class Attempt(Record, dict=True):
             return self.held.outcome
         if self.prefilter is not None:
             return self.prefilter.outcome
-        return min(self.outcomes.values(), default=Outcome.UNRESOLVABLE)
+        return min((g.example.outcome for g in self.grouped.alike), default=Outcome.UNRESOLVABLE)

@@ -12,8 +12,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
 from kschedx.api.record import Record
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 
 
@@ -132,6 +133,13 @@ class FilterPlugin(Plugin):
         `state` is the data that `prepare` computed for the pod. This method has no side effects.
         """
         raise NotImplementedError
+
+    def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        """Return groups of nodes for which `filter` and `add_details` give the same result.
+
+        Only one node of each group is then filtered. Nodes that the plugin accepts may be left out.
+        """
+        return cluster.index.singly
 
     def add_details(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
         """Return `causes` with details added for display.

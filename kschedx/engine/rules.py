@@ -7,8 +7,9 @@ from collections.abc import Collection
 from kschedx.api.record import Record
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.device_claims import device_claim_name
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError
@@ -75,7 +76,7 @@ class Rules:
             nodes = [cluster.nodes[name] for name in names if name in cluster.nodes]
             if len(nodes) > 1:
                 nodes = [node for name, node in cluster.nodes.items() if name in names]
-        return Traces({node.name: self.trace(node, every=every) for node in nodes})
+        return Traces.of({node.name: self.trace(node, every=every) for node in nodes})
 
     def evaluates(self, node: str) -> bool:
         """Return whether the scheduler filters this node; False if PreFilter excludes it."""

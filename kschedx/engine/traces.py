@@ -6,37 +6,131 @@ free cpu, is therefore worked out once for each group instead of once for each n
 
 from __future__ import annotations
 
-from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from collections.abc import (
+    Collection,
+    Hashable,
+    ItemsView,
+    Iterable,
+    Iterator,
+    KeysView,
+    Mapping,
+    Sequence,
+    ValuesView,
+)
 from functools import cached_property
-from typing import TypeVar
+from itertools import islice
+from operator import itemgetter
+from typing import Any, Final, TypeVar
 
 from kschedx.api.record import Record
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.cause import Cause, Outcome
-from kschedx.engine.verdict import NodeTrace
+from kschedx.engine.causes.room import InsufficientResource
+from kschedx.engine.verdict import NodeTrace, Verdict
 
 T = TypeVar("T")
+C = TypeVar("C", bound=Cause)
+_MAX_SCANS: Final = 30
+"""With more groups than this, sorting the nodes of each is faster than scanning all nodes for each."""
 
 
-class AlikeNodes(Record):
+class AlikeNodes(Record, dict=True):
     """Nodes that have the same causes in the same order, except for the amounts in them."""
 
-    example: NodeTrace
-    """The filter results of the first of these nodes."""
+    like: NodeTrace
+    """Filter results with the same plugins and causes. Their node and amounts may be others."""
     causes: dict[str, tuple[Cause, ...]]
     """The causes on each node, by node name, in the cluster's node order."""
 
-    def cause_at(self, index: int) -> dict[str, Cause]:
+    @cached_property
+    def example(self) -> NodeTrace:
+        """The filter results of the first of these nodes."""
+        return self.trace_of(next(iter(self.causes)))
+
+    def trace_of(self, node: str) -> NodeTrace:
+        """Return the filter results of one of these nodes."""
+        if node == self.like.node:
+            return self.like
+        own = iter(self.causes[node])
+        verdicts = [
+            Verdict(v.plugin, tuple(islice(own, len(v.causes)))) for v in self.like.verdicts
+        ]
+        return NodeTrace(node, tuple(verdicts), self.like.fits_without_nominated)
+
+    def cause_at(self, index: int) -> Mapping[str, Cause]:
         """Return each node's counterpart of `example.causes[index]`, by node name."""
-        return {node: causes[index] for node, causes in self.causes.items()}
+        if index not in self._cause_at:
+            causes = map(itemgetter(index), self.causes.values())
+            self._cause_at[index] = dict(zip(self.causes, causes, strict=True))
+        return self._cause_at[index]
+
+    @cached_property
+    def _cause_at(self) -> dict[int, Mapping[str, Cause]]:
+        return {}
 
 
-class Traces(dict[str, NodeTrace]):
-    """The filter results of each evaluated node, by node name. They must not be changed."""
+def _pattern_of(plugin: str, causes: Iterable[Cause]) -> Hashable:
+    """Return a key that is equal for a plugin's verdicts that differ only in their amounts."""
+    pattern: tuple[Hashable, ...] = (plugin,)
+    for cause in causes:  # called for every node: a comprehension is slower
+        pattern += (cause.pattern(),)
+    return pattern
+
+
+class Traces(Mapping[str, NodeTrace]):
+    """The filter results of each evaluated node, by node name, in the cluster's node order."""
+
+    def __init__(self, names: Mapping[str, object], alike: Sequence[AlikeNodes]) -> None:
+        """The keys of `names` are the nodes in `alike`, in the cluster's order."""
+        self._names = names
+        self.alike = alike
+        """The groups of nodes, in the order of their first nodes."""
 
     @classmethod
     def of(cls, traces: Mapping[str, NodeTrace]) -> Traces:
-        """Return the results as this type, keeping what has been worked out already."""
-        return traces if isinstance(traces, Traces) else cls(traces)
+        """Group the results of single nodes, unless they are grouped already."""
+        if isinstance(traces, Traces):
+            return traces
+        groups: dict[Hashable, AlikeNodes] = {}
+        for name, trace in traces.items():
+            key: tuple[Hashable, ...] = (trace.fits_without_nominated,)
+            causes: tuple[Cause, ...] = ()
+            for verdict in trace.verdicts:
+                key += (_pattern_of(verdict.plugin, verdict.causes),)
+                causes += verdict.causes
+            group = groups.get(key)
+            if group is None:
+                group = groups[key] = AlikeNodes(trace, {})
+            group.causes[name] = causes
+        grouped = cls(traces, list(groups.values()))
+        grouped._by_node = traces
+        return grouped
+
+    @cached_property
+    def _by_node(self) -> Mapping[str, NodeTrace]:
+        """The results of single nodes. Most explanations need only those of the groups."""
+        return self.merge({n: group.trace_of(n) for n in group.causes} for group in self.alike)
+
+    def __getitem__(self, name: str) -> NodeTrace:
+        return self._by_node[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._names)
+
+    def __len__(self) -> int:
+        return len(self._names)
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._names
+
+    def keys(self) -> KeysView[str]:
+        return self._names.keys()
+
+    def values(self) -> ValuesView[NodeTrace]:
+        return self._by_node.values()
+
+    def items(self) -> ItemsView[str, NodeTrace]:
+        return self._by_node.items()
 
     @cached_property
     def causes(self) -> Mapping[str, tuple[Cause, ...]]:
@@ -46,52 +140,103 @@ class Traces(dict[str, NodeTrace]):
     @cached_property
     def outcomes(self) -> Mapping[str, Outcome]:
         """The filter outcome of each node, by node name."""
-        return self.merge(dict.fromkeys(g.causes, g.example.outcome) for g in self.alike)
+        return self.merge(dict.fromkeys(g.causes, g.like.outcome) for g in self.alike)
+
+    def with_outcome(self, outcome: Outcome) -> tuple[str, ...]:
+        """Return the nodes that have this filter outcome."""
+        return self.nodes_in(group.causes for group in self.alike if group.like.outcome is outcome)
 
     @cached_property
-    def alike(self) -> Sequence[AlikeNodes]:
-        """The groups of nodes, in the order of their first nodes."""
-        groups: dict[tuple[Hashable, ...], AlikeNodes] = {}
-        for name, trace in self.items():
-            causes: tuple[Cause, ...] = ()
-            patterns: list[Hashable] = []
-            for verdict in trace.verdicts:
-                causes += verdict.causes
-                patterns.append(verdict.plugin)
-                for cause in verdict.causes:
-                    patterns.append(cause.pattern())
-            key = tuple(patterns)
-            group = groups.get(key)
-            if group is None:
-                group = groups[key] = AlikeNodes(trace, {})
-            group.causes[name] = causes
-        return list(groups.values())
+    def insufficient(self) -> Mapping[str, Mapping[str, InsufficientResource]]:
+        """The nodes that have too little of each resource, by resource and node, in no order."""
+        found: dict[str, dict[str, Any]] = {}
+        for group in self.alike:
+            for index, cause in enumerate(group.example.causes):
+                if isinstance(cause, InsufficientResource):
+                    found.setdefault(cause.resource, {}).update(group.cause_at(index))
+        return found
+
+    def examples(self, kind: type[C]) -> list[C]:
+        """Return the causes of this type on the first node of each group."""
+        return [c for group in self.alike for c in group.example.causes if isinstance(c, kind)]
 
     def split_by(self, names: Collection[str]) -> Sequence[AlikeNodes]:
         """Return the groups like `alike`, but with no group that mixes these nodes with others."""
         if not names:
             return self.alike
-        inside = Traces({name: trace for name, trace in self.items() if name in names})
-        outside = Traces({name: trace for name, trace in self.items() if name not in names})
-        return sorted((*inside.alike, *outside.alike), key=lambda g: self.places[g.example.node])
+        groups = [
+            AlikeNodes(group.like, own)
+            for group in self.alike
+            for inside in (True, False)
+            if (own := {n: c for n, c in group.causes.items() if (n in names) is inside})
+        ]
+        return sorted(groups, key=lambda group: self.places[group.example.node])
 
-    def merge(self, parts: Iterable[Mapping[str, T]]) -> dict[str, T]:
-        """Merge mappings by node name into one, in the cluster's node order."""
-        merged: dict[str, T] = {}
+    def merge(self, parts: Iterable[Mapping[str, T]]) -> Mapping[str, T]:
+        """Merge mappings by node name into one. They and the result are in the cluster's order."""
+        parts = list(parts)
+        if len(parts) == 1:
+            return parts[0]
+        merged: dict[str, Any] = dict.fromkeys(self.nodes_in(parts))
         for part in parts:
             merged.update(part)
-        return {name: merged[name] for name in self.nodes_in([merged])}
+        return merged
 
     def nodes_in(self, parts: Iterable[Mapping[str, object]]) -> tuple[str, ...]:
-        """Return the nodes that occur in any of these mappings, in the cluster's node order."""
-        names: dict[str, object] = {}
-        for part in parts:
-            names.update(part)
-        return tuple(
-            self if len(names) == len(self) else sorted(names, key=self.places.__getitem__)
-        )
+        """Return the nodes of these mappings. They and the result are in the cluster's order."""
+        parts = list(parts)
+        if len(parts) <= 1:
+            return tuple(*parts)
+        names = set[str]().union(*parts)
+        if len(names) == len(self):
+            return tuple(self)
+        if len(self.alike) > _MAX_SCANS:
+            return tuple(sorted(names, key=self.places.__getitem__))
+        return tuple(filter(names.__contains__, self))
 
     @cached_property
     def places(self) -> Mapping[str, int]:
         """The position of each node in the cluster's node order."""
         return dict(zip(self, range(len(self)), strict=True))
+
+
+class TracesBuilder:
+    """Collects the verdicts of one plugin after another, without making results for single nodes."""
+
+    def __init__(self, nodes: Mapping[str, NodeView], common: tuple[Verdict, ...]) -> None:
+        """`common` has the verdicts that all nodes get first."""
+        self._nodes = nodes
+        self._common = common
+        self._verdicts: list[Verdict] = []
+        """One verdict of each pattern."""
+        self._numbers: dict[Hashable, tuple[int]] = {}
+        """The position in `_verdicts` of each pattern."""
+        self._keys: dict[NodeView, tuple[int, ...]] = dict.fromkeys(nodes.values(), ())
+        """The numbers of each node's verdicts."""
+        self._causes = dict.fromkeys(self._keys, NodeTrace("", common).causes)
+
+    def add(self, plugin: str, causes: tuple[Cause, ...], nodes: Iterable[NodeView]) -> None:
+        """Record that a plugin has found these causes on each of the nodes."""
+        pattern = _pattern_of(plugin, causes)
+        number = self._numbers.get(pattern)
+        if number is None:
+            number = self._numbers[pattern] = (len(self._verdicts),)
+            self._verdicts.append(Verdict(plugin, causes))
+        for node in nodes:
+            self._keys[node] += number
+            self._causes[node] += causes
+
+    def build(self, exceptions: Mapping[str, NodeTrace]) -> Traces:
+        """Return the results. For the nodes in `exceptions`, those replace the recorded ones."""
+        groups: dict[Hashable, AlikeNodes] = {}
+        rows = zip(self._nodes, self._keys.values(), self._causes.values(), strict=True)
+        for name, key, causes in rows:
+            if exceptions and name in exceptions:
+                groups[name] = AlikeNodes(exceptions[name], {name: exceptions[name].causes})
+                continue
+            group = groups.get(key)
+            if group is None:
+                verdicts = (*self._common, *[self._verdicts[number] for number in key])
+                group = groups[key] = AlikeNodes(NodeTrace("", verdicts), {})
+            group.causes[name] = causes
+        return Traces(self._nodes, list(groups.values()))

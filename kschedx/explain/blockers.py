@@ -7,6 +7,7 @@ reveals a cause that blocks every node, even if other causes come first on some.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import filterfalse
 from typing import Final
 
 from kschedx.api.node import UNSCHEDULABLE
@@ -183,9 +184,10 @@ class _Rejection(Record):
 
     def closest_node(self) -> str:
         """Return the first of the nodes that lack the least."""
-        if self.cause.short_by() is None:
+        if self.cause.pattern() is self.cause:  # it is the same on all nodes
             return next(iter(self.by_node))
-        return min(self.by_node, key=lambda node: self.by_node[node].short_by() or 0)
+        missing = [cause.short_by() or 0 for cause in self.by_node.values()]
+        return list(self.by_node)[missing.index(min(missing))]
 
 
 def blockers(
@@ -236,7 +238,7 @@ def blockers_of_all(
     This includes the nodes that the PreFilter plugins in `narrowed_by` excluded. To save time, it
     processes only one of them.
     """
-    excluded = tuple([name for name in node_names if name not in traces])
+    excluded = tuple(filterfalse(traces.keys().__contains__, node_names))
     if not excluded:
         return blockers(traces)
     with_one = traces_of_all(traces, narrowed_by, [*traces, excluded[0]])
@@ -357,7 +359,7 @@ def node_results(
 
 def unchecked_nodes(attempt: Attempt) -> tuple[str, ...]:
     """Return the nodes whose result is unknown because a rule could not be checked."""
-    return tuple(n for n, outcome in attempt.outcomes.items() if outcome is NOT_CHECKED)
+    return attempt.grouped.with_outcome(NOT_CHECKED)
 
 
 def unchecked_causes(attempt: Attempt) -> tuple[ReportedCause, ...]:

@@ -172,14 +172,13 @@ class Evidence(Record, dict=True):
         These are the allocatable and free amounts of the node that is closest to fitting, and the
         allocatable amount of the largest node.
         """
-        short = {
-            n: c for n, c in self.causes.on_nodes(InsufficientResource) if c.resource == resource
-        }
-        causes = [short[node] for node in self.funnel.left_nodes if node in short] or short.values()
+        short = self.attempt.grouped.insufficient.get(resource, {})
+        causes = [short[node] for node in self.funnel.left_nodes if node in short]
+        causes = causes or [short[node] for node in self.attempt.traces if node in short]
         if not causes:
             return ()
         closest = min(causes, key=InsufficientResource.short_by)
-        largest = max(cause.allocatable for cause in causes)
+        largest = max([cause.allocatable for cause in causes])
         if closest.requested > largest:  # what is free does not matter then, and is not shown
             return (largest,)
         return closest.allocatable, closest.allocatable - closest.used, largest

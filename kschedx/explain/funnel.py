@@ -9,6 +9,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Container, Iterable, Mapping, Sequence
 from functools import cache, cached_property
+from itertools import chain
 from typing import Final, TypeVar
 
 from kschedx.api.record import Record
@@ -169,7 +170,7 @@ class Funnel(Record, dict=True):
 
         If every node is ruled out, these are the nodes that pass the most checks.
         """
-        return tuple(node for group in self.left for node in group.nodes)
+        return tuple(chain.from_iterable(group.nodes for group in self.left))
 
     def causes(self, kind: type[C], groups: Iterable[NodeGroup] | None = None) -> dict[str, C]:
         """Return each node's main cause if it has the type `kind`, by node name.
@@ -208,7 +209,7 @@ def funnel_of(attempt: Attempt, cluster: ClusterView, resource: str = "") -> Fun
     """
     if attempt.held is not None or attempt.prefilter is not None or attempt.error:
         return Funnel()
-    parts: dict[tuple[Stage, str, str], list[dict[str, Cause]]] = {}
+    parts: dict[tuple[Stage, str, str], list[Mapping[str, Cause]]] = {}
     for nodes, stage, main in _main_causes(attempt, cluster, resource):
         causes = nodes.cause_at(nodes.example.causes.index(main))
         parts.setdefault((stage, main.code, main.subject()), []).append(causes)
@@ -244,9 +245,9 @@ def _main_causes(
         for name in closed:
             cordons = (c for c in causes[name] if isinstance(c, placement.NodeCordoned))
             main[name] = Stage.RESERVED, next(cordons, main[name][1])
-    if not attempt.winners and all(any(map(_exceeds_node, causes[name])) for name in usable):
+    if not attempt.winners and all(any(map(room.exceeds_node, causes[name])) for name in usable):
         for name in usable:
-            main[name] = _deciding(list(filter(_exceeds_node, causes[name])), resource)
+            main[name] = _deciding(list(filter(room.exceeds_node, causes[name])), resource)
     return [(group, *main[group.example.node]) for group in groups]
 
 
@@ -269,14 +270,10 @@ def _deciding(causes: Sequence[Cause], resource: str) -> tuple[Stage, Cause]:
             is_cordon_taint(cause),
             isinstance(cause, placement.NodeCordoned),
             not (isinstance(cause, room.InsufficientResource) and cause.resource == resource),
-            not _exceeds_node(cause),
+            not room.exceeds_node(cause),
             not _is_device(cause),
         ),
     )
-
-
-def _exceeds_node(cause: Cause) -> bool:
-    return isinstance(cause, room.InsufficientResource) and cause.requested > cause.allocatable
 
 
 def _is_device(cause: Cause) -> bool:

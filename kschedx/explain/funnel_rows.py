@@ -130,7 +130,9 @@ def _taint(cause: placement.UntoleratedTaint, group: NodeGroup, evidence: Eviden
         return "have the control-plane taint"
     if is_startup_taint(cause.key):
         return f"have the startup taint {cause.key}"
-    if len({each.subject() for each in group.causes.values()}) > 1:
+    if any(
+        each is not cause and each.subject() != cause.subject() for each in group.causes.values()
+    ):
         return f"have a taint with the key {cause.key}"
     return f"have the taint {Taint(cause.key, cause.value, cause.effect)}"
 

@@ -9,8 +9,9 @@ from typing import Final
 from kschedx.api.published import published
 from kschedx.api.record import Record, replace
 from kschedx.api.words import join_names
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Preemption
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.plugin import CycleError

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice
 from typing import Any, Final, TypeVar
 
@@ -72,8 +72,6 @@ class Causes:
     """The reasons why a scheduling attempt rejected the pod, indexed by node and by type."""
 
     def __init__(self, attempt: Attempt) -> None:
-        self.by_node = attempt.grouped.causes
-        """The causes on each node that the scheduler evaluated, by node name."""
         self._early = attempt.prefilter.causes if attempt.prefilter is not None else ()
         self._traces = attempt.grouped
         self._by_type: dict[type[Cause], list[Mapping[str, object]]] = {}
@@ -82,18 +80,31 @@ class Causes:
                 self._by_type.setdefault(type(cause), []).append(group.causes)
         self._by_kind: dict[type[Cause], list[tuple[str, Any]]] = {}
 
+    @property
+    def by_node(self) -> Mapping[str, tuple[Cause, ...]]:
+        """The causes on each node that the scheduler evaluated, by node name."""
+        return self._traces.causes
+
+    def examples(self, kind: type[C]) -> list[C]:
+        """Return the causes of this type, once for all nodes that differ only in amounts."""
+        return self._traces.examples(kind)
+
     def on_nodes(self, kind: type[C]) -> list[tuple[str, C]]:
         """Return (node name, cause) for each cause of this type. The list must not be changed."""
         if kind not in self._by_kind:
             types = {each for each in self._by_type if issubclass(each, kind)}  # usually empty
             nodes = self._traces.nodes_in(part for each in types for part in self._by_type[each])
+            by_node = self.by_node if nodes else {}
             self._by_kind[kind] = [
-                (node, cause)
-                for node in nodes
-                for cause in self.by_node[node]
-                if type(cause) in types
+                (node, cause) for node in nodes for cause in by_node[node] if type(cause) in types
             ]
         return self._by_kind[kind]
+
+    def on_nodes_if(self, kind: type[C], test: Callable[[C], object]) -> list[tuple[str, C]]:
+        """Return those of `on_nodes` that pass `test`, which must not read amounts."""
+        if not any(map(test, self.examples(kind))):
+            return []
+        return [(node, cause) for node, cause in self.on_nodes(kind) if test(cause)]
 
     def all(self, kind: type[C]) -> list[C]:
         """Return all causes of this type.

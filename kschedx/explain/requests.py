@@ -181,15 +181,11 @@ def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentatio
         for group in attempt.grouped.alike
         if all(isinstance(cause, lack_of_room) for cause in group.example.causes)
     )
-    nodes = [cluster.nodes[name] for name in only_full]
     fragmented = []
     for resource, need in sorted(attempt.pod.spec_requests.items()):
-        free = [
-            max(0, node.allocatable.get(resource, 0) - node.requested.get(resource, 0))
-            for node in nodes
-        ]
+        free = list(map(cluster.index.free(resource).__getitem__, only_full))
         largest = max(free, default=0)
         if largest < need <= sum(free):
-            name = nodes[free.index(largest)].name
-            fragmented.append(Fragmentation(resource, need, sum(free), largest, name, len(nodes)))
+            name = only_full[free.index(largest)]
+            fragmented.append(Fragmentation(resource, need, sum(free), largest, name, len(free)))
     return tuple(fragmented)

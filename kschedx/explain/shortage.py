@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from functools import cached_property
+from itertools import chain, filterfalse, starmap
 from typing import Final
 
 from kschedx.api.quantity import PODS
@@ -11,7 +12,8 @@ from kschedx.api.record import Record
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.room import InsufficientResource, TooManyPods
+from kschedx.engine.causes.room import InsufficientResource, TooManyPods, exceeds_node
+from kschedx.engine.traces import Traces
 from kschedx.explain.funnel import Funnel, NodeGroup, Stage
 from kschedx.explain.room import daemon_requests
 
@@ -24,8 +26,9 @@ class Shortage(Record, dict=True):
     A node that runs its maximum number of pods is short of the resource "pods".
     """
 
-    lacks: Mapping[str, Mapping[str, InsufficientResource]]
-    """The resources that each node lacks, by node name and resource name."""
+    nodes: tuple[str, ...]
+    """Names of the nodes that lack room."""
+    traces: Traces
     others: tuple[NodeGroup, ...]
     """The groups of nodes that the pod may use, but that reject it for another reason."""
     cluster: ClusterView
@@ -40,27 +43,43 @@ class Shortage(Record, dict=True):
         if not short:
             return None
         others = tuple(group for group in left if not isinstance(group.cause, _SHORT))
-        shortage = cls(_lacks(attempt, short), others, cluster)
+        shortage = cls(_nodes_of(short), attempt.grouped, others, cluster)
         if others and shortage.too_small:
             # A cordon, for example, is beside the point on a node that is too small as well.
-            everywhere = cls(_lacks(attempt, left), (), cluster)
+            everywhere = cls(_nodes_of(left), attempt.grouped, (), cluster)
             return everywhere if everywhere.too_small else shortage
         return shortage
 
     @cached_property
-    def nodes(self) -> tuple[str, ...]:
-        """Names of the nodes that lack room."""
-        return tuple(self.lacks)
+    def short(self) -> Mapping[str, Mapping[str, InsufficientResource]]:
+        """The nodes that lack each resource, by resource name and node name."""
+        full = {
+            node: _as_resource(cause)
+            for group in self.traces.alike
+            for cause in group.example.causes
+            if isinstance(cause, TooManyPods)
+            for node in group.causes
+        }
+        found = {**self.traces.insufficient, **({PODS: full} if full else {})}
+        own = {r: {n: found[r][n] for n in self.nodes if n in found[r]} for r in sorted(found)}
+        return {resource: by_node for resource, by_node in own.items() if by_node}
 
-    @cached_property
+    def lacks(self, node: str) -> dict[str, InsufficientResource]:
+        """Return the resources that a node lacks, by name; empty if it is not among `nodes`."""
+        if not any(node in by_node for by_node in self.short.values()):
+            return {}
+        causes = (_as_resource(c) for c in self.traces.causes[node] if isinstance(c, _SHORT))
+        return {cause.resource: cause for cause in causes}
+
+    @property
     def resources(self) -> tuple[str, ...]:
         """The resources that any of the nodes lacks."""
-        return tuple(sorted({name for lacks in self.lacks.values() for name in lacks}))
+        return tuple(self.short)
 
     @cached_property
     def common(self) -> tuple[str, ...]:
         """The resources that are short on every node, the scarcest first."""
-        names = [r for r in self.resources if all(r in lacks for lacks in self.lacks.values())]
+        names = [name for name, by_node in self.short.items() if len(by_node) == len(self.nodes)]
         return tuple(sorted(names, key=self._scarcity, reverse=True) if names[1:] else names)
 
     @cached_property
@@ -68,8 +87,7 @@ class Shortage(Record, dict=True):
         """The scarcest resource, on which the explanation focuses."""
         if self.common:
             return self.common[0]
-        lacks = min(self.lacks.values(), key=lambda own: sum(map(_share, own.values())))
-        return max(lacks.values(), key=_share).resource
+        return max(self.lacks(min(self.nodes, key=self._shares)).values(), key=_share).resource
 
     @cached_property
     def closest(self) -> str:
@@ -77,43 +95,46 @@ class Shortage(Record, dict=True):
 
         Nodes that are too small even when empty rank last.
         """
-
-        def distance(node: str) -> tuple[bool, float]:
-            lacks = self.lacks[node]
-            small = any(cause.requested > cause.allocatable for cause in lacks.values())
-            if self.common:
-                return small, lacks[self.resource].short_by()
-            return small, sum(map(_share, lacks.values()))
-
-        return min((node for node, own in self.lacks.items() if self.resource in own), key=distance)
+        causes = self.short[self.resource]
+        small = self._smaller_than_the_pod
+        nodes = [node for node in causes if node not in small] or causes
+        return min(
+            nodes, key=(lambda node: causes[node].short_by()) if self.common else self._shares
+        )
 
     @cached_property
     def too_small(self) -> bool:
         """Whether every node would lack room even if it ran only its DaemonSets' pods."""
+        short = self.short.values()
         return all(
-            any(self._never_fits(node, cause) for cause in lacks.values())
-            for node, lacks in self.lacks.items()
+            any(node in causes and self._never_fits(node, causes[node]) for causes in short)
+            for node in filterfalse(self._smaller_than_the_pod.__contains__, self.nodes)
         )
 
     def exceeds_all(self, resource: str) -> bool:
         """Return whether no node could ever give the pod enough of this resource."""
-        return all(
-            resource in lacks and self._never_fits(node, lacks[resource])
-            for node, lacks in self.lacks.items()
-        )
+        causes = self.short.get(resource, {})
+        return len(causes) == len(self.nodes) and all(starmap(self._never_fits, causes.items()))
 
     def need(self, resource: str) -> int:
         """Return the amount that the pod requests of one of the `resources`."""
-        return next(own[resource].requested for own in self.lacks.values() if resource in own)
+        return next(iter(self.short[resource].values())).requested
 
-    def free(self, resource: str) -> list[int]:
-        """Return the free amount on each node that lacks the resource."""
-        causes = (lacks[resource] for lacks in self.lacks.values() if resource in lacks)
-        return [max(0, cause.allocatable - cause.used) for cause in causes]
+    def most_free(self, resource: str) -> int:
+        """Return the largest free amount on a node that lacks the resource."""
+        return max(0, *[cause.allocatable - cause.used for cause in self.short[resource].values()])
+
+    def total_free(self, resource: str) -> int:
+        """Return the sum of the free amounts on the nodes that lack the resource."""
+        return sum([max(0, c.allocatable - c.used) for c in self.short[resource].values()])
+
+    def sizes(self, resource: str) -> set[int]:
+        """Return the allocatable amounts of the nodes that lack the resource."""
+        return {cause.allocatable for cause in self.short[resource].values()}
 
     def allocatable(self, resource: str) -> int:
         """Return the allocatable amount of the largest node that lacks the resource."""
-        return max(own[resource].allocatable for own in self.lacks.values() if resource in own)
+        return max(self.sizes(resource))
 
     def usable(self, node: str, resource: str) -> int:
         """Return a node's allocatable amount minus the requests of DaemonSet and static pods."""
@@ -128,13 +149,29 @@ class Shortage(Record, dict=True):
             return next(n for n in self.nodes if nodes[n].allocatable.get(resource, 0) >= size)
         return max(self.nodes, key=lambda node: self.usable(node, resource))
 
+    @cached_property
+    def _smaller_than_the_pod(self) -> set[str]:
+        """The nodes that have less of some resource in all than the pod requests."""
+        return set[str]().union(
+            *(
+                group.causes
+                for group in self.traces.alike
+                for cause in group.example.causes
+                if isinstance(cause, _SHORT) and exceeds_node(_as_resource(cause))
+            )
+        )
+
+    def _shares(self, node: str) -> float:
+        """Return how much a node lacks, as the sum of the missing fractions of its resources."""
+        return sum(map(_share, self.lacks(node).values()))
+
     def _never_fits(self, node: str, cause: InsufficientResource) -> bool:
-        if cause.requested > cause.allocatable:
+        if exceeds_node(cause):
             return True
         return cause.resource != PODS and cause.requested > self.usable(node, cause.resource)
 
     def _scarcity(self, resource: str) -> tuple[bool, bool, bool, float]:
-        least = min(_share(lacks[resource]) for lacks in self.lacks.values())
+        least = min(map(_share, self.short[resource].values()))
         return (
             not self.allocatable(resource),
             self.exceeds_all(resource),
@@ -143,21 +180,8 @@ class Shortage(Record, dict=True):
         )
 
 
-def _lacks(
-    attempt: Attempt, groups: Iterable[NodeGroup]
-) -> dict[str, dict[str, InsufficientResource]]:
-    """Return the resources that each node of the groups lacks, by node name and resource name."""
-    causes = attempt.grouped.causes
-    return {
-        node: {
-            own.resource: own
-            for cause in causes[node]
-            if isinstance(cause, _SHORT)
-            for own in (_as_resource(cause),)
-        }
-        for group in groups
-        for node in group.nodes
-    }
+def _nodes_of(groups: Iterable[NodeGroup]) -> tuple[str, ...]:
+    return tuple(chain.from_iterable(group.nodes for group in groups))
 
 
 def _as_resource(cause: InsufficientResource | TooManyPods) -> InsufficientResource:

@@ -7,7 +7,8 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from kschedx.cluster.kube_gangs import gang_of
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, Outcome
 from kschedx.engine.causes.claims import StorageExhausted
@@ -20,6 +21,7 @@ from kschedx.engine.causes.room import (
     InsufficientResource,
     TooManyPods,
     VolumeLimitReached,
+    exceeds_node,
 )
 from kschedx.engine.traces import Traces
 from kschedx.explain.placement import Nomination, Placement
@@ -184,7 +186,7 @@ def classify_unschedulable(
 
 def _classify_by_causes(traces: Traces, cluster: ClusterView) -> Situation:
     lacking_room = [
-        group.causes
+        group
         for group in traces.alike
         if (certain := _certain(group.example.causes)) and all(map(_is_capacity_cause, certain))
     ]
@@ -192,8 +194,9 @@ def _classify_by_causes(traces: Traces, cluster: ClusterView) -> Situation:
         return Situation.PLACEMENT_EXCLUDES_ALL
     too_small = all(
         _too_small(cluster.nodes[name], _certain(causes))
-        for by_node in lacking_room
-        for name, causes in by_node.items()
+        for group in lacking_room
+        if not any(map(exceeds_node, group.example.causes))
+        for name, causes in group.causes.items()
     )
     return Situation.TOO_SMALL if too_small else Situation.FULL_NOW
 

@@ -20,6 +20,7 @@ from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.host_ports import ports_overlap
 from kschedx.cluster.node_kinds import has_addresses_for, is_made_by_provider, is_serverless
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import (
     is_one_per_node,
     ordinal,
@@ -29,7 +30,7 @@ from kschedx.cluster.ownership import (
 )
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, HOSTNAME, REGION, ZONE
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.cluster.vpa import vpa_name_of
 from kschedx.ecosystem.taints import UNHEALTHY
 from kschedx.engine.causes.cause import Cause

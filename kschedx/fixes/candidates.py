@@ -18,8 +18,9 @@ from kschedx.api.storage import (
     StorageClass,
 )
 from kschedx.cluster.node_kinds import is_control_plane, is_local
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import purpose_of
 from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause
@@ -213,10 +214,10 @@ def _groups(attempt: Attempt) -> list[list[NodeTrace]]:
     Groups with fewer reasons come first. If that ties, the larger group comes first.
     """
     groups: dict[tuple[tuple[str, str], ...], list[NodeTrace]] = {}
-    for trace in attempt.traces.values():
-        causes = tuple((cause.code, cause.subject()) for cause in _causes(trace))
+    for alike in attempt.grouped.alike:
+        causes = tuple((cause.code, cause.subject()) for cause in _causes(alike.example))
         if 0 < len(causes) <= _MAX_CAUSES:
-            groups.setdefault(causes, []).append(trace)
+            groups.setdefault(causes, []).extend(map(alike.trace_of, alike.causes))
     ordered = sorted(groups.items(), key=lambda item: (len(item[0]), -len(item[1])))
     return [members for _, members in ordered]
 

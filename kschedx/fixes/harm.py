@@ -18,10 +18,11 @@ from kschedx.api.words import format_count, join_names
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.names import workload_name
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_kinds import GPU_MODEL_LABELS, MACHINE_LABELS, POOL_LABELS
 from kschedx.ecosystem.taints import CONTROL_PLANE, GPU, LEAVING, is_startup_taint, purpose_of
 from kschedx.fixes.edits.claims import MovePodsWithoutClaims, RecreateClaim

@@ -18,9 +18,10 @@ from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.device_claims import device_claim_name, with_claims
 from kschedx.cluster.new_nodes import is_per_node_label, lasting_taints, per_node_labels
 from kschedx.cluster.node_kinds import is_control_plane, is_made_by_provider
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME, untolerated_taints
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_kinds import MADE_BY_PROVIDER
 from kschedx.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.ecosystem.taints import CONTROL_PLANE, is_startup_taint, purpose_of

@@ -11,8 +11,9 @@ from typing import Final
 
 from kschedx.api.record import Record
 from kschedx.cluster.node_kinds import closed_control_plane, is_control_plane
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import CONTROL_PLANE, TEMPORARY, is_startup_taint
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause

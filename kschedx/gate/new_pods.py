@@ -191,7 +191,7 @@ class NewPods(Record, dict=True):
         applied = self.applied
         pods = (live for target in applied.new_or_scaled for live in applied.pods(target))
         return not shortage.too_small and any(
-            live.node in shortage.lacks and applied.before.get(Pod, live.key) is None
+            live.node in shortage.nodes and applied.before.get(Pod, live.key) is None
             for live in pods
         )
 

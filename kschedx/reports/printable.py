@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Callable, Mapping
-from functools import cache
 from typing import Any, TypeVar
 
 from kschedx.api.record import Record, replace
@@ -23,7 +22,7 @@ def printable_report(report: Value) -> Value:
     Names, labels and messages are untrusted, because anyone who can create objects in the cluster
     can set them.
     """
-    return replace_parts(report, str, cache(printable))  # node names recur in every group of pods
+    return replace_parts(report, str, printable)
 
 
 def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:
@@ -43,8 +42,11 @@ def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part
             items = {apply_change(key): apply_change(item) for key, item in value.items()}
             return value if items == value else items
         if isinstance(value, tuple | list | frozenset):
-            is_flat = set(map(type, value)) == {kind}  # such as thousands of node names
-            parts = list(map(change if is_flat else apply_change, value))
+            if set(map(type, value)) == {str}:  # such as thousands of node names: test all at once
+                joined = " ".join(value)
+                if apply_change(joined) == joined:
+                    return value
+            parts = list(map(apply_change, value))
             if parts == list(value):
                 return value
             return value._make(parts) if hasattr(value, "_make") else type(value)(parts)

@@ -9,8 +9,8 @@ from __future__ import annotations
 from kschedx.api.node import NO_EXECUTE
 from kschedx.api.quantity import show_each
 from kschedx.cluster.host_ports import HostPorts
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
-from kschedx.cluster.views import NodeView
 from kschedx.simulate.events import ATTACHED, GONE, STARTED, STOPPED
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World

@@ -12,8 +12,8 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.cluster.accounting import Accounting
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import NodeView
 
 _MAX_CACHED_VIEWS: Final = 2048
 """Maximum number of PodView objects, and of NodeView objects, to keep in the cache."""

@@ -11,7 +11,7 @@ from kschedx.answers.watch import watch
 from kschedx.cli.main import run
 from kschedx.cli.options import Display, Sources
 from kschedx.cli.reading import read
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.plugin import CycleError
 from kschedx.schedulers.kube.plugins.dynamic_resources import DynamicResources
 from kschedx.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit

@@ -9,8 +9,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar
 
 from kschedx.cluster.accounting import Accounting
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.scheduler import Scheduler

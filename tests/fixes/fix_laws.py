@@ -17,8 +17,9 @@ from kschedx.api.quantity import amount
 from kschedx.api.release import Release
 from kschedx.api.storage import StorageClass
 from kschedx.cluster.accounting import Accounting
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.causes.claims import ClaimNotBound, ClaimNotFound

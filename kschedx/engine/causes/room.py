@@ -54,6 +54,11 @@ class InsufficientResource(Cause):
         return self.requested + self.used - self.allocatable
 
 
+def exceeds_node(cause: Cause) -> bool:
+    """Return whether the cause is a request for more of a resource than the node has in all."""
+    return isinstance(cause, InsufficientResource) and cause.requested > cause.allocatable
+
+
 class TooManyPods(Cause):
     """The node already runs its maximum number of pods."""
 

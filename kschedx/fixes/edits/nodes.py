@@ -17,9 +17,10 @@ from kschedx.cluster.names import domain_word
 from kschedx.cluster.new_nodes import clone_node, lasting_taints, per_node_labels
 from kschedx.cluster.node_drivers import drivers_objects
 from kschedx.cluster.node_kinds import is_dedicated_control_plane, is_local
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import GROUP_LABELS
 from kschedx.ecosystem.node_kinds import MACHINE_LABELS, OS_LABELS, POOL_LABELS, PROVIDER_TAINTS
 from kschedx.ecosystem.taints import CONTROL_PLANE, LEAVING

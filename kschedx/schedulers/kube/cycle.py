@@ -205,7 +205,7 @@ class KubeScheduler(PodByPodScheduler):
             return attempt
         narrowed_by, outcomes = attempt.narrowed_by, attempt.outcomes
         if nominated_trace is not None:
-            traces = Traces({nominated_trace.node: nominated_trace, **traces})
+            traces = Traces.of({nominated_trace.node: nominated_trace, **traces})
             outcomes = {nominated_trace.node: nominated_trace.outcome, **outcomes}
             # The message lists its first rejection among the plugins that narrow the nodes down.
             if nominated_trace.first is not None:

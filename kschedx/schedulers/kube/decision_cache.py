@@ -14,9 +14,10 @@ from typing import Final
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
 from kschedx.cluster.affinity import AffinityTerms
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Candidate
 from kschedx.engine.causes.cause import UNSCHEDULABLE, Outcome
 from kschedx.engine.decision import Decision, decision_of, sort_by_count

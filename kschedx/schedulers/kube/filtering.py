@@ -11,8 +11,9 @@ from collections.abc import Collection, Iterable
 from typing import Any
 
 from kschedx.api.record import Record
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError, FilterPlugin, Prepared

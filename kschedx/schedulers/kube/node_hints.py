@@ -13,9 +13,9 @@ from typing import Final
 
 from kschedx.api.node import Node
 from kschedx.api.release import Release
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import NodeView
 from kschedx.engine.queue import NodeEvent
 
 _ONLY_NEW: Final = frozenset(

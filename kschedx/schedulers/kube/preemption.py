@@ -11,6 +11,7 @@ import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import cached_property, lru_cache
+from itertools import filterfalse
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
@@ -19,8 +20,9 @@ from kschedx.api.release import Release
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.cluster.budgets import ParsedBudget, by_namespace
 from kschedx.cluster.label_index import LabelIndex
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import COMMON_CRITERIA, best_candidates, unchecked_rules, with_rank
 from kschedx.engine.causes.cause import UNSCHEDULABLE, FilterFailed, Outcome
@@ -169,9 +171,10 @@ def dry_run(
         return None
     view, lower = node.without_lower(filters.pod.priority)
     states = filters.after(filters.states, node, removed=lower)
+    trace = filters.trace_or_failure(states, view, every=True)
+    if trace.outcome > Outcome.NOT_CHECKED:
+        return trace
     outcome = filters.outcome(states, view)
-    if outcome > Outcome.NOT_CHECKED:
-        return filters.trace_or_failure(states, view, every=True)
     ordered = by_importance(lower, filters.profile.release)
     violated = budgets.violations(ordered)
     victims: list[PodView] = []
@@ -268,7 +271,7 @@ def preempt(
         candidates=candidates,
         still_rejected=still_rejected,
         no_victims=tuple(no_victims),
-        not_helpful=tuple(name for name in cluster.nodes if name not in tried),
+        not_helpful=tuple(filterfalse(tried.__contains__, cluster.nodes)),
         best=best_nodes,
         decided_by=decided_by,
         enabled=enabled,

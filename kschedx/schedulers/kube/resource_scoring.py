@@ -22,8 +22,8 @@ from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import SCORING_DEFAULTS, is_scalar, is_tracked, pod_requests
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import NodeView
 from kschedx.engine.plugin import MAX_NODE_SCORE
 from kschedx.schedulers.shared.utilization import UtilizationShape
 

@@ -13,8 +13,9 @@ from typing import Final
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.cluster.budgets import by_namespace
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import (
     COMMON_CRITERIA,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kschedx.cluster.host_ports import HostPort, HostPorts
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.room import HostPortTaken
 
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.api.selectors import IN, NodeTerm, any_term
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity
-from kschedx.cluster.views import NodeView
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 
 NODE_NAME: Final = "metadata.name"

@@ -8,13 +8,16 @@ Differences: all plugins can run, not only those up to the first rejection.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import FITS, NOT_CHECKED, UNRESOLVABLE, FilterFailed, Outcome
 from kschedx.engine.plugin import CycleError, FilterPlugin, NodeFilter
 from kschedx.engine.rules import Rules
+from kschedx.engine.traces import Traces, TracesBuilder
 from kschedx.engine.verdict import NodeTrace, Verdict
 
 States = tuple[Any, ...]
@@ -115,6 +118,24 @@ class PluginRules(Rules):
             node = node.with_pod(other)
             states = self.after(states, node, added=(other,))
         return self.trace_with(states, node, every=every)
+
+    def traces(self, cluster: ClusterView, *, every: bool) -> Traces:
+        if every and self.narrowed_to is None:
+            # An error counts only on a node that no earlier plugin rejects: go node by node then.
+            with suppress(CycleError):
+                return self._traces_by_plugin(cluster)
+        return super().traces(cluster, every=every)
+
+    def _traces_by_plugin(self, cluster: ClusterView) -> Traces:
+        """Run one plugin after the other on all nodes, once for nodes that it treats alike."""
+        builder = TracesBuilder(cluster.nodes, self.not_checked)
+        for plugin, state in zip(self.plugins, self.states, strict=True):
+            for nodes in plugin.alike_nodes(state, cluster):
+                if causes := tuple(plugin.filter(state, nodes[0])):
+                    detailed = tuple(plugin.add_details(state, nodes[0], causes))
+                    builder.add(plugin.name, detailed, nodes)
+        held = (cluster.nodes[name] for name in self.nominated if name in cluster.nodes)
+        return builder.build({node.name: self.trace(node) for node in held})
 
     def trace_with(self, states: States, node: NodeView, *, every: bool) -> NodeTrace:
         """Run the filters on a node using the given plugin states, and return their verdicts.

@@ -6,8 +6,9 @@ Differences: none.
 
 from __future__ import annotations
 
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 
 
 class SessionCluster(ClusterView):
@@ -47,6 +48,7 @@ class SessionCluster(ClusterView):
 
     def _change(self, view: NodeView, pod: PodView) -> None:
         self.nodes[view.name] = view
+        self.__dict__.pop("index", None)
         mine = tuple(other for other in view.pods if other.namespace == pod.namespace)
         on_nodes = self._spread.setdefault(pod.namespace, {})
         if mine:

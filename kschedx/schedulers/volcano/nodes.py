@@ -6,7 +6,7 @@ Differences: oversubscription is not modelled.
 
 from __future__ import annotations
 
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.schedulers.volcano.jobs import Task, TaskStatus
 from kschedx.schedulers.volcano.resources import TOLERANCE, Resources
 

@@ -23,7 +23,7 @@ from kschedx.simulate.controllers.deletion_order import DeletionOrder
 from kschedx.simulate.controllers.in_place import assumptions_of, needs_recreation
 from kschedx.simulate.controllers.lifecycle_hooks import blocked_state, hook_wait, lifecycle_state
 from kschedx.simulate.controllers.replicaset import choose_pods_to_delete
-from kschedx.simulate.controllers.revisions import RevisionController, Revisions, stored_revisions
+from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.statefulset import with_claims
 from kschedx.simulate.controllers.statefulset_claims import claims_of, ensure_claims
 from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix, template_hash
@@ -124,10 +124,6 @@ class CloneSetController(RevisionController[CloneSet]):
             for volume in pod.spec.volumes
             if volume.persistent_volume_claim is not None and volume.name in names
         }
-
-    def initial_revisions(self, item: CloneSet) -> Revisions:
-        status = item.status
-        return stored_revisions(self.world, item, status.current_revision, status.update_revision)
 
     def revision_of(self, live: LivePod) -> str:
         # With the gate CloneSetShortHash, the label has only the end of the revision's name.

@@ -14,9 +14,9 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.record import Record
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import NodeView
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 

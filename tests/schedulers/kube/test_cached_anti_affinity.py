@@ -7,7 +7,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from kschedx.api.pod import Pod
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.decision import Decision, decision_of
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.builders import RELEASE, cluster, node, pod

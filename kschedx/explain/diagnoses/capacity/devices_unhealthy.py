@@ -40,8 +40,9 @@ class DevicesUnhealthy(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         if evidence.shortage is None:
             return None
-        for name, cause in evidence.causes.on_nodes(InsufficientResource):
-            if is_extended(cause.resource) and len(evidence.causes.by_node[name]) == 1:
+        short = evidence.causes.on_nodes_if(InsufficientResource, lambda c: is_extended(c.resource))
+        for name, cause in short:
+            if len(evidence.causes.by_node[name]) == 1:
                 status = evidence.cluster.nodes[name].node.status
                 capacity = amount(cause.resource, status.capacity.get(cause.resource, 0))
                 if cause.used + cause.requested <= capacity:

@@ -8,8 +8,9 @@ from typing import ClassVar, Self
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, PODS, show_each
 from kschedx.cluster.node_kinds import has_addresses_for
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_kinds import MORE_SLOTS
 from kschedx.engine.causes.room import TooManyPods
 from kschedx.explain.diagnoses.capacity.lacks_room import LacksRoom, shortage_of
@@ -75,7 +76,7 @@ class NoPodSlot(LacksRoom):
         daemons = sum(is_one_per_node(pod.pod) for pod in node.pods)
         if daemons and daemons * 2 >= self.limit:
             yield f"DaemonSets and static pods take {daemons} of the slots on {node.name}."
-        if len(shortage.lacks[node.name]) == 1:
+        if len(shortage.lacks(node.name)) == 1:
             yield "Free cpu and memory do not lift that limit."
         if self.by_addresses:
             yield "It probably stands for IP addresses, so more pods per node need more of those."

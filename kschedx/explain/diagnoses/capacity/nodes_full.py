@@ -51,7 +51,7 @@ class NodesFull(LacksRoom):
         if (shortage := evidence.shortage) is None:
             return None
         resource = shortage.resource
-        return cls(resource, shortage.need(resource), max(shortage.free(resource)))
+        return cls(resource, shortage.need(resource), shortage.most_free(resource))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -92,7 +92,7 @@ class NodesFull(LacksRoom):
         yield from tell_holder(shortage, evidence)
         if origin or any(wait_steps(evidence)) or not shortage.common:
             return
-        total = sum(shortage.free(self.resource))
+        total = shortage.total_free(self.resource)
         if total >= self.requested:
             free = evidence.unit(self.resource).number(total)
             yield f"Together they have {free} free, but a pod needs it on one node."

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterable
 
 from kschedx.api.pod import Pod
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.views import NodeView
 from kschedx.ecosystem.device_plugins import publisher_of
 from kschedx.explain.diagnoses.stalled_agent import (
     is_ready,

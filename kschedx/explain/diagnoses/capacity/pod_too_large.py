@@ -123,7 +123,7 @@ class PodTooLarge(LacksRoom):
             yield f"{node} has {unit.number(size)}, of which {self._daemons(node, evidence)} {taken}."
         else:
             yield "It would not fit even if no other pod ran there."
-            free = max(shortage.free(self.resource))
+            free = shortage.most_free(self.resource)
             if 0 < free < size * _CLEARLY_LESS and not shortage.common[1:]:
                 yield f"Beside the pods that run now, at most {unit.amount(free)} would fit."
         for other in shortage.common[1:2]:
@@ -243,7 +243,7 @@ def _paused_remark(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
 
 
 def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
-    short = {cause.resource for _, cause in causes.on_nodes(InsufficientResource)}
+    short = {cause.resource for cause in causes.examples(InsufficientResource)}
     autoscaler = vpa_name_of(pod.pod)
     for resource in sorted(short):
         if autoscaler:

@@ -38,7 +38,7 @@ class PreemptionRefused(LacksRoom):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         shortage, by_hand = evidence.shortage, evidence.what_if.by_hand
-        if shortage is None or by_hand is None or by_hand.nodes[0] not in shortage.lacks:
+        if shortage is None or by_hand is None or by_hand.nodes[0] not in shortage.nodes:
             return None
         if any(wait_steps(evidence)) or evidence.situation is not Situation.PREEMPTION_BY_HAND:
             return None

@@ -60,7 +60,7 @@ class RequestRaised(LacksRoom):
             decides = need - origin.added <= shortage.allocatable(resource)
         else:
             large = origin.added * LARGE_SHARE >= shortage.allocatable(resource)
-            decides = large and need - origin.added <= max(shortage.free(resource))
+            decides = large and need - origin.added <= shortage.most_free(resource)
         return (
             cls(resource, need, origin.source.value, origin.name, origin.added) if decides else None
         )
@@ -93,7 +93,7 @@ class RequestRaised(LacksRoom):
             usable = shortage.usable(shortage.roomiest(self.resource), self.resource)
             yield f"The largest node has {unit.number(usable)} for such a pod."
         else:
-            free = unit.number(max(shortage.free(self.resource)))
+            free = unit.number(shortage.most_free(self.resource))
             yield f"The closest node, {shortage.closest}, has {free} free."
             yield from tell_holder(shortage, evidence)
 

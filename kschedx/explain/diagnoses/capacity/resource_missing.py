@@ -13,7 +13,8 @@ from kschedx.api.quantity import PODS
 from kschedx.api.words import agree, few_names, join_names
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.accounting import is_extended
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.device_plugins import publisher_of
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.capacity.lacks_room import LacksRoom, shortage_of
@@ -197,9 +198,7 @@ class ResourceMissing(LacksRoom):
 
 def _unreported_resources(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
     silent: dict[str, list[NodeView]] = {}
-    for name, cause in causes.on_nodes(InsufficientResource):
-        if cause.allocatable:
-            continue
+    for name, cause in causes.on_nodes_if(InsufficientResource, lambda c: not c.allocatable):
         node, resource = cluster.nodes[name], cause.resource
         if resource in KUBELET_RESOURCES and resource not in node.node.status.allocatable:
             silent.setdefault(resource, []).append(node)

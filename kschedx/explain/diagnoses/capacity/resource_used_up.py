@@ -34,7 +34,7 @@ class ResourceUsedUp(LacksRoom):
         if shortage is None or not shortage.common or not is_extended(shortage.resource):
             return None
         resource = shortage.resource
-        return cls(resource, shortage.need(resource), max(shortage.free(resource)))
+        return cls(resource, shortage.need(resource), shortage.most_free(resource))
 
     def _free(self, evidence: Evidence) -> str:
         return f"{'too few' if self.most_free else 'no'} free {evidence.unit(self.resource).noun}"
@@ -47,7 +47,7 @@ class ResourceUsedUp(LacksRoom):
         return f"the nodes have {self._free(evidence)}"
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
-        sizes = {lacks[self.resource].allocatable for lacks in shortage.lacks.values()}
+        sizes = shortage.sizes(self.resource)
         has = f"has {max(sizes)}"
         if len(shortage.nodes) > 1:
             has = f"have {'up to ' if len(sizes) > 1 else ''}{max(sizes)} each"

@@ -40,7 +40,7 @@ class RoomReserved(LacksRoom):
         shortage, pod = evidence.shortage, evidence.attempt.pod
         for name, nominated in evidence.cluster.nominated.items() if shortage is not None else ():
             assert shortage is not None
-            lacks = shortage.lacks.get(name, {})
+            lacks = shortage.lacks(name)
             keys = tuple(
                 p.key for p in nominated if p.key != pod.key and p.priority >= pod.priority
             )

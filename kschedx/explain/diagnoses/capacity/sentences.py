@@ -84,7 +84,7 @@ def tell_shortage(shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         if resource == PODS:
             yield tell_slots(shortage, also)
             continue
-        unit, free = evidence.unit(resource), max(shortage.free(resource))
+        unit, free = evidence.unit(resource), shortage.most_free(resource)
         if len(shortage.nodes) == 1:
             has = f"{shortage.closest} has {f'only {unit.number(free)}' if free else 'none'} free"
             if shortage.need(resource) > (size := shortage.allocatable(resource)):
@@ -96,7 +96,7 @@ def tell_shortage(shortage: Shortage, evidence: Evidence) -> Iterator[str]:
 
 def tell_slots(shortage: Shortage, also: str = "") -> str:
     """Return a sentence on nodes that all run their maximum number of pods."""
-    limits = {lacks[PODS].allocatable for lacks in shortage.lacks.values()}
+    limits = shortage.sizes(PODS)
     run = agree(len(shortage.nodes), "runs its", "run their")
     limit = format_count(max(limits), "pod")
     if len(limits) > 1:

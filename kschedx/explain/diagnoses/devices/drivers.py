@@ -13,8 +13,9 @@ from kschedx.api.words import join_names
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.daemon_pods import DaemonNodes
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.remark import Remark, remark
@@ -113,12 +114,12 @@ def device_plugin_remarks(evidence: Evidence) -> Iterator[Remark]:
     """Yield remarks on the extended resources that nodes do not report, or report as unhealthy."""
     cluster = evidence.cluster
     silent: dict[str, list[NodeView]] = {}
-    for name, short in evidence.causes.on_nodes(InsufficientResource):
-        if is_extended(short.resource):
-            node = cluster.nodes[name]
-            yield from _unhealthy(node, short.resource)
-            if short.resource not in node.node.status.capacity:
-                silent.setdefault(short.resource, []).append(node)
+    lacking = evidence.causes.on_nodes_if(InsufficientResource, lambda c: is_extended(c.resource))
+    for name, short in lacking:
+        node = cluster.nodes[name]
+        yield from _unhealthy(node, short.resource)
+        if short.resource not in node.node.status.capacity:
+            silent.setdefault(short.resource, []).append(node)
     for resource, nodes in silent.items():
         yield from (
             each.remark() for each in absent_daemons(resource, nodes, cluster, for_claims=False)

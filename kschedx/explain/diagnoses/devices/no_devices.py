@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import ClassVar, Self
 
 from kschedx.api.words import agree, few_names
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes import devices
 from kschedx.explain.diagnoses.devices.drivers import (
     AbsentDaemon,

@@ -9,10 +9,11 @@ from typing import ClassVar, Final, Self
 from kschedx.api.published import Hidden
 from kschedx.api.words import agree, few_names, join_names
 from kschedx.cluster.node_kinds import has_addresses_for
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node, workload_kind
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_selectors import PARTNER_REMEDIES
 from kschedx.engine.causes.neighbours import NoPodToBeNear
 from kschedx.engine.causes.room import TooManyPods

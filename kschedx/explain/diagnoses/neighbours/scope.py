@@ -72,12 +72,11 @@ def alone_on(kind: type[C], evidence: Evidence) -> dict[str, C]:
     """
     if evidence.attempt.winners:
         return {}
-    by_node = evidence.causes.by_node
-    return {
-        node: cause
-        for node, cause in evidence.funnel.causes(kind).items()
-        if all(isinstance(each, kind) for each in by_node[node])
-    }
+    groups = evidence.attempt.grouped.alike
+    only = (g.causes for g in groups if all(isinstance(c, kind) for c in g.example.causes))
+    nodes = set[str]().union(*only)
+    found = evidence.funnel.causes(kind) if nodes else {}
+    return {node: cause for node, cause in found.items() if node in nodes}
 
 
 def groups_of(nodes: Iterable[str], evidence: Evidence) -> list[NodeGroup]:

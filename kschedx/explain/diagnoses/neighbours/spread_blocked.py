@@ -129,7 +129,7 @@ class SpreadBlocked(Diagnosis):
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         pod, cluster = evidence.attempt.pod, evidence.cluster
         skews: dict[str, SkewTooLarge] = {}
-        for _, cause in evidence.causes.on_nodes(SkewTooLarge):
+        for cause in evidence.causes.examples(SkewTooLarge):
             skews.setdefault(cause.topology_key, cause)
         for key, skew in skews.items():
             if skew.domains >= skew.min_domains:

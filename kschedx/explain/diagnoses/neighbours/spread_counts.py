@@ -29,18 +29,11 @@ def emptiest_domain(
     The emptiest domain is the one with the fewest matching pods. Because of `maxSkew`, it then
     limits the number of pods in all other domains.
     """
-    nodes = [
-        node
-        for node in cluster.nodes.values()
-        if node.labels.get(skew.topology_key) == skew.minimum_domain
-    ]
+    nodes = cluster.index.by_labels((skew.topology_key,)).get((skew.minimum_domain,), ())
+    by_node = causes.by_node
     others = [
-        [
-            cause
-            for cause in causes.by_node.get(node.name, ())
-            if not isinstance(cause, SkewTooLarge)
-        ]
-        for node in nodes
+        [cause for cause in on_node if not isinstance(cause, SkewTooLarge)]
+        for on_node in (by_node.get(node.name, ()) for node in nodes)
     ]
     if not nodes or not all(others):
         return
@@ -96,7 +89,7 @@ def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Rem
         ),
         None,
     )
-    values = {node.labels[key] for node in cluster.nodes.values() if key in node.labels}
+    values = [value for (value,) in cluster.index.by_labels((key,)) if value is not None]
     if selector is None or not 0 < len(values) <= _MAX_DOMAINS:
         return
     domains = {value: Counter[str]() for value in sorted(values)}
@@ -104,8 +97,8 @@ def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Rem
     for name, pods in cluster.pods_in_namespace(pod.namespace).items():
         node = cluster.nodes.get(name)
         if node is not None and key in node.labels:
-            for other in pods:
-                if matching.matches(other.labels) and not other.terminating:
+            for other in node.select(pods, matching):
+                if not other.terminating:
                     domains[node.labels[key]][
                         other.labels.get(revision_label_of(other.pod), "")
                     ] += 1

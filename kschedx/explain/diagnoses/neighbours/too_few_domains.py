@@ -51,7 +51,7 @@ class TooFewDomains(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        skews = {cause.topology_key: cause for _, cause in evidence.causes.on_nodes(SkewTooLarge)}
+        skews = {cause.topology_key: cause for cause in evidence.causes.examples(SkewTooLarge)}
         for key, skew in skews.items():
             if skew.domains < skew.min_domains:
                 yield remark(

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar, Final, Self
 
+from kschedx.api.node import Taint
 from kschedx.api.words import few_names, join_names
 from kschedx.ecosystem.taints import purpose_of
+from kschedx.engine.causes.placement import UntoleratedTaint
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.taints import (
     MAX_TOLD,
@@ -74,9 +76,11 @@ class AllTainted(Diagnosis):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         pod = evidence.pod
-        for taint, nodes in tainted_nodes(evidence).items():
+        for cause in dict.fromkeys(evidence.causes.examples(UntoleratedTaint)):
+            taint = Taint(cause.key, cause.value, cause.effect)
             tolerated = {own.effect for own in pod.spec.tolerations if own.key == taint.key}
             if effects := sorted(tolerated - {"", taint.effect}):
+                nodes = tainted_nodes(evidence)[taint]
                 yield remark(
                     "tolerated-with-other-effect",
                     f"the pod tolerates {taint.key} only with effect {join_names(effects)}, "

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.node import Taint
 from kschedx.api.words import agree, few_names
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.ecosystem.taints import purpose_of
 from kschedx.engine.causes.placement import UntoleratedTaint
 from kschedx.explain.evidence import Evidence
@@ -20,11 +20,15 @@ _NUMBERS: Final = ("one", "two", "three", "four", "five", "six", "seven", "eight
 
 def tainted_nodes(evidence: Evidence) -> dict[Taint, list[NodeView]]:
     """Map each taint that the pod does not tolerate to the nodes that have it."""
-    tainted: dict[Taint, list[NodeView]] = {}
-    for name, cause in evidence.causes.on_nodes(UntoleratedTaint):
-        taint = Taint(cause.key, cause.value, cause.effect)
-        tainted.setdefault(taint, []).append(evidence.cluster.nodes[name])
-    return tainted
+    traces, nodes = evidence.attempt.grouped, evidence.cluster.nodes
+    groups: dict[Taint, list[Mapping[str, object]]] = {}
+    for group in traces.alike:
+        for cause in group.example.causes:
+            if isinstance(cause, UntoleratedTaint):
+                groups.setdefault(Taint(cause.key, cause.value, cause.effect), []).append(
+                    group.causes
+                )
+    return {taint: [nodes[n] for n in traces.nodes_in(own)] for taint, own in groups.items()}
 
 
 def left_by_taint(evidence: Evidence) -> list[tuple[Taint, NodeGroup]]:

@@ -8,8 +8,8 @@ from typing import ClassVar, Self
 from kschedx.api.node import Taint
 from kschedx.api.words import join_names
 from kschedx.cluster.clock import format_duration
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.views import NodeView
 from kschedx.ecosystem.taints import (
     NOT_READY,
     TROUBLES,

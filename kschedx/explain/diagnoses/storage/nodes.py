@@ -22,9 +22,11 @@ def decisive(evidence: Evidence, *kinds: type[C]) -> dict[str, C]:
     if not evidence.pod.spec.volumes or evidence.attempt.winners:
         return {}
     causes = evidence.causes
-    if not all(causes.by_node.values()):
+    if evidence.attempt.feasible:
         return {}  # a batch scheduler may refuse a pod that fits a node
     found = {node: cause for kind in kinds for node, cause in reversed(causes.on_nodes(kind))}
+    if not found:
+        return {}
     alone = any(all(isinstance(c, kinds) for c in causes.by_node[node]) for node in found)
     if not alone and len(found) < len(causes.by_node):
         return {}

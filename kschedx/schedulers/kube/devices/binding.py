@@ -25,7 +25,7 @@ from kschedx.api.selectors import (
     NodeSelectorRequirement,
     NodeSelectorTerm,
 )
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.schedulers.kube.devices.holdings import ChosenDevice
 from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 

@@ -24,7 +24,7 @@ from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import whole
 from kschedx.api.record import Record, field
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.devices import ResourceNotOffered
 from kschedx.schedulers.kube.devices.requests import WantedClaim, wanted_claim
 

@@ -15,7 +15,7 @@ from kschedx.api.devices import DeviceTaint
 from kschedx.api.quantity import STORAGE, Quantity, canonical, exact
 from kschedx.api.record import replace
 from kschedx.cel.selector import Version, compile_selector
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.device_findings import (
     CapacityShort,
     ConstraintViolated,

@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from kschedx.api.record import Record, field
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.devices import CapacityNotCountable, ConstraintBlocksAll
 from kschedx.schedulers.kube.devices.allocated import Allocated
 from kschedx.schedulers.kube.devices.capacity import NotCountableError, Share

@@ -23,7 +23,7 @@ from kschedx.cluster.accounting import (
     supported_at_pod_level,
     thousandths,
 )
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.devices import MappedClaimInUse, PodLevelTooSmall
 from kschedx.engine.causes.room import InsufficientResource

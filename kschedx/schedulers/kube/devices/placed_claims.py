@@ -19,7 +19,7 @@ from kschedx.api.devices import (
 )
 from kschedx.api.record import Record
 from kschedx.api.selectors import NodeSelectorTerm, NodeTerm, any_term, node_terms, show_node_term
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.devices import (
     DeviceNotReady,

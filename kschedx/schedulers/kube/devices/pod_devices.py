@@ -14,8 +14,8 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field
 from kschedx.api.release import Release
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.devices import (
     DeviceNotReady,

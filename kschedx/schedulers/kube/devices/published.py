@@ -26,7 +26,7 @@ from kschedx.api.selectors import any_term, node_terms
 from kschedx.cel.errors import EvaluationError
 from kschedx.cel.selector import CelDevice as SelectableDevice
 from kschedx.cel.selector import CelSelector, Version
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.schedulers.kube.devices.features import Features
 
 DeviceId = tuple[str, str, str]

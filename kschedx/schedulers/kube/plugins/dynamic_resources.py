@@ -17,8 +17,9 @@ from kschedx.api.plugin_args import DynamicResourcesArgs, read_args, seconds, un
 from kschedx.api.record import Record, field
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import Accounting
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
 from kschedx.engine.causes.devices import (
     LeftoverClaim,

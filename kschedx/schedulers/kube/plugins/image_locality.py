@@ -15,8 +15,9 @@ from typing import ClassVar, Final
 from kschedx.api.node import reported_name, short_name
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.plugin import MAX_NODE_SCORE, Reads, ScorePlugin
 from kschedx.schedulers.kube.plugin import KubePlugin
 

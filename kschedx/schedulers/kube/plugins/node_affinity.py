@@ -22,9 +22,10 @@ from kschedx.api.selectors import (
     node_terms,
     term_errors,
 )
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import AffinityTermsConflict, EnforcedAffinityMismatch
 from kschedx.engine.plugin import CycleError, NodeFilter, Prepared, ScorePlugin, default_normalize

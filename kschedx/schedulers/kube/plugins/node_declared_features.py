@@ -11,8 +11,9 @@ from collections.abc import Callable, Iterator
 from typing import ClassVar, Final
 
 from kschedx.api.pod import PodSpec
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FeatureNotDeclared
 from kschedx.engine.plugin import NodeFilter, Prepared

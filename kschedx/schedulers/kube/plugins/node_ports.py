@@ -12,8 +12,9 @@ from collections.abc import Iterator
 from typing import ClassVar
 
 from kschedx.cluster.host_ports import HostPort
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import NodeFilter, Prepared
 from kschedx.schedulers.kube.plugin import KubePlugin

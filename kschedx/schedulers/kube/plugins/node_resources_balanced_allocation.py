@@ -12,8 +12,9 @@ from typing import Any, ClassVar
 
 from kschedx.api.plugin_args import NodeResourcesBalancedAllocationArgs, read_args, unusable_args
 from kschedx.api.release import Release
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.plugin import MAX_NODE_SCORE, Reads, ScorePlugin
 from kschedx.schedulers.kube.plugin import KubePlugin
 from kschedx.schedulers.kube.resource_scoring import (

@@ -16,8 +16,9 @@ from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, wrap_int6
 from kschedx.api.record import Record, field
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import is_extended, is_scalar
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.room import InsufficientResource, SidecarsDisabled, TooManyPods
 from kschedx.engine.plugin import NodeFilter, Prepared, ScorePlugin
@@ -100,6 +101,9 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
             preemptible = self.release.minor < 34 or amount <= total
             causes.append(InsufficientResource(name, amount, taken, total, preemptible))
         return causes
+
+    def alike_nodes(self, state: Requests, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        return cluster.index.by_load
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]

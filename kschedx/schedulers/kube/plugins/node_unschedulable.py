@@ -6,13 +6,14 @@ Differences: none.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import ClassVar
 
 from kschedx.api.node import UNSCHEDULABLE
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import tolerated
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import NodeCordoned
 from kschedx.engine.plugin import NodeFilter, Prepared
@@ -31,3 +32,6 @@ class NodeUnschedulable(KubePlugin, NodeFilter):
 
     def filter(self, state: None, node: NodeView) -> Iterable[Cause]:
         return (NodeCordoned(),) if node.node.spec.unschedulable else ()
+
+    def alike_nodes(self, state: None, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        return cluster.index.by_taints

@@ -12,9 +12,10 @@ from typing import Any, ClassVar
 
 from kschedx.api.node import PREFER_NO_SCHEDULE, Taint
 from kschedx.api.pod import Toleration
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import COMPARISON_GATE, tolerated, untolerated_taints
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import UntoleratedTaint
 from kschedx.engine.plugin import NodeFilter, Prepared, ScorePlugin, default_normalize
@@ -40,6 +41,9 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
     def filter(self, state: tuple[Toleration, ...], node: NodeView) -> Iterable[Cause]:
         taints = node.node.spec.taints
         return _causes(taints, state, comparing=self._comparing) if taints else ()
+
+    def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        return cluster.index.by_taints
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]

@@ -14,8 +14,9 @@ from typing import ClassVar
 from kschedx.api.pod import Volume
 from kschedx.api.record import Record, replace
 from kschedx.api.storage import READ_WRITE_ONCE_POD, PersistentVolumeClaim
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import ClaimNotFound
 from kschedx.engine.causes.room import ClaimInUse

@@ -17,6 +17,7 @@ from kschedx.api.storage import (
     StorageClass,
 )
 from kschedx.cluster.claims import class_of
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import (
     BETA_REGION,
     BETA_ZONE,
@@ -26,7 +27,7 @@ from kschedx.cluster.placement import (
     ZONE_SEPARATOR,
 )
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import (
     BindingModeNotSet,

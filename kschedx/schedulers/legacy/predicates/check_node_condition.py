@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final
 
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.legacy import UnhealthyNode
 from kschedx.engine.causes.placement import NodeCordoned

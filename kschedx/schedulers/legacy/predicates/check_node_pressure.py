@@ -12,8 +12,9 @@ from typing import Any, Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY, nano
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.legacy import UnhealthyNode
 from kschedx.engine.plugin import SKIP, NodeFilter, Prepared

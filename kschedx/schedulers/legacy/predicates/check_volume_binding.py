@@ -27,8 +27,9 @@ from kschedx.cluster.claims import (
     storage_bytes,
     storage_nano,
 )
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import (
     BindingModeNotSet,

@@ -9,8 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar
 
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import NodeFilter, Prepared
 from kschedx.schedulers.legacy.predicates.host_name import HostName

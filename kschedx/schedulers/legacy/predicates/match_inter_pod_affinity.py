@@ -15,8 +15,9 @@ from typing import ClassVar
 
 from kschedx.api.record import Record, replace
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.neighbours import (
     AffinityLabelMissing,

@@ -12,8 +12,9 @@ from typing import Final, NamedTuple
 from kschedx.api.pod import Volume
 from kschedx.api.record import Record
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeSpec
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.room import VolumeLimitReached
 from kschedx.engine.plugin import ClaimFilter, Prepared

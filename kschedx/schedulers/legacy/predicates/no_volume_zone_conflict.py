@@ -11,9 +11,10 @@ from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final
 
 from kschedx.api.storage import PersistentVolume
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, ZONE_SEPARATOR
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.claims import VolumeInOtherZone
 from kschedx.engine.plugin import ClaimFilter, Prepared

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any, ClassVar
 
 from kschedx.api.record import Record
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.legacy import LabelNotAsInPolicy
 from kschedx.engine.plugin import NodeFilter

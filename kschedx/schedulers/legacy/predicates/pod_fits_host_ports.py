@@ -10,8 +10,9 @@ from collections.abc import Iterator
 from typing import ClassVar
 
 from kschedx.cluster.host_ports import HostPort
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import NodeFilter, Prepared
 from kschedx.schedulers.shared.host_ports import ports_in_use

@@ -11,8 +11,9 @@ from typing import ClassVar, Final
 
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
 from kschedx.cluster.accounting import is_extended
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.engine.plugin import NodeFilter, Prepared

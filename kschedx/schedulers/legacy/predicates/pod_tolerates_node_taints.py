@@ -10,9 +10,10 @@ from collections.abc import Iterator, Sequence
 from typing import ClassVar
 
 from kschedx.api.pod import Toleration
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import UntoleratedTaint
 from kschedx.engine.plugin import NodeFilter, Prepared

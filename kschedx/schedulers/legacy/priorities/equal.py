@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.schedulers.legacy.priorities.priority import PriorityFunction
 
 

@@ -10,8 +10,9 @@ from collections.abc import Sequence
 from typing import ClassVar, Final
 
 from kschedx.api.node import reported_name, short_name
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 _MIN_IMAGE_BYTES: Final = 23 * 1024 * 1024

@@ -11,8 +11,9 @@ from typing import ClassVar, Final
 
 from kschedx.api.record import Record
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.legacy.affinity import namespaces_of
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 

@@ -19,8 +19,9 @@ from kschedx.api.selectors import (
     NodeSelectorTerm,
     NodeTerm,
 )
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.plugin import CycleError, default_normalize
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 

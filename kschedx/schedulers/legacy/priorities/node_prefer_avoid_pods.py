@@ -10,8 +10,9 @@ import json
 from collections.abc import Sequence
 from typing import Any, ClassVar, Final
 
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 ANNOTATION: Final = "scheduler.alpha.kubernetes.io/preferAvoidPods"

@@ -15,10 +15,11 @@ from kschedx.api.selectors import NOTHING, Selector, SelectorError, from_labels,
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.replicationcontroller import ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 _ZONE_SHARE: Final = 2 / 3

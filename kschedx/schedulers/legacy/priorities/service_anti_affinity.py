@@ -12,9 +12,10 @@ from typing import ClassVar
 
 from kschedx.api.record import Record
 from kschedx.api.selectors import NOTHING, Selector, from_labels
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 

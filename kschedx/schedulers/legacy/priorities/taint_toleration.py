@@ -11,9 +11,10 @@ from typing import Any, ClassVar
 
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Toleration
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.plugin import default_normalize
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 

@@ -27,9 +27,9 @@ from kschedx.api.record import Record
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.attachments import disks_of
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import NodeView
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import Rules

@@ -19,11 +19,12 @@ from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.new_nodes import lasting_taints
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import owner_of, template_owner
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_creation import REPLICA_SETS
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.fixes.advice import advise
 from kschedx.fixes.candidates import MAX_USER_PRIORITY
 from kschedx.fixes.edits.deletions import EndDeletion, RecreatePods

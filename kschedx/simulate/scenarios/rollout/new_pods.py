@@ -17,9 +17,10 @@ from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod, PodStatus
 from kschedx.api.record import replace
 from kschedx.api.scheduling import PREEMPT_NEVER
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import ONE_PER_NODE, Owner, owner_of
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.rules import Rules
 from kschedx.simulate.control_plane import ControlPlane, InitialState
 from kschedx.simulate.live_pod import LivePod

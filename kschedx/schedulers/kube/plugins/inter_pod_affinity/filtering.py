@@ -16,8 +16,10 @@ from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING
 from kschedx.cluster.affinity import AffinityTerm
+from kschedx.cluster.node_index import NodeIndex
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
 from kschedx.engine.causes.neighbours import (
     AffinityLabelMissing,
@@ -103,8 +105,11 @@ class AffinityState(Record):
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]
     ) -> AffinityState:
         """Return the state after adding pods to the node and removing pods from it."""
-        if not (self.near or self.apart or self._repelling((*added, *removed), node)):
-            return self
+        if not self.near and not self.apart:
+            # Where no pod repels this one, removing pods changes nothing.
+            changed = (*added, *removed) if self.repelling.any_in(node.labels) else added
+            if not changed or not self._repelling(changed, node):
+                return self
         near = self.near_counts.with_changes(self._near(added, node), self._near(removed, node))
         apart = self.apart_counts.with_changes(self._apart(added, node), self._apart(removed, node))
         repelling = self.repelling.with_changes(
@@ -182,12 +187,31 @@ class AffinityState(Record):
         This is a quick test before the full check in `problems`. It saves most full checks, because
         anti-affinity affects few nodes.
         """
+        return (
+            self._may_exclude_any
+            or self.apart_counts.any_in(labels)
+            or self.repelling.any_in(labels)
+        )
+
+    @property
+    def _may_exclude_any(self) -> bool:
+        """Whether even a node without a conflicting pod in its domains may be rejected."""
         if self.near or self.perhaps_repelling:
             return True
-        for term in self.apart:
+        for term in self.apart:  # noqa: SIM110  # called for every node: a generator is slower
             if term.lacks_namespaces:
                 return True
-        return self.apart_counts.any_in(labels) or self.repelling.any_in(labels)
+        return False
+
+    def alike_nodes(self, index: NodeIndex) -> Iterable[Sequence[NodeView]]:
+        """Return the nodes that may be rejected, grouped by their topology domains."""
+        own = (term.topology_key for term in (*self.near, *self.apart))
+        keys = tuple(sorted({*own, *self.repelling.keys, *dict(self.perhaps_repelling)}))
+        groups = index.by_labels(keys)
+        if self._may_exclude_any or len(keys) > 1:
+            return groups.values()
+        pairs = dict.fromkeys((*self.apart_counts.base, *self.repelling.base))
+        return [groups[(domain,)] for _, domain in pairs if (domain,) in groups]
 
     def problems(self, labels: Mapping[str, str]) -> Iterator[Cause]:
         """Yield the causes that reject a node with these labels.

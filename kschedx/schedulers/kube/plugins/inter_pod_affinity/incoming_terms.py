@@ -15,8 +15,9 @@ from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING
 from kschedx.cluster.affinity import AffinityTerm
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 
 CORRECT_FROM: Final = {34: 13, 35: 10, 36: 6}
 """For each minor version, the first patch release with a fix for `namespaceSelector`.

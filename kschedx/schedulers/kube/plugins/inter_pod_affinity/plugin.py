@@ -15,8 +15,9 @@ from kschedx.api.label_syntax import reword_for_version
 from kschedx.api.plugin_args import InterPodAffinityArgs, read_args, unusable_args
 from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.neighbours import AffinityUnreadable
 from kschedx.engine.plugin import (
@@ -99,6 +100,11 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
 
     def filter(self, state: AffinityState, node: NodeView) -> Iterable[Cause]:
         return state.problems(node.labels) if state.may_exclude(node.labels) else ()
+
+    def alike_nodes(
+        self, state: AffinityState, cluster: ClusterView
+    ) -> Iterable[Sequence[NodeView]]:
+        return state.alike_nodes(cluster.index)
 
     def update_state(
         self,

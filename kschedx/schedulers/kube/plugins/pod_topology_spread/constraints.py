@@ -21,10 +21,10 @@ from kschedx.api.service import Service
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.replicationcontroller import ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of
-from kschedx.cluster.views import NodeView
 from kschedx.snapshot.snapshot import Snapshot
 
 DO_NOT_SCHEDULE: Final = "DoNotSchedule"

@@ -14,9 +14,10 @@ from functools import cached_property
 from typing import Final
 
 from kschedx.api.record import Record, replace
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 from kschedx.schedulers.kube.plugins.pod_topology_spread.constraints import (
@@ -98,17 +99,27 @@ class SpreadState(Record, dict=True):
         """
         counts: list[dict[str, int]] = [{} for _ in {each.slot for each in self.constraints}]
         pods = cluster.pods_in_namespace(self.pod.namespace)
-        for node in cluster.nodes.values():
-            if not has_all_keys(node, self.constraints):
+        for domains, nodes in cluster.index.by_labels(self.keys).items():
+            if None in domains:
                 continue
             here: dict[int, tuple[str, int]] = {}
-            for constraint in self.constraints:
-                if constraint.counts(node, self.pod, self.required):
-                    matching = constraint.count_matching(node, pods.get(node.name, ()))
-                    here[constraint.slot] = (node.labels[constraint.topology_key], matching)
-            for slot, (domain, matching) in here.items():
-                counts[slot][domain] = counts[slot].get(domain, 0) + matching
+            for node in nodes:
+                there = pods.get(node.name, ())
+                if not there and len(here) == len(counts):
+                    continue  # an earlier node has added these domains already
+                here = {}
+                for constraint in self.constraints:
+                    if constraint.counts(node, self.pod, self.required):
+                        matching = constraint.count_matching(node, there)
+                        here[constraint.slot] = (node.labels[constraint.topology_key], matching)
+                for slot, (domain, matching) in here.items():
+                    counts[slot][domain] = counts[slot].get(domain, 0) + matching
         return counts
+
+    @property
+    def keys(self) -> tuple[str, ...]:
+        """The topology key of each constraint."""
+        return tuple([constraint.topology_key for constraint in self.constraints])
 
     def with_changes(
         self, node: NodeView, added: Sequence[PodView], removed: Sequence[PodView]

@@ -15,8 +15,9 @@ from kschedx.api.plugin_args import PodTopologySpreadArgs, read_args, unusable_a
 from kschedx.api.pod import TopologySpreadConstraint
 from kschedx.api.release import Release
 from kschedx.api.selectors import SelectorError
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.plugin import SKIP, CycleError, FilterPlugin, Prepared, Reads, ScorePlugin
 from kschedx.schedulers.kube.plugin import KubePlugin
@@ -96,6 +97,9 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
 
     def filter(self, state: SpreadState, node: NodeView) -> Iterable[Cause]:
         return state.problems(node.labels)
+
+    def alike_nodes(self, state: SpreadState, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
+        return cluster.index.by_labels(state.keys).values()
 
     def update_state(
         self,

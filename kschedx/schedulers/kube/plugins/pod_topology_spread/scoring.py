@@ -10,9 +10,10 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 
 from kschedx.api.record import Record
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME, RequiredNodeAffinity
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.plugin import MAX_NODE_SCORE
 from kschedx.schedulers.kube.plugins.pod_topology_spread.constraints import (
     SpreadConstraint,

@@ -15,7 +15,7 @@ from kschedx.api.release import Release
 from kschedx.api.selectors import NodeTerm
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.cluster.claims import affinity_of, parse_terms, reaches
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
 from kschedx.engine.causes.claims import BoundVolumeMissing, VolumeOutOfReach
 from kschedx.schedulers.kube.csi_migration import (

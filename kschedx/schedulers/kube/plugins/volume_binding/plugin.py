@@ -25,8 +25,9 @@ from kschedx.api.storage import (
     StorageClass,
 )
 from kschedx.cluster.claims import claim_name, class_of, made_for
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView, NodeView
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
 from kschedx.engine.causes.claims import (
     ClaimBeingDeleted,

@@ -36,7 +36,7 @@ from kschedx.cluster.claims import (
     storage_nano,
 )
 from kschedx.cluster.label_index import LabelIndex, required_label_of
-from kschedx.cluster.views import NodeView
+from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
 from kschedx.engine.causes.claims import (
     NoVolumeToBind,
