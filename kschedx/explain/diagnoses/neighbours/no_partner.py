@@ -73,7 +73,9 @@ def unmatched_affinity(evidence: Evidence) -> NoPodToBeNear | None:
 
     Return None if permanent causes, such as labels or taints, already exclude every node.
     """
-    left = () if evidence.attempt.winners else evidence.funnel.left
+    if evidence.attempt.winners or not evidence.causes.examples(NoPodToBeNear):
+        return None
+    left = evidence.funnel.left
     for group in () if not left or left[0].stage.permanent else left:
         for cause in evidence.causes.by_node[group.nodes[0]]:
             if isinstance(cause, NoPodToBeNear) and not cause.elsewhere:
