@@ -48,7 +48,7 @@ class Subcommand(TyperCommand):
 def _plain(value: object, annotation: Any) -> object:
     """Return a text, flag or valid choice as the command takes it, and None for anything else."""
     for kind in (annotation, *get_args(annotation)):
-        if isinstance(kind, enum.EnumType):
+        if isinstance(kind, type) and issubclass(kind, enum.Enum):
             return kind(value) if value in list(kind) else None
         if kind in (str, list[str], bool):
             return value
