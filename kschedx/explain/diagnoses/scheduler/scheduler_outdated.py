@@ -46,7 +46,8 @@ class SchedulerOutdated(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        differs, recorded = SchedulerDisagrees.recognize(evidence), recorded_message(evidence.pod)
+        differs = SchedulerDisagrees.recognize(evidence)
+        recorded = differs and recorded_message(evidence.pod)
         if differs is None or recorded is None or not recorded.node_count:
             return None
         nodes = [each.node for each in evidence.cluster.nodes.values()]
