@@ -15,6 +15,7 @@ from kschedx.answers.replay import AllReplays
 from kschedx.answers.setup import Setup
 from kschedx.answers.why import MIN_PODS_FOR_PARALLEL, WhyQuestion, why_pending
 from kschedx.api.pod import Pod
+from kschedx.api.quantity import CPU
 from kschedx.api.record import replace
 from kschedx.api.spread import ParallelMap, map_sequentially, split_into_parts
 from kschedx.api.words import OnProgress, no_progress
@@ -154,11 +155,11 @@ def _new_node_helps(
     if Ability.FILTER_NODE not in replay.scheduler.abilities:
         return None
     helps: int | None = 0
-    present = replay.scheduler.rules(replay.cluster.view(pod), replay.cluster)
+    rules = None
     for edit in _new_nodes(explanation, replay.cluster):
         _, cluster = edit.apply(pod, replay.cluster)
         try:
-            if present.rejected_by_node_alone(cluster.nodes[edit.name]):
+            if rules is not None and rules.rejected_by_node_alone(cluster.nodes[edit.name]):
                 continue  # such as a node that is too small; this saves preparing the rules again
             rules = replay.scheduler.rules(cluster.view(pod), cluster)
             verdicts = rules.verdicts_on(cluster.nodes[edit.name])
@@ -174,11 +175,11 @@ def _new_node_helps(
 def _new_nodes(explanation: Explanation, cluster: ClusterView) -> Iterator[AddNode]:
     """Yield hypothetical new nodes on which to try the pod.
 
-    Each is a copy of an existing node, with one copy per combination of size and zone. A node is
-    skipped if its copy would reject the pod too, for example because of a missing label.
+    Each is a copy of an existing node, with one copy per combination of size and zone, the
+    largest first. A node is skipped if its copy would reject the pod too, such as for a missing label.
     """
     unsuitable = {name for b in explanation.blockers if _affects_new_node(b) for name in b.nodes}
-    for nodes in cluster.index.by_size:
+    for nodes in sorted(cluster.index.by_size, key=lambda same: -same[0].allocatable.get(CPU, 0)):
         by_zone = {n.labels.get(ZONE): n for n in reversed(nodes) if n.name not in unsuitable}
         yield from map(AddNode.of, by_zone.values())
 

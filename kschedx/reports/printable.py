@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, TypeVar
 
 from kschedx.api.record import Record, replace
@@ -27,6 +28,7 @@ def printable_report(report: Value) -> Value:
 
 def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:
     """Return the report with `change` applied to every value of type `kind`, at any depth."""
+    unchanged: set[str] = set()
 
     def apply_change(value: Any) -> Any:
         """Apply the change recursively. Return the same object if nothing in it changes."""
@@ -42,12 +44,13 @@ def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part
             items = {apply_change(key): apply_change(item) for key, item in value.items()}
             return value if items == value else items
         if isinstance(value, tuple | list | frozenset):
-            if set(map(type, value)) == {str}:  # such as thousands of node names: test all at once
-                joined = " ".join(value)
-                if apply_change(joined) == joined:
+            # The same thousands of node names recur in every group of pods.
+            with suppress(TypeError):  # a part is not hashable
+                if type(next(iter(value), "")) is str and unchanged.issuperset(value):
                     return value
             parts = list(map(apply_change, value))
             if parts == list(value):
+                unchanged.update(part for part in parts if type(part) is str)
                 return value
             return value._make(parts) if hasattr(value, "_make") else type(value)(parts)
         return value

@@ -47,7 +47,7 @@ class SchedulerOutdated(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         differs = SchedulerDisagrees.recognize(evidence)
-        recorded = differs and recorded_message(evidence.pod)
+        recorded = None if differs is None else recorded_message(evidence.pod)
         if differs is None or recorded is None or not recorded.node_count:
             return None
         nodes = [each.node for each in evidence.cluster.nodes.values()]
