@@ -15,6 +15,8 @@ from tests.simulate.operators import (
     cloudnative_pg,
     eck,
     owned,
+    prometheus,
+    rabbitmq,
     resource,
     strimzi,
     unlisted,
@@ -496,3 +498,26 @@ def test_rook_on_nodes_with_new_names_is_told_to_upgrade_in_place(service: str) 
 
     assert "1. Upgrade the nodes in place, so that they keep their names and disks." in got.text
     assert "Pods of CephCluster default/ceph are tied to their nodes" in got.text
+
+
+@pytest.mark.parametrize(
+    ("pods", "api_version", "kind"),
+    [
+        (prometheus("x", "1", "n1"), "monitoring.coreos.com/v1", "Prometheus"),
+        (rabbitmq("x", "1", "n1"), "rabbitmq.com/v1beta1", "RabbitmqCluster"),
+    ],
+    ids=["Prometheus", "RabbitMQ"],
+)
+def test_a_replica_that_is_added_in_the_resource_still_needs_the_cordon(
+    pods: list[Raw], api_version: str, kind: str
+) -> None:
+    pods = json.loads(
+        json.dumps(pods).replace('"name": "c"', f'"name": "{kind.lower().removesuffix("cluster")}"')
+    )
+    guard = budget("x", pods[0]["metadata"]["name"], minAvailable=1)
+    parts: Parts = [pool("aa"), pods, guard, resource(api_version, kind, "x", replicas=1)]
+
+    (step,) = answer(parts, "simulate-drain n1").report["fixes"][0]["steps"]
+
+    assert step["prerequisite"] == "kubectl cordon n1"
+    assert step["command"].startswith(f"kubectl patch {kind.lower()}.")

@@ -167,15 +167,14 @@ class AddReplicaForDrain(Edit):
         if is_custom_workload(self.kind):  # kubectl rollout knows only the built-in kinds
             ready = f"--for=jsonpath={{.status.readyReplicas}}={self.replicas}"
             wait = kubectl("wait", item, "-n", namespace, ready, "--timeout=10m")
-        command = join_commands(
-            (
-                *([kubectl("cordon", *self.nodes)] if self.nodes else []),
-                kubectl("scale", item, "-n", namespace, f"--replicas={self.replicas}"),
-                wait,
-            )
-        )
-        target = ObjectIdentity(self.kind, namespace, name)
-        return Step(self.code, self.message, target, command=command)
+        scale = kubectl("scale", item, "-n", namespace, f"--replicas={self.replicas}")
+        command, target = join_commands((scale, wait)), ObjectIdentity(self.kind, namespace, name)
+        return Step(self.code, self.message, target, (), command, _cordon(self.nodes))
+
+
+def _cordon(nodes: Sequence[str]) -> str:
+    """Return a step's prerequisite. Unlike its command, that stays if the change is made elsewhere."""
+    return kubectl("cordon", *nodes) if nodes else ""
 
 
 class BudgetEdit(Edit):
@@ -393,7 +392,7 @@ class SetOperatorField(Edit):
             change = {name: change}
         target = self.target
         patch = ResourcePatch(self.group, target.kind, target.namespace, target.name, change)
-        cordon = kubectl("cordon", *self.nodes) if self.nodes else ""
+        cordon = _cordon(self.nodes)
         return Step(
             self.code, self.message, target, (), patch.command, cordon, resource_patch=patch
         )
