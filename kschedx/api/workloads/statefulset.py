@@ -152,4 +152,5 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         yield from super().validate()
         strategy, field = self.spec.update_strategy, "spec.updateStrategy"
         has_rolling = strategy.rolling_update is not None
-        yield from validate_type(field, strategy.type, ON_DELETE, has_rolling=has_rolling)
+        stated = strategy.type or ROLLING_UPDATE  # OpenKruise's kind gets no defaults here
+        yield from validate_type(field, stated, ON_DELETE, has_rolling=has_rolling)
