@@ -12,8 +12,9 @@ from typing import Final
 
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node
-from kschedx.api.pod import Container, Pod, Toleration
+from kschedx.api.pod import Affinity, Container, NodeAffinity, Pod, Toleration
 from kschedx.api.record import replace
+from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
@@ -61,6 +62,32 @@ class DaemonNodes:
             return False
         taints = node.node.spec.taints
         return self._required.matches(node) and not untolerated_taints(taints, self._tolerations)
+
+
+def pin_to_node(node: str, affinity: Affinity | None) -> Affinity:
+    """Return the affinity changed so that the pod can run only on this node.
+
+    The required node affinity is replaced by a match on the node's name.
+    """
+    match = NodeSelectorRequirement("metadata.name", "In", (node,))
+    required = NodeSelector((NodeSelectorTerm(match_fields=(match,)),))
+    if affinity is None:
+        return Affinity(node_affinity=NodeAffinity(required=required))
+    node_affinity = affinity.node_affinity or NodeAffinity()
+    return replace(affinity, node_affinity=replace(node_affinity, required=required))
+
+
+def target_node_of(pod: Pod) -> str:
+    """Return the node that a pod runs on or is pinned to. Upstream: GetTargetNodeName."""
+    if pod.spec.node_name:
+        return pod.spec.node_name
+    affinity = pod.spec.affinity
+    required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
+    for term in required.node_selector_terms if required else ():
+        for match in term.match_fields:
+            if match.key == "metadata.name" and match.operator == "In" and match.values:
+                return match.values[0]
+    return ""
 
 
 def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod]:

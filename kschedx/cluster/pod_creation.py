@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from kschedx.api.meta import Object
-from kschedx.api.pod import Container, Pod, PodAffinityTerm
+from kschedx.api.pod import Container, Pod, PodAffinityTerm, PodTemplate
 from kschedx.api.policy import (
     LimitRange,
     LimitRangeItem,
@@ -92,12 +92,13 @@ def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
     return replace(stored, metadata=replace(stored.metadata, uid=uid))
 
 
-def next_pod_of(item: Object, admission: Admission) -> Pod:
+def next_pod_of(item: Object, admission: Admission, template: PodTemplate | None = None) -> Pod:
     """Return the pod that a workload would create next, as the API server would store it.
 
-    If `item` is itself a pod, return the stored form of that pod.
+    If `item` is itself a pod, return the stored form of that pod. `template` selects one of a
+    workload's several templates.
     """
-    template = template_of(item)
+    template = template or template_of(item)
     metadata = template.metadata
     if not isinstance(item, Pod):
         metadata = replace(metadata, name="new", namespace=item.namespace)

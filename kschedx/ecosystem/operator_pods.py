@@ -6,11 +6,18 @@ The versions are those named in `operators.py`, which has the fields themselves.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, Literal
 
 from kschedx.api.record import Record, field, replace
 from kschedx.ecosystem.operator_roles import ECK_ROLES, STRIMZI_ROLES, RoleLabels
-from kschedx.ecosystem.operators import DEVICE_SETS, MIN_SCALE, OWNER_KINDS
+from kschedx.ecosystem.operators import (
+    DEVICE_SETS,
+    MIN_SCALE,
+    OWNER_KINDS,
+    STORAGE_NODES,
+    VM_CPU_COUNTS,
+    VM_DOMAIN,
+)
 
 Amounts = Mapping[str, Mapping[str, str]]
 
@@ -43,6 +50,10 @@ class PodRules(Record):
     roles: RoleLabels | None = None
     part_label: str = ""
     """The key in `labels` that tells the sets of pods apart."""
+    other_label: str = ""
+    """The key of a label that shows that a pod belongs to another set."""
+    tied_to: Literal["", "selected nodes", "disks"] = ""
+    """What decides the nodes of the pods, if the scheduler does not."""
     part_names: Mapping[str, str] = field(default_factory=dict)
     """The name of each set whose field has another name."""
     replicas: Mapping[str, int] = field(default_factory=dict)
@@ -54,13 +65,14 @@ class PodRules(Record):
     """The flag that gives each pod a standby."""
     times: str = ""
     """The field that multiplies the number of pods, such as Prometheus's shards."""
+    times_at_most: str = ""
     default_resources: Amounts = field(default_factory=dict)
     resources_in_pod_spec: bool = False
     """Whether a fix puts resources into the embedded pod spec, which older operators need."""
     empty_resources_count: bool = False
     """Whether `resources: {}` means no requests, and not `default_resources`."""
     amounts: Mapping[str, str] = field(default_factory=dict)
-    """The fields that hold one request each, with its resource. A later one overrides."""
+    """The fields from which requests are computed, each with the start of its resource's name."""
     memory_overhead: str = ""
     """The field whose size is added to the memory of `amounts`."""
     device: str = ""
@@ -73,7 +85,7 @@ class PodRules(Record):
     unshared_by: str = ""
     """The flag with which `shared_part` does not apply."""
     inherits: tuple[str, ...] = ()
-    """The `other_paths` whose settings apply to the set, unless it has its own."""
+    """The parts or `other_paths` whose settings apply to the set, unless it has its own."""
     optional: tuple[str, ...] = ()
     """The sets that have no pods if their field is absent."""
     of_part: Mapping[str, PodRules] = field(default_factory=dict)
@@ -84,7 +96,7 @@ class PodRules(Record):
     """
     own_template: str = ""
     """The field without which a part inherits the placement of its whole."""
-    idle: tuple[tuple[str, str | bool], ...] = ()
+    idle: tuple[tuple[str, str | bool | None], ...] = ()
     """The fields and values with which the resource has no pods."""
     not_modelled: tuple[str, ...] = ()
     """The fields with which the pods cannot be derived from the resource."""
@@ -151,7 +163,7 @@ _CEPH: Final = PodRules(
     replicas={"mon": 3},
     shared_part="all",
     idle=(("external.enable", True),),
-    left_out="daemons other than mon, mgr and the OSDs of device sets, and resources.osd",
+    left_out="daemons other than mon, mgr and OSDs, the number of disks, and resources by device class",
 )
 _OSDS: Final = replace(
     _CEPH,
@@ -160,7 +172,24 @@ _OSDS: Final = replace(
     labels={"app": "rook-ceph-osd", "ceph.rook.io/DeviceSet": "{part}"},
     part_label="ceph.rook.io/DeviceSet",
     unshared_by="storage.onlyApplyOSDPlacement",
-    inherits=("priorityClassNames",),
+    inherits=("",),
+)
+_ALL_NODES: Final = "storage.useAllNodes"
+_OSDS_ON_ANY_NODE: Final = replace(
+    _OSDS,
+    prefix="rook-ceph-osd",
+    labels={"app": "rook-ceph-osd"},
+    part_label="app",
+    other_label=_OSDS.part_label,
+    tied_to="disks",
+    inherits=(),
+    idle=(*_CEPH.idle, (_ALL_NODES, False), (_ALL_NODES, None)),
+)
+_OSDS_ON_ONE_NODE: Final = replace(
+    _OSDS_ON_ANY_NODE,
+    prefix="rook-ceph-osd-on-{part}",
+    inherits=("osd",),
+    idle=(*_CEPH.idle, (_ALL_NODES, True)),
 )
 _WORKFLOW: Final = PodRules(
     "main",
@@ -233,6 +262,7 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         },
         empty_resources_count=True,
     ),
+    ("apps.kruise.io", "DaemonSet"): PodRules(tied_to="selected nodes"),
     ("ray.io", "RayCluster"): _ray("RayCluster"),
     ("ray.io", "RayJob"): _ray("RayJob", not_modelled=("clusterSelector",)),
     ("ray.io", "RayService"): _ray("RayService"),
@@ -244,6 +274,7 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         },
         part_label="jobset.sigs.k8s.io/replicatedjob-name",
         times="replicatedJobs[NAME].template.spec.parallelism",
+        times_at_most="replicatedJobs[NAME].template.spec.completions",
         idle=_SUSPENDED,
         not_modelled=("replicatedJobs[NAME].dependsOn",),
     ),
@@ -268,7 +299,10 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         at_least=(1,),
         left_out="runners beyond its minimum",
     ),
-    ("ceph.rook.io", "CephCluster"): replace(_CEPH, of_part={DEVICE_SETS: _OSDS}),
+    ("ceph.rook.io", "CephCluster"): replace(
+        _CEPH,
+        of_part={DEVICE_SETS: _OSDS, "osd": _OSDS_ON_ANY_NODE, STORAGE_NODES: _OSDS_ON_ONE_NODE},
+    ),
     ("ceph.rook.io", "CephFilesystem"): replace(
         _ceph_daemon("mds", "rook_file_system"), doubled_by="metadataServer.activeStandby"
     ),
@@ -296,8 +330,13 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         "virt-launcher-{name}",
         labels={"kubevirt.io": "virt-launcher", "vm.kubevirt.io/name": "{name}"},
         idle=(("running", False), ("runStrategy", "Halted")),
+        amounts={
+            **dict.fromkeys(VM_CPU_COUNTS, "cpu"),
+            f"{VM_DOMAIN}.memory.guest": "memory",
+            f"{VM_DOMAIN}.memory.hugepages.pageSize": "hugepages-",
+        },
         not_modelled=("instancetype",),
-        left_out="its overhead and devices, domain.cpu and domain.memory",
+        left_out="its overhead and devices, and KubeVirt's settings for overcommit",
     ),
     ("tekton.dev", "TaskRun"): PodRules(
         labels={"tekton.dev/taskRun": "{name}"},
@@ -319,6 +358,9 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
     ),
 }
 """The rules for each kind whose pods `check` derives, by (API group, kind)."""
+
+DATA_ON_NODE: Final = frozenset({("app", "rook-ceph-mon"), ("app", "rook-ceph-osd")})
+"""The labels of pods that their operator may tie to the node with their data."""
 
 OPERATOR_LABELS: Final = frozenset(
     key for rules in (*POD_RULES.values(), _OSDS) for key in rules.labels if "/" in key

@@ -72,7 +72,8 @@ class OwnerKind(Record):
     """The fields in which one kind of custom resource holds the settings of its pods.
 
     All paths are relative to its `spec`. A word in capitals is a placeholder. For example, NAME in
-    "nodeSets[NAME].count" stands for the pod's node set. A backslash escapes a dot in a key.
+    "nodeSets[NAME].count" stands for the pod's node set. A backslash escapes a dot in a key, and
+    a key that ends in * stands for all keys with that start.
     """
 
     pod_spec: str = ""
@@ -107,7 +108,7 @@ class OwnerKind(Record):
     """
     settings: Mapping[str, Scalar] = field(default_factory=dict)
     """Further fields to keep, such as the update strategy. All other fields are dropped."""
-    pause: Pause | None = None
+    pauses: tuple[Pause, ...] = ()
     scales_down: bool = True
     """Whether the operator accepts a lower number of replicas."""
 
@@ -146,6 +147,10 @@ _POD_METADATA: Final = {LABELS: "podMetadata.labels"}
 _RELEASE: Final = {"image": Scalar.IMAGE, "version": Scalar.VERSION}
 _STEP: Final = {RESOURCES: "computeResources"}
 DEVICE_SETS: Final = "storage.storageClassDeviceSets"
+STORAGE_NODES: Final = "storage.nodes"
+DEVICE_CLASS_RESOURCES: Final = "resources.osd-*"
+VM_DOMAIN: Final = "template.spec.domain"
+VM_CPU_COUNTS: Final = tuple(f"{VM_DOMAIN}.cpu.{name}" for name in ("threads", "sockets", "cores"))
 MIN_SCALE: Final = tuple(
     rf"template.metadata.annotations.autoscaling\.knative\.dev/{key}"
     for key in ("min-scale", "minScale")
@@ -253,7 +258,12 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ("argoproj.io", "Rollout"): _LIKE_A_DEPLOYMENT,
     ("apps.kruise.io", "CloneSet"): _LIKE_A_DEPLOYMENT,
     ("apps.kruise.io", "StatefulSet"): OwnerKind(_TEMPLATE, _SCALED),
-    ("apps.kruise.io", "DaemonSet"): OwnerKind(_TEMPLATE),
+    ("apps.kruise.io", "DaemonSet"): OwnerKind(
+        _TEMPLATE,
+        resource="daemonsets/v1alpha1",
+        listed=False,
+        exact={LABELS: "template.metadata.labels"},
+    ),
     ("elasticsearch.k8s.elastic.co", "Elasticsearch"): OwnerKind(
         "nodeSets[NAME].podTemplate.spec",
         {REPLICAS: "nodeSets[NAME].count"},
@@ -272,7 +282,10 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             "updateStrategy.changeBudget.maxUnavailable": Scalar.NUMBER,
             "nodeSets[NAME].config": Scalar.ROLES,
         },
-        pause=Pause("unmanaged", ("eck.k8s.elastic.co/managed", "false")),
+        pauses=(
+            Pause("unmanaged", ("eck.k8s.elastic.co/managed", "false")),
+            Pause("paused", ("eck.k8s.elastic.co/pause-orchestration", "true")),
+        ),
     ),
     ("ray.io", "RayCluster"): _ray("rayclusters/v1"),
     ("ray.io", "RayJob"): _ray("rayjobs/v1", "rayClusterSpec.", clusterSelector=Scalar.PRESENCE),
@@ -291,6 +304,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         settings={
             **_SUSPEND,
             "replicatedJobs[NAME].dependsOn": Scalar.PRESENCE,
+            "replicatedJobs[NAME].template.spec.completions": Scalar.NUMBER,
             "replicatedJobs[NAME].template.spec.parallelism": Scalar.NUMBER,
         },
     ),
@@ -355,7 +369,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             "kafka.version": Scalar.VERSION,
             "kafka.template.podDisruptionBudget.maxUnavailable": Scalar.NUMBER,
         },
-        pause=Pause("paused", ("strimzi.io/pause-reconciliation", "true")),
+        pauses=(Pause("paused", ("strimzi.io/pause-reconciliation", "true")),),
     ),
     ("postgresql.cnpg.io", "Cluster"): OwnerKind(
         fields={
@@ -384,7 +398,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             "primaryUpdateMethod": Scalar.WORD,
             "primaryUpdateStrategy": Scalar.WORD,
         },
-        pause=Pause("hibernated", ("cnpg.io/hibernation", "on")),
+        pauses=(Pause("hibernated", ("cnpg.io/hibernation", "on")),),
     ),
     ("acid.zalan.do", "postgresql"): OwnerKind(
         fields={
@@ -405,7 +419,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         short=("prom",),
         exact=_POD_METADATA,
         settings={**_RELEASE, **_PAUSED, "shards": Scalar.NUMBER},
-        pause=Pause("paused"),
+        pauses=(Pause("paused"),),
     ),
     ("monitoring.coreos.com", "Alertmanager"): OwnerKind(
         fields=_MONITORING,
@@ -413,7 +427,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         short=("am",),
         exact=_POD_METADATA,
         settings={**_RELEASE, **_PAUSED},
-        pause=Pause("paused"),
+        pauses=(Pause("paused"),),
     ),
     ("rabbitmq.com", "RabbitmqCluster"): OwnerKind(
         fields={
@@ -445,7 +459,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         resource="cephclusters/v1",
         listed=False,
         placeholder="DAEMON",
-        parts=("mon", "mgr", "all", f"{DEVICE_SETS}[name]"),
+        parts=("mon", "mgr", "osd", "all", f"{DEVICE_SETS}[name]", f"{STORAGE_NODES}[name]"),
         exact={REPLICAS: "DAEMON.count"},
         other_paths={
             f"{DEVICE_SETS}[name]": {
@@ -453,9 +467,15 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
                 RESOURCES: RESOURCES,
                 REPLICAS: "count",
             },
-            "priorityClassNames": {_PRIORITY: "osd"},
+            f"{STORAGE_NODES}[name]": {RESOURCES: RESOURCES},
+            "": {_PRIORITY: "priorityClassNames.osd", RESOURCES: "resources.osd"},
         },
-        settings={"external.enable": Scalar.FLAG, "storage.onlyApplyOSDPlacement": Scalar.FLAG},
+        settings={
+            "external.enable": Scalar.FLAG,
+            "storage.onlyApplyOSDPlacement": Scalar.FLAG,
+            "storage.useAllNodes": Scalar.FLAG,
+            DEVICE_CLASS_RESOURCES: Scalar.PRESENCE,
+        },
     ),
     ("ceph.rook.io", "CephFilesystem"): _ceph_daemon(
         "cephfilesystems/v1", "metadataServer", "activeCount", {"activeStandby": Scalar.FLAG}
@@ -508,13 +528,17 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
     ),
     ("kubevirt.io", "VirtualMachine"): OwnerKind(
-        fields={**_below("template.spec."), RESOURCES: "template.spec.domain"},
+        fields={**_below("template.spec."), RESOURCES: VM_DOMAIN},
         then="Then restart the machine.",
         resource="virtualmachines/v1",
         short=("vm",),
         listed=False,
-        exact={RESOURCES: "template.spec.domain.resources", LABELS: "template.metadata.labels"},
+        exact={RESOURCES: f"{VM_DOMAIN}.resources", LABELS: "template.metadata.labels"},
         settings={
+            **dict.fromkeys(VM_CPU_COUNTS, Scalar.NUMBER),
+            f"{VM_DOMAIN}.cpu.dedicatedCpuPlacement": Scalar.FLAG,
+            f"{VM_DOMAIN}.memory.guest": Scalar.WORD,
+            f"{VM_DOMAIN}.memory.hugepages.pageSize": Scalar.WORD,
             "instancetype": Scalar.PRESENCE,
             "runStrategy": Scalar.WORD,
             "running": Scalar.FLAG,
@@ -532,5 +556,5 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
 }
 """For each known custom resource, by (API group, kind), the fields that configure its pods."""
 PAUSE_ANNOTATIONS: Final = tuple(
-    kind.pause.annotation for kind in OWNER_KINDS.values() if kind.pause and kind.pause.annotation
+    own.annotation for kind in OWNER_KINDS.values() for own in kind.pauses if own.annotation
 )

@@ -18,6 +18,7 @@ from kschedx.api.record import Record
 from kschedx.api.selectors import parse_selector_text, show_node_term
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.cluster.claims import claim_name
+from kschedx.cluster.daemon_pods import target_node_of
 from kschedx.cluster.host_ports import ports_overlap
 from kschedx.cluster.node_kinds import has_addresses_for, is_made_by_provider, is_serverless
 from kschedx.cluster.node_view import NodeView
@@ -32,6 +33,7 @@ from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, HOSTNAME, REGION, 
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.vpa import vpa_name_of
+from kschedx.ecosystem.operator_pods import DATA_ON_NODE
 from kschedx.ecosystem.taints import UNHEALTHY
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.claims import ProvisionedElsewhere, VolumeOutOfReach
@@ -183,6 +185,8 @@ def _node_affinity_edits(cause: NodeAffinityMismatch, on: PodAndRejectingNode) -
     """Yield edits for a node affinity or nodeSelector mismatch, one for each label that fails."""
     pod = on.pod.pod
     selector = pod.spec.node_selector
+    if _has_data_on_node(pod):
+        return
     for failed in cause.failed:
         if selector.get(failed.key) in failed.values:
             yield DropNodeSelector(failed.key, selector[failed.key])
@@ -199,6 +203,12 @@ def _node_affinity_edits(cause: NodeAffinityMismatch, on: PodAndRejectingNode) -
         yield LabelNode(on.node.name, failed.key, wanted)
 
 
+def _has_data_on_node(pod: Pod) -> bool:
+    """Return whether an operator has tied the pod to the node that has its data."""
+    keeps_data = not DATA_ON_NODE.isdisjoint(pod.labels.items())
+    return keeps_data and bool(pod.spec.node_selector.get(HOSTNAME) or target_node_of(pod))
+
+
 def without_node_affinity(pod: Pod) -> Iterator[Edit]:
     """Yield the edit that removes the required node affinity, unless the pod is tied to its node."""
     affinity = pod.spec.affinity
@@ -206,7 +216,7 @@ def without_node_affinity(pod: Pod) -> Iterator[Edit]:
     if (
         node_affinity is not None
         and node_affinity.required is not None
-        and not is_one_per_node(pod)
+        and not (is_one_per_node(pod) or _has_data_on_node(pod))
     ):
         terms = node_affinity.required.node_selector_terms
         keys = tuple(each.key for term in terms for each in term.match_expressions)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
+from itertools import groupby
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
@@ -16,8 +17,9 @@ from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
+from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.cluster.clock import Timing
-from kschedx.cluster.ownership import is_one_per_node
+from kschedx.cluster.ownership import is_one_per_node, templates_of
 from kschedx.cluster.pod_creation import CreationRefusal, admit_pod, next_pod_of, refusals
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.delivery import Delivery
@@ -101,6 +103,16 @@ class Applied(Record, dict=True):
             live = self.world.store.pods.get(key_of(target.item))
             return [] if live is None else [live]
         return self.world.store.pods_of_workload(target.owner)
+
+    def refused_pods(self, target: CheckTarget, message: str) -> Iterator[str]:
+        """Yield the names of an operator's pods that the API server rejects with this message."""
+        item = target.item
+        if isinstance(item, NamedPods) and target.shown in self.refused:
+            admission = Admission(self.with_non_workloads, self.control_plane.server)
+            for pod in item.pods:
+                why = refusals(next_pod_of(item, admission, pod.template), admission)
+                if any(own.message == message for own in why):
+                    yield pod.name
 
     @cached_property
     def by_pod(self) -> Mapping[str, CheckTarget]:
@@ -196,9 +208,11 @@ def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool =
     refused = {}
     for target in delivery.targets:
         if target.change != SAME:
-            why = tuple(refusals(next_pod_of(target.item, admission), admission))
+            different = (own for own, _ in groupby(templates_of(target.item)))
+            pods = (next_pod_of(target.item, admission, own) for own in different)
+            why = {own.message: own for pod in pods for own in refusals(pod, admission)}
             if why:
-                refused[target.shown] = why
+                refused[target.shown] = tuple(why.values())
     world = _AppliedWorld(control_plane, cluster, Timing())
     start = Applied(
         delivery, cluster, refused, world, control_plane, settled=True, with_fixes=with_fixes

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import islice
 
 from kschedx.api.record import Record, replace
 from kschedx.cluster.references import ObjectName
@@ -59,7 +60,8 @@ def _in_custom_resource(finding: Finding, applied: Applied) -> Finding:
         if change.shown == finding.object and change.target is not None:
             pods = applied.for_new_pods.pods(change.target)
             waiting = [live.pod.name for live in pods if not live.node][:1]
-            suspects = change.translate(finding.suspects, waiting)
+            refused = islice(applied.refused_pods(change.target, finding.label), 1)
+            suspects = change.translate(finding.suspects, waiting or refused)
             return (
                 finding if finding.rule == NotChecked.code else replace(finding, suspects=suspects)
             )

@@ -23,10 +23,12 @@ from kschedx.ecosystem.operators import Scalar
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.fixes.owners import Operated, operators_of_pod
 from kschedx.gate.findings import Change, Checked, Suspect
+from kschedx.gate.places import Place
 from kschedx.gate.pod_set_change import changed_fields, changed_template
-from kschedx.gate.pod_sets import Place, PodSet, pod_sets_of, resources_in, whole_of
-from kschedx.gate.run_pods import STAGES, Stage
+from kschedx.gate.pod_sets import PodSet, pod_sets_of, resources_in, whole_of
+from kschedx.gate.run_pods import STAGES, Stage, overcommitted_machine
 from kschedx.gate.targets import CHANGED, NEW, SAME, SCALED, CheckTarget
+from kschedx.gate.tied_pods import tied_nodes, tied_template, without_pods
 from kschedx.simulate.named_pods import MAX_SET_SIZE, named_pods, replacement_for
 from kschedx.snapshot.admission.apply import Applier
 from kschedx.snapshot.custom_resources import CustomResource, shape_of
@@ -177,6 +179,8 @@ class _Planner:
                 return change
             if (whole.group, whole.kind) in STAGES:
                 return self._run(change, empty, new[change.shown], pods)
+            if not pods and (stage := overcommitted_machine(sets)):
+                return replace(change, stages=(self._planned(change, empty, stage),))
             return self._without_rollout(change, empty, pods, was, sets)
         names = {pod.name for pod in before.pods}  # without helpers, such as an entity operator
         named = (pod for pod in pods if pod.name in names)
@@ -209,16 +213,17 @@ class _Planner:
             different.setdefault(repr((stage.pods.spec, stage.doubt)), stage)
         if len(different) > MAX_STAGES:
             left_out.append(f"only {MAX_STAGES} of its different pods were simulated")
+        first = islice(different.values(), MAX_STAGES)
+        stages = tuple(self._planned(change, empty, own) for own in first)
+        more = f" (and {len(left_out) - 1} more)" if left_out[1:] else ""
+        return replace(change, stages=stages, unchecked="".join(left_out[:1]) + more)
 
+    def _planned(self, change: ResourceChange, empty: NamedPods, stage: Stage) -> PlannedStage:
         def planned(pods: PodSet) -> ResourceChange:
             return self._without_rollout(change, empty, (), {}, [pods])
 
-        stages = tuple(
-            PlannedStage(own, planned(own.pods), planned(own.best_case) if own.best_case else None)
-            for own in islice(different.values(), MAX_STAGES)
-        )
-        more = f" (and {len(left_out) - 1} more)" if left_out[1:] else ""
-        return replace(change, stages=stages, unchecked="".join(left_out[:1]) + more)
+        best = planned(stage.best_case) if stage.best_case else None
+        return PlannedStage(stage, planned(stage.pods), best)
 
     def _without_parts(
         self, change: ResourceChange, before: NamedPods, was: Mapping[str, PodSet], pods: PodSet
@@ -326,14 +331,25 @@ class _Planner:
                 [pod for pod in running if own.has(pod.name, pod.labels)],
                 was.get(own.prefix),
             )
+            nodes = None
+            if own.place.rules.tied_to:
+                nodes, members = tied_nodes(own, members, self._cluster)
             templates = [PodTemplate(metadata=pod.metadata, spec=pod.spec) for pod in members]
             if any(changed_template(each, old, own) != each for each in templates):
                 gone = (item for pod in members for item in (pod, *controllers(pod, self._cluster)))
                 change = replace(change, deleted=(*change.deleted, *gone), unchecked=_NO_CONTROLLER)
                 members = []
-            elif old is not None and own.replicas <= old.replicas and members:
+            elif nodes is None and old is not None and own.replicas <= old.replicas and members:
                 continue
-            change, added = self._add(change, own, own.replicas - len(members), None)
+            if nodes is None:
+                change, added = self._add(change, own, own.replicas - len(members), None)
+            else:
+                nodes = without_pods(nodes, members)
+                change, added = self._add(change, own, len(nodes), None)
+                added = [
+                    replace(pod, template=tied_template(own, pod.template, node))
+                    for pod, node in zip(added, nodes, strict=False)
+                ]
             pods += added
             blamed |= {pod.name: own for pod in added}
         if not pods:

@@ -64,6 +64,8 @@ def changed_fields(before: PodTemplate, after: PodTemplate, pods: PodSet) -> Ite
 
 def _lacks(setting: str, has: Any, new: PodSet) -> bool:
     now, generated = value_at(new.spec, setting), new.place.rules.anti_affinity
+    if setting == "affinity.nodeAffinity" and new.place.rules.tied_to:
+        return False  # it selects the nodes, and the pod's own may just name its node
     if setting != ANTI_AFFINITY or generated is None:
         return bool(now) and not _contains(has, now)
     # The selector of the generated term differs between versions of the operator.

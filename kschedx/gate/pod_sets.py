@@ -11,10 +11,9 @@ from typing import Any, Final
 
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import PodSpec, PodTemplate
-from kschedx.api.quantity import CPU, MEMORY, is_quantity
+from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, replace
-from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
+from kschedx.ecosystem.operator_pods import PodRules
 from kschedx.ecosystem.operators import (
     ANTI_AFFINITY,
     CONTAINERS,
@@ -29,11 +28,11 @@ from kschedx.ecosystem.operators import (
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.fixes.owners import Operated
 from kschedx.gate.findings import Suspect
+from kschedx.gate.places import Place, places_in, places_of
+from kschedx.gate.pod_requests import device_of, stated_resources
 from kschedx.snapshot.custom_resources import (
     TYPES,
     CustomResource,
-    key_of_items,
-    steps_of,
     value_at,
 )
 from kschedx.snapshot.files.convert import convert
@@ -42,79 +41,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
-_JVM_SIZE: Final = re.compile(r"(\d{1,9})([kmgt]?)b?")
 _CONTAINER_LISTS: Final = ("containers", "initContainers")
-_HERE: Final = "@"
-"""The start of a path that is relative to its place, and not to the spec."""
-
-
-class Place(Record):
-    """The part of a custom resource that describes one set of pods, such as a node set."""
-
-    resource: CustomResource
-    field: str = ""
-    """The set's field below `spec`, such as "nodeSets"; empty if the resource has only one set."""
-    index: int | None = None
-    """The set's position, if the field is a list."""
-    key: str = ""
-    """The field that names the items of that list."""
-    paths: Mapping[str, str] | None = None
-    """The path of each setting below this place, if it is one of the kind's `other_paths`."""
-
-    @property
-    def rules(self) -> PodRules:
-        rules = POD_RULES[self.resource.group, self.resource.kind]
-        return rules.of_part.get(self.field, rules)
-
-    @property
-    def name(self) -> str:
-        if self.index is None:
-            return self.rules.part_names.get(self.field, self.field)
-        return str(self.resource.value(f"{self.field}.{self.index}.{self.key}", self.index))
-
-    def _concrete(self, path: str) -> str:
-        own = self.field if self.index is None else f"{self.field}.{self.index}"
-        marker = _HERE if path.startswith(_HERE) else self.resource.known.placeholder
-        return path.replace(marker, own).lstrip(".") if marker else path
-
-    def below(self, path: str) -> Any:
-        """Return the value at a path that starts at this place, or None."""
-        return self.value(f"{_HERE}.{path}")
-
-    def places_below(self, part: str) -> Iterator[Place]:
-        """Yield the places that a part such as "steps[]" stands for, starting at this place."""
-        return places_in(self.resource, self._concrete(f"{_HERE}.{part}"))
-
-    def value(self, path: str, default: Any = None) -> Any:
-        """Return the value at a path of the table, which may contain the placeholder."""
-        return self.resource.value(self._concrete(path), default) if path else default
-
-    def path_of(self, setting: str) -> str:
-        if self.paths is not None:
-            return f"{_HERE}.{self.paths[setting]}" if setting in self.paths else ""
-        return self.resource.known.read_paths.get(setting, "")
-
-    def setting(self, setting: str, default: Any = None) -> Any:
-        return self.value(self.path_of(setting), default)
-
-    def scalar(self, wanted: Scalar) -> str:
-        """Return the path of the resource's image, version or roles; empty if the kind has none."""
-        return next(
-            (path for path, own in self.resource.known.settings.items() if own is wanted), ""
-        )
-
-    def suspects(self, path: str, rest: FieldPath = ()) -> Iterator[Suspect]:
-        """Yield the manifest field at a path of the table, followed by `rest`."""
-        if path:
-            steps = steps_of(self._concrete(path))
-            item = self.field.count(".") + 1 if self.key else None
-            has_name = self.key and self.below(self.key) is not None
-            named = (
-                Where((self.key,), self.name) if own.isdecimal() else own
-                for n, own in enumerate(steps)
-                if not own.isdecimal() or (n == item and has_name)
-            )
-            yield Suspect(("spec", *named, *rest), object=ObjectName.of(self.resource))
 
 
 class PodSet(Record):
@@ -168,13 +95,15 @@ class PodSet(Record):
     def has(self, name: str, labels: Mapping[str, str]) -> bool:
         """Return whether a pod of the resource belongs to this set."""
         label = self.place.rules.part_label
+        if self.place.rules.other_label in labels:
+            return False
         if label in labels:
             return labels[label] == self.labels[label]
         return not label or name.rpartition("-")[0] == self.prefix
 
     def suspects(self, setting: str, rest: FieldPath = ()) -> Iterator[Suspect]:
         """Yield the manifest fields that may hold a setting, such as "tolerations"."""
-        for place in (self.place, *((self.top,) if setting == RESOURCES else self.inherited)):
+        for place in (self.place, *[self.top] * (setting == RESOURCES), *self.inherited):
             rules = place.rules
             for path in rules.at_least if setting == REPLICAS else ():
                 if isinstance(path, str) and _number(place, path) * self.shards == self.replicas:
@@ -183,8 +112,9 @@ class PodSet(Record):
             if setting == ANTI_AFFINITY and rules.anti_affinity is not None:
                 yield from place.suspects(rules.anti_affinity.type)
             for path, name in reversed(list(rules.amounts.items())):
-                yield from place.suspects(path) if setting == RESOURCES and name in rest else ()
-            if setting == RESOURCES and rules.device and _device(place).keys() & set(rest):
+                if setting == RESOURCES and any(str(own).startswith(name) for own in rest):
+                    yield from place.suspects(path)
+            if setting == RESOURCES and rules.device and device_of(place).keys() & set(rest):
                 yield from place.suspects(f"{rules.device}.quantity")
 
     def translate(self, suspect: Suspect) -> Iterator[Suspect]:
@@ -229,35 +159,6 @@ def pod_sets_of(resources: Sequence[CustomResource], whole: Operated) -> list[Po
     return [pod_set(place, whole.name, top) for own in parts for place in places_of(own)]
 
 
-def places_of(resource: CustomResource) -> Iterator[Place]:
-    """Yield the place of each set of pods in a resource."""
-    rules = Place(resource).rules
-    for part in resource.known.parts or ("",):
-        if not part:
-            yield Place(resource)
-        elif part != rules.shared_part and (
-            part not in rules.optional or resource.value(part) is not None
-        ):
-            yield from places_in(resource, part)
-
-
-def places_in(resource: CustomResource, part: str) -> Iterator[Place]:
-    """Yield the places that a part such as "nodeSets[name]" stands for: one for each item."""
-    paths = resource.known.other_paths.get(part)
-
-    def expand(path: str) -> Iterator[Place]:
-        field, bracket, rest = path.partition("[")
-        if not bracket:
-            yield Place(resource, path, paths=paths)
-            return
-        rest = rest.partition("]")[2]
-        for n in range(len(resource.value(field, ()))):
-            last = Place(resource, field, n, key_of_items(part), paths)
-            yield from expand(f"{field}.{n}{rest}") if rest else (last,)
-
-    return expand(part)
-
-
 def pod_set(
     place: Place, whole_name: str, whole: CustomResource | None, patches: Sequence[Place] = ()
 ) -> PodSet:
@@ -272,15 +173,15 @@ def pod_set(
     inherited = above if place.value(rules.own_template) is None else []
     if rules.shared_part and not place.value(rules.unshared_by):
         inherited = [Place(resource, rules.shared_part)]
-    inherited = [*inherited, *(own for part in rules.inherits for own in places_in(resource, part))]
-    inherited += patches
+    defaults = [own for part in rules.inherits for own in places_in(resource, part)]
+    inherited = [*inherited, *defaults, *patches]
     spec = placement_in((*inherited, place), place.setting(POD_SPEC, {}))
     if containers := place.setting(CONTAINERS):
         spec = {**spec, CONTAINERS: containers}
-    resources = next(filter(None, (own.setting(RESOURCES) for own in (place, *above))), None)
+    resources = stated_resources(place, (*above, *defaults))
     if rules.empty_resources_count and place.setting(RESOURCES) is not None:
         rules = replace(rules, default_resources={})
-    spec = _with_resources(spec, rules, resources or _amounts(place))
+    spec = _with_resources(spec, rules, resources)
     steps = [
         (f"step-{own.name}", own)
         for part in (() if resources else rules.steps)
@@ -317,6 +218,7 @@ def _replicas(place: Place) -> int:
     count = min(count, place.value(rules.at_most, count))
     count = max(count, 0, *(_number(place, own) for own in rules.at_least))
     times = place.value(rules.times, 1) * (2 if place.value(rules.doubled_by) else 1)
+    times = min(times, place.value(rules.times_at_most, times))
     return int(max(count * times, 0))
 
 
@@ -375,31 +277,6 @@ def _with_resources(spec: dict[str, Any], rules: PodRules, stated: Any) -> dict[
     resources = sides if any(sides.values()) else rules.default_resources
     containers[index] = {**containers[index], RESOURCES: resources}
     return {**spec, "containers": containers}
-
-
-def _amounts(place: Place) -> dict[str, Any]:
-    """Return the requests of a resource that states each in a field, with memory as Java writes it."""
-    requests = {}
-    for path, name in place.rules.amounts.items():
-        text = str(place.value(path, ""))
-        if name == MEMORY:
-            size, overhead = map(_kibibytes, (text, place.value(place.rules.memory_overhead, "")))
-            text = f"{size + overhead}Ki" if size else ""
-        if text and is_quantity(text):
-            requests[name] = text
-    sides = {"requests": requests, "limits": _device(place)}
-    return {side: amounts for side, amounts in sides.items() if amounts}
-
-
-def _kibibytes(text: str) -> int:
-    size = _JVM_SIZE.fullmatch(text.lower())
-    return int(size[1]) << 10 * "kmgt".index(size[2] or "m") if size else 0
-
-
-def _device(place: Place) -> dict[str, str]:
-    device = place.value(place.rules.device, {})
-    name, quantity = device.get("name"), device.get("quantity")
-    return {name: str(quantity)} if name and isinstance(quantity, int) and quantity > 0 else {}
 
 
 def _with_anti_affinity(

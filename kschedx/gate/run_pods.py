@@ -7,7 +7,7 @@ pkg/runtime/core/trainingruntime.go of Kubeflow Trainer 2.3.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.api.record import Record, replace
@@ -21,13 +21,12 @@ from kschedx.ecosystem.operators import (
     WORKFLOW_DEFAULTS,
     WORKFLOW_UNREAD,
 )
+from kschedx.gate.places import Place, places_in, places_of
+from kschedx.gate.pod_requests import default_machine_requests, stated_resources
 from kschedx.gate.pod_sets import (
     REQUIRED,
-    Place,
     PodSet,
     placement_in,
-    places_in,
-    places_of,
     pod_set,
     without_implied_requests,
 )
@@ -156,6 +155,21 @@ def _train_job_stages(resource: CustomResource) -> Stages:
 
 def _jobs_of(patch: Place) -> tuple[Place, ...]:
     return (patch,) if patch.key else tuple(patch.places_below("targetJobs[]"))
+
+
+def overcommitted_machine(sets: Sequence[PodSet]) -> Stage | None:
+    """Return a stage for a VirtualMachine whose only requests depend on KubeVirt's settings."""
+    for pods in sets:
+        place = pods.place
+        if (
+            pods.replicas
+            and (requests := default_machine_requests(place))
+            and not stated_resources(place, ())
+        ):
+            main = {"name": place.rules.container, RESOURCES: {"requests": requests}}
+            doubt = "KubeVirt's cpuAllocationRatio and memoryOvercommit may not be the defaults"
+            return Stage(replace(pods, spec={**pods.spec, CONTAINERS: [main]}), "", doubt, pods)
+    return None
 
 
 STAGES: Final[Mapping[tuple[str, str], Callable[[CustomResource], Stages]]] = {

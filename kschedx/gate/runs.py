@@ -1,4 +1,4 @@
-"""Checks each stage of a Workflow or TrainJob alone, after the other manifests are applied."""
+"""Checks each stage of a run, such as a Workflow, alone, after the other manifests are applied."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def _check_stage(context: CheckContext, planned: PlannedStage) -> Iterator[Findi
     errors = list(filter(is_error, findings))
     if errors and planned.best_case is not None:
         best = _findings(context, planned.best_case)
-        if certain := [own for own in best if own.rule == Unschedulable.code]:
+        if certain := [own for own in best if own.rule == Unschedulable.code or own in errors]:
             yield from certain
             return
     for finding in findings:

@@ -70,12 +70,11 @@ class CustomResource(Object, frozen=True, kw_only=True):
     @property
     def paused_as(self) -> str:
         """The end of the clause in `pause`, such as "hibernated (...)"."""
-        pause = self.known.pause
-        if pause is None:
-            return ""
-        key, value = pause.annotation or ("spec.paused", "true")
-        marked = self.metadata.annotations.get(key) == value or self.value("paused")
-        return f"{pause.state} ({key}: {value})" if marked else ""
+        for pause in self.known.pauses:
+            key, value = pause.annotation or ("spec.paused", "true")
+            if self.metadata.annotations.get(key) == value or self.value("paused"):
+                return f"{pause.state} ({key}: {value})"
+        return ""
 
     @property
     def health(self) -> str:
@@ -113,8 +112,8 @@ def value_at(value: Any, path: str) -> Any:
 
 
 def _subclass(group: str, kind: str) -> Any:
-    # Knative's Service needs another name than the built-in kind.
-    name = f"{kind}.{group}" if kind == "Service" else kind
+    # These need another name than the built-in kinds.
+    name = f"{kind}.{group}" if kind in ("DaemonSet", "Service") else kind
     namespace = {"group": group, "kind": kind}
     has_health = REPLACEMENTS.get((group, kind), UNLISTED).bad_health
     fields: list[Any] = [("status", HealthStatus | None, None)] if has_health else []
@@ -180,6 +179,8 @@ def field_names() -> set[str]:
 
 def _rewritten(value: Any, shape: Any, change: Callable[[Leaf, Any], Any]) -> Any:
     if isinstance(shape, dict) and isinstance(value, dict):
+        for key in (key for key in shape if key.endswith("*")):
+            value = {**value, key: any(str(own).startswith(key[:-1]) for own in value) or None}
         present = (key for key in shape if value.get(key) is not None)
         return {key: _rewritten(value[key], shape[key], change) for key in present}
     if isinstance(shape, list) and isinstance(value, list):

@@ -190,6 +190,14 @@ PAUSED = {
         ),
         *operators.eck("x", "1", "a"),
     ],
+    "elasticsearch/x": [
+        annotated(
+            resource(f"{ECK}/v1", "Elasticsearch", "x"),
+            "eck.k8s.elastic.co/pause-orchestration",
+            "true",
+        ),
+        *operators.eck("x", "1", "a"),
+    ],
     "kafka/x": [
         annotated(
             resource("kafka.strimzi.io/v1", "Kafka", "x"), "strimzi.io/pause-reconciliation", "true"

@@ -187,6 +187,10 @@ NEW = {
         ),
         "spec.template.spec.domain.resources.requests.cpu",
     ),
+    "DaemonSet": (
+        other("apps.kruise.io/v1alpha1", "DaemonSet", lambda a: {"template": template(a)}),
+        f"spec.template.{IN_POD}",
+    ),
     "TaskRun": (
         other("tekton.dev/v1", "TaskRun", lambda a: {"computeResources": cpu(a)}),
         "spec.computeResources.requests.cpu",

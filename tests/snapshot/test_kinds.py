@@ -22,6 +22,7 @@ def test_names_of_kinds_are_unique() -> None:
     words.remove("services")  # of Knative
     words.remove("podgroups")  # of kube-scheduler: without an API group, Volcano's are meant
     words.remove("statefulsets")  # of OpenKruise
+    words.remove("daemonsets")  # of OpenKruise
     words.remove("pg")  # of Zalando: Volcano's PodGroups are meant, if there are any
     words.remove("workloads")  # of Kueue: without an API group, those of kube-scheduler are meant
 

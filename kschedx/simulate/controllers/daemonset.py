@@ -13,13 +13,12 @@ from operator import attrgetter
 from typing import ClassVar
 
 from kschedx.api.node import NO_EXECUTE, Node
-from kschedx.api.pod import Affinity, NodeAffinity, Pod
+from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.api.workloads.workload import REVISION_LABEL
-from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations
+from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations, pin_to_node, target_node_of
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.simulate.controllers.deletion_order import MAX_EQUAL_PODS, DeletionOrder
@@ -65,16 +64,8 @@ def _hash_of(revision: ControllerRevision, item: DaemonSet) -> str:
 
 
 def target_node(live: LivePod) -> str:
-    """Return the node that a DaemonSet pod runs on or is meant for. Upstream: GetTargetNodeName."""
-    if live.node:
-        return live.node
-    affinity = live.pod.spec.affinity
-    required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
-    for term in required.node_selector_terms if required else ():
-        for match in term.match_fields:
-            if match.key == "metadata.name" and match.operator == "In" and match.values:
-                return match.values[0]
-    return ""
+    """Return the node that a DaemonSet pod runs on or is meant for."""
+    return live.node or target_node_of(live.pod)
 
 
 def _nodes_for(world: World, item: DaemonSet) -> list[str]:
@@ -369,23 +360,10 @@ class _IncrementalSync:
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
         spec = replace(
             pod.spec,
-            affinity=_pin_to_node(node, pod.spec.affinity),
+            affinity=pin_to_node(node, pod.spec.affinity),
             tolerations=self.tolerations,
         )
         self.world.create(self.world.admission.admit_pod(replace(pod, spec=spec)), self.owner)
-
-
-def _pin_to_node(node: str, affinity: Affinity | None) -> Affinity:
-    """Return the affinity changed so that the pod can run only on this node.
-
-    The required node affinity is replaced by a match on the node's name.
-    """
-    match = NodeSelectorRequirement("metadata.name", "In", (node,))
-    required = NodeSelector((NodeSelectorTerm(match_fields=(match,)),))
-    if affinity is None:
-        return Affinity(node_affinity=NodeAffinity(required=required))
-    node_affinity = affinity.node_affinity or NodeAffinity()
-    return replace(affinity, node_affinity=replace(node_affinity, required=required))
 
 
 class DaemonSetController(RevisionController[DaemonSet]):

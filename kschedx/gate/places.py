@@ -1,0 +1,121 @@
+"""Finds the parts of a custom resource that describe sets of pods, and reads their fields."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from kschedx.api.record import Record
+from kschedx.cluster.references import ObjectName
+from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
+from kschedx.ecosystem.operators import (
+    Scalar,
+)
+from kschedx.gate.findings import Suspect
+from kschedx.snapshot.custom_resources import (
+    CustomResource,
+    key_of_items,
+    steps_of,
+)
+from kschedx.snapshot.files.field_path import FieldPath, Where
+
+_HERE: Final = "@"
+"""The start of a path that is relative to its place, and not to the spec."""
+
+
+class Place(Record):
+    """The part of a custom resource that describes one set of pods, such as a node set."""
+
+    resource: CustomResource
+    field: str = ""
+    """The set's field below `spec`, such as "nodeSets"; empty if the resource has only one set."""
+    index: int | None = None
+    """The set's position, if the field is a list."""
+    key: str = ""
+    """The field that names the items of that list."""
+    paths: Mapping[str, str] | None = None
+    """The path of each setting below this place, if it is one of the kind's `other_paths`."""
+
+    @property
+    def rules(self) -> PodRules:
+        rules = POD_RULES[self.resource.group, self.resource.kind]
+        return rules.of_part.get(self.field, rules)
+
+    @property
+    def name(self) -> str:
+        if self.index is None:
+            return self.rules.part_names.get(self.field, self.field)
+        return str(self.resource.value(f"{self.field}.{self.index}.{self.key}", self.index))
+
+    def _concrete(self, path: str) -> str:
+        own = self.field if self.index is None else f"{self.field}.{self.index}"
+        marker = _HERE if path.startswith(_HERE) else self.resource.known.placeholder
+        return path.replace(marker, own).lstrip(".") if marker else path
+
+    def below(self, path: str) -> Any:
+        """Return the value at a path that starts at this place, or None."""
+        return self.value(f"{_HERE}.{path}")
+
+    def places_below(self, part: str) -> Iterator[Place]:
+        """Yield the places that a part such as "steps[]" stands for, starting at this place."""
+        return places_in(self.resource, self._concrete(f"{_HERE}.{part}"))
+
+    def value(self, path: str, default: Any = None) -> Any:
+        """Return the value at a path of the table, which may contain the placeholder."""
+        return self.resource.value(self._concrete(path), default) if path else default
+
+    def path_of(self, setting: str) -> str:
+        if self.paths is not None:
+            return f"{_HERE}.{self.paths[setting]}" if setting in self.paths else ""
+        return self.resource.known.read_paths.get(setting, "")
+
+    def setting(self, setting: str, default: Any = None) -> Any:
+        return self.value(self.path_of(setting), default)
+
+    def scalar(self, wanted: Scalar) -> str:
+        """Return the path of the resource's image, version or roles; empty if the kind has none."""
+        return next(
+            (path for path, own in self.resource.known.settings.items() if own is wanted), ""
+        )
+
+    def suspects(self, path: str, rest: FieldPath = ()) -> Iterator[Suspect]:
+        """Yield the manifest field at a path of the table, followed by `rest`."""
+        if path:
+            steps = steps_of(self._concrete(path))
+            item = self.field.count(".") + 1 if self.key else None
+            has_name = self.key and self.below(self.key) is not None
+            named = (
+                Where((self.key,), self.name) if own.isdecimal() else own
+                for n, own in enumerate(steps)
+                if not own.isdecimal() or (n == item and has_name)
+            )
+            yield Suspect(("spec", *named, *rest), object=ObjectName.of(self.resource))
+
+
+def places_of(resource: CustomResource) -> Iterator[Place]:
+    """Yield the place of each set of pods in a resource."""
+    rules = Place(resource).rules
+    for part in resource.known.parts or ("",):
+        if not part:
+            yield Place(resource)
+        elif part != rules.shared_part and (
+            part not in rules.optional or resource.value(part) is not None
+        ):
+            yield from places_in(resource, part)
+
+
+def places_in(resource: CustomResource, part: str) -> Iterator[Place]:
+    """Yield the places that a part such as "nodeSets[name]" stands for: one for each item."""
+    paths = resource.known.other_paths.get(part)
+
+    def expand(path: str) -> Iterator[Place]:
+        field, bracket, rest = path.partition("[")
+        if not bracket:
+            yield Place(resource, path, paths=paths)
+            return
+        rest = rest.partition("]")[2]
+        for n in range(len(resource.value(field, ()))):
+            last = Place(resource, field, n, key_of_items(part), paths)
+            yield from expand(f"{field}.{n}{rest}") if rest else (last,)
+
+    return expand(part)

@@ -1,0 +1,98 @@
+"""Computes the requests and limits that a custom resource is certain to give its main container.
+
+Upstream: pkg/virt-controller/services/renderresources.go of KubeVirt 1.9, and
+pkg/operator/ceph/cluster/osd/{osd,spec}.go of Rook 1.20.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from math import prod
+from typing import Any, Final
+
+from kschedx.api.quantity import CPU, MEMORY, is_quantity, nano
+from kschedx.ecosystem.operators import (
+    DEVICE_CLASS_RESOURCES,
+    RESOURCES,
+    STORAGE_NODES,
+    VM_CPU_COUNTS,
+    VM_DOMAIN,
+)
+from kschedx.gate.places import Place
+
+Resources = dict[str, Any]
+
+_SIDES: Final = ("requests", "limits")
+_JVM_SIZE: Final = re.compile(r"(\d{1,9})([kmgt]?)b?")
+_MILLI_PER_VIRTUAL_CPU: Final = 100
+"""The request for each CPU of a machine with KubeVirt's default cpuAllocationRatio of 10."""
+
+
+def stated_resources(place: Place, defaults: Sequence[Place]) -> Resources:
+    """Return the resources of a set of pods. Those of `defaults` apply if it has none."""
+    if place.resource.kind == "VirtualMachine":
+        return _machine(place)
+    if place.rules.container == "osd" and place.value(DEVICE_CLASS_RESOURCES):
+        return {}  # they override all others, and only the disk shows its class
+    stated = list(filter(None, (own.setting(RESOURCES) for own in (place, *defaults))))
+    if place.field == STORAGE_NODES:  # requests and limits are inherited separately
+        return {side: own[side] for own in reversed(stated) for side in _SIDES if own.get(side)}
+    return stated[0] if stated else _java_amounts(place)
+
+
+def _machine(place: Place) -> Resources:
+    requests, limits = (dict(place.setting(RESOURCES, {}).get(side, {})) for side in _SIDES)
+    if place.value(f"{VM_DOMAIN}.cpu.dedicatedCpuPlacement") and (cpus := _virtual_cpus(place)):
+        requests[CPU] = limits[CPU] = str(cpus)
+    if page := _size(place, "hugepages.pageSize"):
+        # Huge pages take the place of the memory, as far as the guest gets it.
+        sizes = ((limits | requests).get(MEMORY), _size(place, "guest"))
+        requests, limits = (
+            {k: v for k, v in own.items() if k != MEMORY} for own in (requests, limits)
+        )
+        limits[f"hugepages-{page}"] = min(filter(None, sizes), key=nano, default=page)
+    return {"requests": requests, "limits": limits} if requests or limits else {}
+
+
+def default_machine_requests(place: Place) -> dict[str, str]:
+    """Return the requests for a machine's CPUs and guest memory under KubeVirt's default settings."""
+    milli = _virtual_cpus(place) * _MILLI_PER_VIRTUAL_CPU
+    requests = {CPU: f"{milli}m" if milli else "", MEMORY: _size(place, "guest")}
+    return {name: amount for name, amount in requests.items() if amount}
+
+
+def _virtual_cpus(place: Place) -> int:
+    counts = [count for path in VM_CPU_COUNTS if (count := place.value(path, 0)) > 0]
+    return min(prod(counts), 2**31) if counts else 0
+
+
+def _size(place: Place, path: str) -> str:
+    text = str(place.value(f"{VM_DOMAIN}.memory.{path}", ""))
+    return text if text and is_quantity(text) and nano(text) > 0 else ""
+
+
+def _java_amounts(place: Place) -> Resources:
+    """Return the requests of a resource that states each in a field, with memory as Java writes it."""
+    requests = {}
+    for path, name in place.rules.amounts.items():
+        text = str(place.value(path, ""))
+        if name == MEMORY:
+            size, overhead = map(_kibibytes, (text, place.value(place.rules.memory_overhead, "")))
+            text = f"{size + overhead}Ki" if size else ""
+        if text and is_quantity(text):
+            requests[name] = text
+    sides = {"requests": requests, "limits": device_of(place)}
+    return {side: amounts for side, amounts in sides.items() if amounts}
+
+
+def _kibibytes(text: str) -> int:
+    size = _JVM_SIZE.fullmatch(text.lower())
+    return int(size[1]) << 10 * "kmgt".index(size[2] or "m") if size else 0
+
+
+def device_of(place: Place) -> dict[str, str]:
+    """Return the extended resource that a set of pods states by name and quantity."""
+    device = place.value(place.rules.device, {})
+    name, quantity = device.get("name"), device.get("quantity")
+    return {name: str(quantity)} if name and isinstance(quantity, int) and quantity > 0 else {}

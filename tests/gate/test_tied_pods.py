@@ -1,0 +1,134 @@
+"""`check` for pods that are tied to nodes: OpenKruise's DaemonSet, and Rook's OSDs on nodes."""
+
+import pytest
+
+from tests.simulate.clusters import node, pod
+from tests.simulate.operators import owned, resource
+
+HOST = "kubernetes.io/hostname"
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+SMALL = node("small", "2")
+LARGE = node("large", "8", labels={"disk": "ssd"})
+NODES = [SMALL, LARGE]
+TAINTED = [{**SMALL, "spec": {"taints": [{"key": "db", "effect": "NoSchedule"}]}}, LARGE]
+CORDONED = [{**SMALL, "spec": {"unschedulable": True}}, LARGE]
+TOLERATIONS = [{"key": "db", "operator": "Exists"}]
+ERROR, UNKNOWN = "unschedulable", "not-checked"
+
+
+def on_nodes(**term):
+    return {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [term]}}}
+
+
+def cpu(amount):
+    return {"requests": {"cpu": amount}}
+
+
+SSD = on_nodes(matchExpressions=[{"key": "disk", "operator": "Exists"}])
+
+
+def daemon_set(amount, **spec):
+    template = {"spec": {"containers": [{"name": "c", "resources": cpu(amount)}], **spec}}
+    return resource("apps.kruise.io/v1beta1", "DaemonSet", "x", template=template)
+
+
+def agent(on):
+    affinity = on_nodes(matchFields=[{"key": "metadata.name", "operator": "In", "values": [on]}])
+    item = pod(f"x-{on}", "1500m", on=on, affinity=affinity)
+    return owned(item, "apps.kruise.io/v1beta1", "DaemonSet", "x")
+
+
+def ceph(amount, *nodes, resources=(), placement=(), **storage):
+    nodes = [{"name": own} if isinstance(own, str) else own for own in nodes]
+    storage = {"nodes": nodes, "useAllNodes": not nodes, **storage}
+    spec = {
+        "resources": {"osd": cpu(amount), **dict(resources)},
+        "placement": {"osd": dict(placement)},
+    }
+    return resource("ceph.rook.io/v1", "CephCluster", "x", storage=storage, **spec)
+
+
+def osd(name, on, **labels):
+    item = pod(
+        name, "500m", on=on, labels={"app": "rook-ceph-osd", **labels}, nodeSelector={HOST: on}
+    )
+    return owned(item, "ceph.rook.io/v1", "CephCluster", "x")
+
+
+AGENTS = [*NODES, agent("small"), agent("large")]
+OSDS = [*NODES, osd("osd-0", "small"), osd("osd-1", "small")]
+CASES = {
+    "a daemon fits every node": (NODES, daemon_set("2"), []),
+    "it is too large for one": (NODES, daemon_set("3"), [ERROR]),
+    "its selector avoids that": (NODES, daemon_set("3", nodeSelector={"disk": "ssd"}), []),
+    "its affinity avoids that": (NODES, daemon_set("3", affinity=SSD), []),
+    "a taint keeps it away": (TAINTED, daemon_set("3"), []),
+    "it tolerates the taint": (TAINTED, daemon_set("3", tolerations=TOLERATIONS), [ERROR]),
+    "it tolerates a cordon": (CORDONED, daemon_set("2"), []),
+    "it selects no node": (NODES, daemon_set("9", nodeSelector={"disk": "none"}), []),
+    "it is unchanged": ([*NODES, agent("large")], daemon_set("1500m", affinity=SSD), []),
+    "it fits once the old pods are gone": (AGENTS, daemon_set("2"), [UNKNOWN]),
+    "it grows too large": (AGENTS, daemon_set("3"), [ERROR, UNKNOWN]),
+    "it gets a further node": (
+        [*NODES, agent("large"), pod("p", "1", on="small")],
+        daemon_set("1500m"),
+        [ERROR],
+    ),
+    "any node may have the disks": (NODES, ceph("3"), []),
+    "no node holds an OSD": (NODES, ceph("9"), [ERROR]),
+    "no OSDs on nodes": (NODES, ceph("9", useAllNodes=False), []),
+    "a listed node is too small": (NODES, ceph("3", "small", "large"), [ERROR]),
+    "useAllNodes overrides the list": (NODES, ceph("3", "small", useAllNodes=True), []),
+    "Rook skips an unknown node": (NODES, ceph("3", "gone"), []),
+    "Rook skips a cordoned node": (CORDONED, ceph("3", "small"), []),
+    "Rook skips a tainted node": (TAINTED, ceph("3", "small"), []),
+    "OSDs tolerate the taint": (
+        TAINTED,
+        ceph("3", "small", placement={"tolerations": TOLERATIONS}),
+        [ERROR],
+    ),
+    "the placement avoids the node": (NODES, ceph("3", "small", placement=SSD), []),
+    "a node has its own request": (NODES, ceph("3", {"name": "small", "resources": cpu("1")}), []),
+    "a node has only its own limit": (
+        NODES,
+        ceph("1", {"name": "small", "resources": {"limits": {"cpu": 9}}}),
+        [],
+    ),
+    "a device class may override": (NODES, ceph("9", resources={"osd-fast": cpu("1")}), []),
+    "a device set inherits the request": (
+        NODES,
+        ceph("9", useAllNodes=False, storageClassDeviceSets=[{"name": "a", "count": 1}]),
+        [ERROR],
+    ),
+    "the OSDs are unchanged": (OSDS, ceph("500m"), []),
+    "both still fit their node": (OSDS, ceph("1"), [UNKNOWN]),
+    "they cannot move to a larger node": (OSDS, ceph("1500m"), [ERROR, UNKNOWN]),
+    "nor can those of a listed node": (OSDS, ceph("1500m", "small"), [ERROR, UNKNOWN]),
+    "an OSD on a claim is not tied": (
+        [*NODES, osd("osd-0", "small", **{"ceph.rook.io/DeviceSet": "a"})],
+        ceph("3"),
+        [],
+    ),
+}
+
+
+@pytest.mark.parametrize(("cluster", "manifest", "rules"), CASES.values(), ids=CASES)
+def test_each_tied_pod_must_fit_its_own_node(found, cluster, manifest, rules):
+    assert [rule for rule, _ in found(cluster, [manifest])] == rules
+
+
+def test_finding_for_a_listed_node_points_at_the_inherited_request(found):
+    assert found(NODES, [ceph("3", "small")]) == [(ERROR, "spec.resources.osd.requests.cpu")]
+
+
+def test_no_fix_sends_an_osd_away_from_its_disk(run):
+    waiting = osd("osd-0", "")
+    waiting["spec"]["nodeSelector"] = {HOST: "small"}
+    cluster = [*NODES, waiting, pod("p", "2", on="small")]
+
+    new = run(NODES, [ceph("3", "small")]).out
+    old = run(cluster, [ceph("3")], command=("why", "osd-0", "--with")).out
+
+    assert "Lower the cpu request" in new
+    assert "osd-0 is Pending" in old
+    assert "Remove the" not in new + old
