@@ -1,7 +1,8 @@
 """What operators do about their disruption budgets in a drain: one row for each custom resource.
 
 The rows were read from the sources of CloudNativePG, Zalando's operator, ECK and Strimzi, and from
-the source and the design document of Rook's managed budgets.
+the source and the design document of Rook's managed budgets. `SCRATCH_VOLUMES` was read from the
+source of each operator in it.
 """
 
 from __future__ import annotations
@@ -88,8 +89,6 @@ class BudgetRules(Record, kw_only=True):
     """The label `app` of an optional component that has pods moved whose eviction is refused."""
     advice: str = ""
     """What to change if a budget can never allow an eviction and no replayed fix helps."""
-    scratch_volumes: tuple[str, ...] = ()
-    """The names of the emptyDir volumes that the operator adds, which hold nothing worth keeping."""
 
 
 _ECK: Final = "elasticsearch.k8s.elastic.co"
@@ -116,7 +115,6 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
                 keeps_primary=True,
             ),
         ),
-        scratch_volumes=("scratch-data", "shm", "plugins"),
         advice="raise spec.instances, or accept the downtime and set spec.enablePDB: false",
     ),
     ("acid.zalan.do", "postgresql"): BudgetRules(
@@ -167,6 +165,29 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
 }
 """The rules for the budgets of a custom resource, by its (API group, kind)."""
 
+SCRATCH_VOLUMES: Final[Mapping[str, tuple[str, ...]]] = {
+    "postgresql.cnpg.io": ("scratch-data", "shm", "plugins"),
+    "acid.zalan.do": ("dshm", "postgresql-run"),
+    _ECK: (
+        *(f"elastic-internal-elasticsearch-{each}-local" for each in ("bin", "config", "plugins")),
+        *("elastic-internal-secure-settings", "elasticsearch-logs", "tmp-volume"),
+        *("filebeat-data", "filebeat-logs", "metricbeat-data", "metricbeat-logs"),
+    ),
+    "kafka.strimzi.io": (
+        *("strimzi-tmp", "strimzi-to-tmp", "strimzi-uo-tmp"),
+        *("rack-volume", "ready-files"),
+    ),
+    "ceph.rook.io": ("ceph-conf-emptydir", "default-config-dir", "rook-binaries", "rook-config"),
+    "monitoring.coreos.com": ("config-out",),
+    "rabbitmq.com": ("rabbitmq-erlang-cookie", "rabbitmq-plugins"),
+}
+"""The emptyDir volumes that operators add and that hold nothing worth keeping, by API group.
+
+A volume that holds the data if no storage is configured must never be listed. Those are RabbitMQ's
+`persistence`, `elasticsearch-data`, Strimzi's `data`, Prometheus's `*-db`, and Rook's `rook-data` and
+`ceph-daemon-data`.
+"""
+
 _SWAPS: Final = [rules.domains for rules in BUDGET_RULES.values() if rules.domains]
 BUDGET_LABELS: Final = frozenset(
     {
@@ -178,7 +199,7 @@ BUDGET_LABELS: Final = frozenset(
 COMPONENT_NAMES: Final = frozenset(
     {
         *(name for swap in _SWAPS for name in (swap.budget, swap.app, *swap.node_agents)),
-        *(name for rules in BUDGET_RULES.values() for name in rules.scratch_volumes),
+        *(name for names in SCRATCH_VOLUMES.values() for name in names),
         *(rules.mover for rules in BUDGET_RULES.values() if rules.mover),
     }
 )

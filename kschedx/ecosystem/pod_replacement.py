@@ -98,6 +98,8 @@ class Replacement(Record, kw_only=True):
     """Whether it reaches a stuck pod behind a Ready, outdated one that has to wait."""
     bad_health: tuple[tuple[str, Guard], ...] = ()
     """The values of the resource's `status.health` that keep Ready pods, each with its guard."""
+    good_health: str = ""
+    """The value of `status.health` that keeps no pod."""
     guards_annotation: str = ""
     """The annotation of the resource that lists the guards to switch off; "*" means all."""
     guards_off: frozenset[Guard] = frozenset()
@@ -186,6 +188,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
             ("unknown", Guard.UNHEALTHY),
             ("yellow", Guard.DEGRADED),
         ),
+        good_health="green",
         guards_annotation=GUARDS_ANNOTATION,
         assumption="health and shards allow each restart",
     ),
@@ -226,7 +229,11 @@ ROLE_LABELS: Final = frozenset(
 """The labels, as (key, value), that show a pod's role. Redaction keeps them."""
 
 GUARD_WORDS: Final = frozenset(
-    {*map(str, Guard), *(word for row in REPLACEMENTS.values() for word, _ in row.bad_health)}
+    {
+        *map(str, Guard),
+        *(word for row in REPLACEMENTS.values() for word, _ in row.bad_health),
+        *(row.good_health for row in REPLACEMENTS.values() if row.good_health),
+    }
 )
 """The names of the guards, and the health that they react to. Redaction keeps them."""
 

@@ -221,6 +221,17 @@ def test_zalando_keeps_all_pods_during_a_critical_operation(own: Any, waits: boo
     assert ("critical operation" in got.text, "numberOfInstances" in got.text) == (waits, False)
 
 
+def test_critical_operation_comes_first_for_the_primary_with_its_two_budgets() -> None:
+    got = answer(critical("n1", "n2", "n3", maxUnavailable=0), "simulate-drain n1")
+
+    assert got.report["message"].endswith("waits until a critical operation ends.")
+    assert got.report["story"][1:] == [
+        "Budget default/postgres-db-pdb also selects the pod, and the API server evicts no pod that has more than one budget.",
+        "So kubectl drain fails, and does not try again.",
+    ]
+    assert "The attempt still has an effect: Zalando's operator switches" in got.text
+
+
 def test_zalando_budgets_for_zero_instances_let_the_last_pod_go() -> None:
     """The figures of TestGeneratePodDisruptionBudget: minAvailable 0 and maxUnavailable 100%."""
     parts: Any = critical("n1", maxUnavailable="100%")
@@ -279,6 +290,33 @@ def test_eck_cluster_that_is_not_green_is_a_risk() -> None:
 
     assert (got.outcome, got.commands) == ("at-risk", [""])
     assert "ECK allows an eviction again once the cluster is green." in got.text
+
+
+@pytest.mark.parametrize(
+    ("health", "told"),
+    [
+        ("yellow", "but its health is yellow."),
+        ("red", "but its health is red."),
+        ("green", "although they are Ready and the health is green."),
+        ("", "so it is probably not green."),
+    ],
+)
+def test_eck_health_is_inferred_only_if_the_status_lacks_it(health: str, told: str) -> None:
+    stored = {**resource(f"{ECK}/v1", "Elasticsearch", "es"), "status": {"health": health}}
+    nodes = eck("es", "1", "n1", "n2", "n3", roles="master data")
+    got = answer([*search(3, nodes), stored], "simulate-drain n1")
+
+    assert (got.outcome, told in got.text) == ("at-risk", True)
+
+
+def test_green_health_is_no_hope_for_a_pod_with_a_second_budget() -> None:
+    own = budget_over("own", {f"{ECK}/cluster-name": "es"}, maxUnavailable=1)
+    nodes = eck("es", "1", "n1", "n2", "n3", roles="master data")
+    got = answer([*search(3, nodes), own], "simulate-drain n1")
+
+    assert got.outcome == "stuck"
+    assert "2 PodDisruptionBudgets cover the same pod" in got.text
+    assert "once the cluster is green" not in got.text
 
 
 def test_eck_never_lets_a_cluster_with_one_master_be_drained() -> None:
@@ -460,17 +498,6 @@ def test_check_finds_no_drain_problem_in_a_healthy_cloudnative_pg_cluster(tmp_pa
     arguments = ["check", str(manifests), "-f", str(cluster), "--complete", "--node-loss"]
 
     assert run([*arguments, "--fail-on", "warning"]) == 0
-
-
-@pytest.mark.parametrize(("volume", "lost"), [("scratch-data", False), ("exports", True)])
-def test_scratch_space_of_cloudnative_pg_is_not_lost_data(volume: str, lost: bool) -> None:
-    items = postgres("n1", "n2")
-    for each in items[:2]:
-        each["spec"].setdefault("volumes", []).append({"name": volume, "emptyDir": {}})
-    got = answer([pool("aaa"), items], "simulate-drain n1 --delete-emptydir-data")
-
-    assert got.outcome == "completes"
-    assert ("emptyDir data" in got.text) == lost
 
 
 @pytest.mark.parametrize(("flags", "routine"), [("", True), ("n3 --disable-eviction", False)])

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
-from kschedx.api.words import agree, as_sentence, format_count
+from kschedx.api.words import agree, as_sentence, few_names, format_count
 from kschedx.cluster.budgets import format_budget_limit, never_allows
 from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
 from kschedx.simulate.live_pod import LivePod
@@ -30,6 +30,26 @@ def budget_story(
         return told
     return replace(
         told, cause=f"PodDisruptionBudget {key} blocks it, but may be lifted by its owner"
+    )
+
+
+def several_budgets_story(
+    simulated: SimulatedMaintenance, first: UnevictedPod, staying: str
+) -> Story:
+    """Explain why a pod with several budgets stays. One that selects it only for now comes first."""
+    keys, rule = first.budgets, "API server evicts no pod that has more than one budget."
+    for key in keys:
+        if obstacle := simulated.operators.obstacle(key, first.pod):
+            others = [other for other in keys if other != key]
+            also = f"{agree(len(others), 'Budget', 'Budgets')} {few_names(others)} also {agree(len(others), 'selects', 'select')}"
+            sentences = obstacle.sentence, f"{also} the pod, and the {rule}"
+            return Story(f"PodDisruptionBudget {key} {obstacle.cause}", sentences)
+    return Story(
+        f"{len(keys)} PodDisruptionBudgets cover the same pod",
+        (
+            f"Budgets {few_names(keys)} {'both' if len(keys) == 2 else 'all'} select {staying}.",
+            f"The {rule}",
+        ),
     )
 
 

@@ -182,7 +182,11 @@ class _Description:
         match blocked.why:
             case BlockReason.NO_CONTROLLER | BlockReason.LOCAL_DATA | BlockReason.DAEMON_SET:
                 option = NEEDED_OPTION[blocked.why]
-                return f"{_REFUSED[blocked.why]}; kubectl drain refuses to delete such pods without {option}"
+                what = _REFUSED[blocked.why]
+                has_data = self.simulated.operators.has_local_data(blocked.pod)
+                if blocked.why is BlockReason.LOCAL_DATA and not has_data:
+                    what = "emptyDir volumes, which are only scratch space"
+                return f"{what}; kubectl drain refuses to delete such pods without {option}"
             case BlockReason.SEVERAL_BUDGETS:
                 budgets = join_names(blocked.budgets)
                 return (

@@ -43,6 +43,7 @@ from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
 from kschedx.simulate.scenarios.drain.description import NEEDED_OPTION, describe
 from kschedx.simulate.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod
+from kschedx.simulate.scenarios.drain.local_data import waits_for_return
 from kschedx.simulate.scenarios.drain.maintenance import (
     Maintenance,
     Replacement,
@@ -50,7 +51,7 @@ from kschedx.simulate.scenarios.drain.maintenance import (
 )
 from kschedx.simulate.scenarios.drain.operators.fixes import Change, add_instance, loosen_budget
 from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
-from kschedx.simulate.scenarios.drain.risks import with_quick_stops
+from kschedx.simulate.scenarios.drain.risks import is_hopeless, with_quick_stops
 from kschedx.simulate.scenarios.drain.story import DrainTeller
 from kschedx.simulate.scenarios.rollout.change import with_replicas, with_restart_annotation
 
@@ -224,11 +225,7 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         first = simulated.blocked[0]
         extended, done = self._extend(trial, simulated, first), {first.budgets}
         for other in others:
-            if (
-                extended is not None
-                and other.budgets not in done
-                and _is_hopeless(simulated, other)
-            ):
+            if extended is not None and other.budgets not in done and is_hopeless(simulated, other):
                 done.add(other.budgets)
                 extended = self._extend(extended, simulated, other) or extended
         return extended
@@ -256,9 +253,11 @@ class _DrainProblem(FixProblem[_DrainTrial]):
         if run.outcome is not DrainOutcome.COMPLETES:
             return None
         plan = self.stuck.maintenance
+        # What any drain of these nodes does is the price of a missing option, and not its harm.
+        only_options = all(isinstance(edit, AddDrainOptions) for edit in trial.edits)
         reason = drain_harm(
             self._without_edits.workloads,
-            run.workloads,
+            (w for w in run.workloads if not (only_options and waits_for_return(w, simulated))),
             protected=self.protected,
             adds_force=trial.plan.options.force and not plan.options.force,
         ) or harm(trial.edits, self.first.pod.pod, self.stuck.world.initial.cluster)
@@ -515,13 +514,17 @@ class _DrainProblem(FixProblem[_DrainTrial]):
     def _one_at_a_time(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
     ) -> Iterator[_DrainTrial]:
-        """Split a drain of several nodes, if an operator waits for a pod on another of them."""
-        plan, operators = trial.plan, simulated.operators
-        governed = any(operators.governs(key) or operators.writer_of(key) for key in first.budgets)
+        """Split a drain of several nodes, if a budget waits for a pod that needs another of them."""
+        plan = trial.plan
         several = plan.replacement is None and len(plan.nodes) > 1
-        if several and governed and not trial.edits and not _is_hopeless(simulated, first):
-            edit, changed = OneNodeAtATime(), replace(plan, replacement=Replacement())
-            yield trial.with_edit(edit, changed, self._step(edit, plan))
+        waits = first.why is BlockReason.BUDGET and not is_hopeless(simulated, first)
+        options = [edit for edit in trial.edits if isinstance(edit, AddDrainOptions)]
+        if several and waits and len(options) == len(trial.edits):
+            changed = replace(plan, replacement=Replacement())
+            split = trial.without_edits(AddDrainOptions)
+            for edit in (OneNodeAtATime(), *(replace(e, nodes=plan.nodes[:1]) for e in options)):
+                split = split.with_edit(edit, changed, self._step(edit, plan))
+            yield split
 
     def _loosen_in_resource(
         self, trial: _DrainTrial, simulated: SimulatedMaintenance, first: UnevictedPod
@@ -585,10 +588,3 @@ def _goes_down_in_turn(simulated: SimulatedMaintenance, blocked: UnevictedPod) -
     members = covered_pods(world, blocked.budgets[0])
     one_each = len(set(map(world.store.workload_of, members))) == len(members) > 1
     return one_each and all(map(operators.is_unknown, members))
-
-
-def _is_hopeless(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> bool:
-    """Whether the pod stays on its node however much room the other nodes have."""
-    if blocked.why is not BlockReason.BUDGET:
-        return bool(blocked.budgets) or blocked.why is BlockReason.COMES_BACK
-    return not blocked.pod.ready or simulated.never_allows(blocked.budgets[0], blocked.pod)

@@ -143,6 +143,13 @@ def may_be_lifted(stuck: SimulatedMaintenance) -> bool:
     return all(any(may_lift(key, each.pod) for key in each.budgets) for each in stuck.blocked)
 
 
+def is_hopeless(simulated: SimulatedMaintenance, blocked: UnevictedPod) -> bool:
+    """Whether the pod stays on its node however much room the other nodes have."""
+    if blocked.why is not BlockReason.BUDGET:
+        return bool(blocked.budgets) or blocked.why is BlockReason.COMES_BACK
+    return not blocked.pod.ready or simulated.never_allows(blocked.budgets[0], blocked.pod)
+
+
 def without_budgets(plan: Maintenance, keys: Iterable[str]) -> Maintenance:
     """Return the plan for a cluster that does not have these disruption budgets."""
     snapshot = plan.snapshot

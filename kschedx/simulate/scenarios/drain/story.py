@@ -20,7 +20,7 @@ from kschedx.engine.causes.neighbours import SkewTooLarge
 from kschedx.explain.funnel import NodeGroup
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios import story
-from kschedx.simulate.scenarios.drain.budget_story import budget_story
+from kschedx.simulate.scenarios.drain.budget_story import budget_story, several_budgets_story
 from kschedx.simulate.scenarios.drain.description import NEEDED_OPTION
 from kschedx.simulate.scenarios.drain.kubectl import BlockReason
 from kschedx.simulate.scenarios.drain.local_data import zonal_pods
@@ -263,13 +263,7 @@ class DrainTeller:
                 ),
             )
         if first.why is BlockReason.SEVERAL_BUDGETS:
-            return Story(
-                f"{len(first.budgets)} PodDisruptionBudgets cover the same pod",
-                (
-                    f"Budgets {few_names(first.budgets)} {'both' if len(first.budgets) == 2 else 'all'} select {self._staying()}.",
-                    "The API server evicts no pod that has more than one budget.",
-                ),
-            )
+            return several_budgets_story(self._simulated, first, self._staying())
         if next(node for node in self._simulated.drained if not node.drained).out_of_time:
             waits = f"PodDisruptionBudget {first.budgets[0]} still keeps {self._staying()} on {first.pod.node} when it expires."
             return Story("the timeout is too short", (waits,))
@@ -343,7 +337,11 @@ class DrainTeller:
             if self._custom_owners() or self._may_lift():
                 return "Unless that changes, kubectl drain keeps waiting."
             return "As a result, kubectl drain waits forever."
-        timeout = format_duration(self._plan.options.timeout_seconds)
+        seconds = self._plan.options.timeout_seconds
+        has_time_limit = self._plan.replacement is not None and seconds
+        if self._blocked[0].why is BlockReason.SEVERAL_BUDGETS and not has_time_limit:
+            return "So kubectl drain fails, and does not try again."
+        timeout = format_duration(seconds)
         return f"After {timeout}, the {self._what} gives up."
 
     # Pods that do not come back
@@ -446,9 +444,8 @@ class DrainTeller:
         first = self._blocked[0] if self._blocked else None
         if first is None:
             return ""
-        return max(
-            (self._simulated.operators.may_lift(k, first.pod) for k in first.budgets), default=""
-        )
+        sentences = (self._simulated.operators.may_lift(key, first.pod) for key in first.budgets)
+        return next(filter(None, sentences), "")
 
     def _operator_sentences(self) -> Iterator[str]:
         """Yield what operators do or may do, and what is assumed of those that are not known."""
@@ -456,7 +453,9 @@ class DrainTeller:
         world = self._world
         acts = [event.facts["sentence"] for event in world.events if event.code == "operator"]
         if acts := list(dict.fromkeys(acts)):
-            yield f"{acts[0]}."
+            stopped = self._simulated.stopped_at
+            ended = any(n.node == stopped and n.ending != "waits" for n in self._simulated.drained)
+            yield f"{'The attempt still has an effect: ' if ended else ''}{acts[0]}."
         if acts[1:]:
             yield f"The timeline in --details has {format_count(len(acts) - 1, 'more such step')}."
         deleted = {event.workload: event.pod for event in world.events if event.code == "deleted"}

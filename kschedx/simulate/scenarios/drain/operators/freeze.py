@@ -26,6 +26,7 @@ class FreezeReaction(Reaction):
         return Obstacle(
             "waits until a critical operation ends",
             f"The pod has the label {label}, as during a bootstrap or a major upgrade.",
-            may_end="The budget lets the pod go once that label is removed.",
+            may_end="The pod can leave once that label is removed.",
             advice=f"Wait until the pods of {self.resource} lose the label {label}. If it was set by hand, remove it when the work is done.",
+            deselects=True,
         )

@@ -10,6 +10,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.operator_budgets import BudgetRules
+from kschedx.ecosystem.pod_replacement import GUARD_WORDS
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.drain.operators.reaction import (
     Obstacle,
@@ -24,11 +25,13 @@ class HealthReaction(Reaction):
     """Lets a budget allow one eviction while all pods are Ready, and none otherwise."""
 
     def __init__(
-        self, simulation: Simulation, resource: Owner, rules: BudgetRules, key: str
+        self, simulation: Simulation, resource: Owner, rules: BudgetRules, key: str, health: str
     ) -> None:
+        """`health` is the resource's `status.health`; empty if the snapshot does not have it."""
         super().__init__(simulation, resource, rules)
         assert rules.health is not None
         self._row, self._key = rules.health, key
+        self._health = health if health in GUARD_WORDS else ""  # redaction may have replaced it
         pods = self.pods()
         self._count = len(pods)
         limit = self._budget.spec.min_available
@@ -71,10 +74,19 @@ class HealthReaction(Reaction):
             )
             return Obstacle("never allows an eviction", alone, lasting=True)
         cause = f"waits until the cluster is {healthy}"
+        if self._unhealthy and self._health == healthy:
+            return Obstacle(
+                "allows no eviction",
+                f"It needs all pods of {self.resource}, although they are Ready and the health is {healthy}.",
+                may_end=f"{operator} may not have updated the budget yet.",
+                advice=f"Look at the budget again in a moment. If it is the same, check whether {self.resource} defines it.",
+            )
         if self._unhealthy:
+            inferred = f"{operator} allows no eviction, so it is probably not {healthy}"
+            why = f"its health is {self._health}" if self._health else inferred
             return Obstacle(
                 cause,
-                f"All pods of {self.resource} are Ready, but {operator} allows no eviction, so it is probably not {healthy}.",
+                f"All pods of {self.resource} are Ready, but {why}.",
                 may_end=f"{operator} allows an eviction again once the cluster is {healthy}.",
                 advice=f"Wait until {self.resource} is {healthy}, or find out why it is not.",
             )

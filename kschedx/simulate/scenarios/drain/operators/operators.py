@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record
 from kschedx.cluster.ownership import Owner
-from kschedx.ecosystem.operator_budgets import BUDGET_RULES, BudgetRules, Switch
+from kschedx.ecosystem.operator_budgets import BUDGET_RULES, SCRATCH_VOLUMES, BudgetRules, Switch
 from kschedx.ecosystem.operators import OWNER_KINDS, REPLICAS
 from kschedx.fixes.owners import Operated, deliverer, operator_of, operator_of_pod, whole_resource
 from kschedx.simulate.controllers.facts import Basis
@@ -99,8 +99,8 @@ class Operators:
     def has_local_data(self, live: LivePod) -> bool:
         """Whether the pod has an emptyDir volume other than its operator's scratch space."""
         names = {volume.name for volume in live.pod.spec.volumes if volume.empty_dir is not None}
-        managed = self.managed_of(live) if names else None
-        return bool(names.difference(managed.rules.scratch_volumes if managed else ()))
+        top = operator_of_pod(live.pod, self._world.initial.snapshot) if names else None
+        return bool(names.difference(SCRATCH_VOLUMES.get(top.group, ()) if top else ()))
 
     def sparing(self, live: LivePod) -> Managed | None:
         """Return the storage cluster that is built to do without this pod while its node is drained."""
@@ -136,7 +136,9 @@ class Operators:
     def obstacle(self, key: str, blocked: LivePod) -> Obstacle | None:
         """Return why an operator lets the budget `key` keep the pod; None if no operator does."""
         reaction = self._reaction_of(key)
-        return None if reaction is None else reaction.obstacle(blocked)
+        found = None if reaction is None else reaction.obstacle(blocked)
+        # A pod with several budgets stays whatever they allow.
+        return found if found and (found.deselects or not self._has_several(blocked)) else None
 
     def unknown_owner(self, key: str) -> Operated | None:
         """Return the custom resource that owns the budget, if its operator's rules are not known.
@@ -171,7 +173,8 @@ class Operators:
     def may_lift(self, key: str, blocked: LivePod) -> str:
         """Return a sentence on who may still let the pod go, unseen by kschedx; empty if nobody."""
         if owner := self.unknown_owner(key):
-            return f"The budget belongs to {owner}, whose operator is not simulated."
+            budget = f"Budget {key}" if self._has_several(blocked) else "The budget"
+            return f"{budget} belongs to {owner}, whose operator is not simulated."
         if mover := self.mover_of(key):
             return f"The operator may move the pod itself, because {mover} is running."
         own = self.managed_of(blocked) if self._world.snapshot.redacted else None
@@ -182,6 +185,9 @@ class Operators:
                 return f"{own.rules.operator} may let the pod go, but redaction hides the labels that decide."
         obstacle = self.obstacle(key, blocked)
         return "" if obstacle is None else obstacle.may_end
+
+    def _has_several(self, live: LivePod) -> bool:
+        return len(self._world.budgets.of(live.pod)) > 1
 
     def _budget(self, key: str) -> PodDisruptionBudget:
         return self._world.snapshot.all(PodDisruptionBudget)[key]
@@ -218,7 +224,8 @@ class Operators:
                 simulation.disruption.rewrite(owner.namespace, off)
             yield SwitchoverReaction(simulation, owner, rules, instances)
         if rules.health is not None and len(budgets := self.budgets_of(managed)) == 1:
-            yield HealthReaction(simulation, owner, rules, key_of(budgets[0]))
+            health = stored.health if stored is not None else ""
+            yield HealthReaction(simulation, owner, rules, key_of(budgets[0]), health)
         if rules.freeze_label:
             yield FreezeReaction(simulation, owner, rules)
         if rules.domains is not None:

@@ -27,6 +27,8 @@ class Obstacle(Record):
     """A sentence on how it may end for a reason that no snapshot shows; empty if it cannot."""
     advice: str = ""
     """A sentence on what to do about it, which a replay cannot test."""
+    deselects: bool = False
+    """Whether the budget no longer selects the pod once the obstacle ends."""
 
 
 class Reaction(ABC):

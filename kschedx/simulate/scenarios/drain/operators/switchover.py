@@ -79,6 +79,7 @@ class SwitchoverReaction(Reaction):
                 f"It acts only when a node is cordoned, and {blocked.node} was cordoned before.",
                 may_end="It may still be at work, if that was a moment ago.",
                 advice=f"Uncordon {blocked.node} before the drain, so that {operator} tries again.",
+                deselects=True,
             )
         if self._instances == 1:
             alone = f"{self.resource} has only one instance, so there is no replica to promote."

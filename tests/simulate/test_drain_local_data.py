@@ -1,0 +1,73 @@
+"""Drains of pods with data on their nodes: scratch space, and volumes that cannot move."""
+
+import pytest
+
+from tests.simulate import operators
+from tests.simulate.clusters import Raw, budget, stateful_set
+from tests.simulate.drains import HOST, Parts, answer, pool, with_volumes
+
+NODES = ("n1", "n2", "n3")
+
+
+def with_empty_dir(items: list[Raw], name: str) -> list[Raw]:
+    for item in items:
+        if item["kind"] in ("Pod", "StatefulSet"):
+            spec = item["spec"] if item["kind"] == "Pod" else item["spec"]["template"]["spec"]
+            spec["volumes"] = [*spec.get("volumes", ()), {"name": name, "emptyDir": {}}]
+    return items
+
+
+@pytest.mark.parametrize(
+    ("operator", "scratch", "data"),
+    [
+        ("cloudnative_pg", "scratch-data", "exports"),
+        ("zalando", "dshm", "pgdata"),
+        ("eck", "elastic-internal-elasticsearch-bin-local", "elasticsearch-data"),
+        ("strimzi", "strimzi-tmp", "data-0"),
+        ("prometheus", "config-out", "prometheus-x-db"),
+        ("rabbitmq", "rabbitmq-plugins", "persistence"),
+        ("rabbitmq", "rabbitmq-erlang-cookie", "config-out"),
+    ],
+)
+def test_only_an_operators_own_scratch_space_is_not_lost_data(
+    operator: str, scratch: str, data: str
+) -> None:
+    def is_lost(volume: str) -> bool:
+        items = with_empty_dir(getattr(operators, operator)("x", "1", *NODES), volume)
+        got = answer([pool("aaa"), items], "simulate-drain n1 --delete-emptydir-data")
+        assert got.outcome == "completes"
+        return "emptyDir data" in got.text
+
+    assert (is_lost(scratch), is_lost(data)) == (False, True)
+
+
+def brokers(*nodes: str) -> Parts:
+    items = with_volumes(operators.rabbitmq("mq", "1", *nodes), HOST, *nodes)
+    return [pool("aaa"), with_empty_dir(items, "rabbitmq-plugins")]
+
+
+def test_missing_option_is_a_fix_although_a_pod_then_waits_for_its_node() -> None:
+    got = answer(brokers(*NODES), "simulate-drain n1")
+
+    assert got.commands == ["kubectl drain n1 --delete-emptydir-data"]
+    assert "But a pod of StatefulSet default/mq-server would stay Pending." in got.text
+
+
+def test_missing_option_is_no_fix_if_the_workload_then_stays_down() -> None:
+    got = answer(brokers("n1"), "simulate-drain n1")
+
+    assert (got.fixes, len(got.report["avoid"])) == ([], 1)
+
+
+@pytest.mark.parametrize(
+    ("flag", "commands"),
+    [("--delete-emptydir-data", [""]), ("", ["", "kubectl drain n1 --delete-emptydir-data"])],
+)
+def test_any_budget_that_waits_for_a_drained_node_gets_one_node_at_a_time(
+    flag: str, commands: list[str]
+) -> None:
+    items = with_empty_dir(with_volumes(stateful_set("db", "1", *NODES), HOST, *NODES), "tmp")
+    parts: Parts = [pool("aaa"), items, budget("db", "db", maxUnavailable=1)]
+    got = answer(parts, f"simulate-drain n1 n2 {flag}")
+
+    assert (got.fixes[0][0], got.commands) == ("one-node-at-a-time", commands)
