@@ -24,11 +24,14 @@ from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.remark import ignored_fields_sentence
+from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import AddNode
+from kschedx.fixes.fix import Fix
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.simulate.control_plane import ControlPlane, InitialState
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.kinds import CONTROLLERS
+from kschedx.simulate.named_pods import has_bad_health
 from kschedx.simulate.orders import MAX_RUNS, explore
 from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.simulate.scenarios.rollout.change import (
@@ -138,7 +141,7 @@ def simulate_upgrade(
     if with_new_pods and simulated.succeeds and not simulated.world.not_checked:
         extra = extra_pods(control_plane, snapshot)
         new_pods, new_pod, simulated = search_blocking_pod(simulated, extra)
-    simulated = simulated.with_lasting_wait()
+    after_wait, simulated = simulated, simulated.with_lasting_wait()
     stuck = StuckRollout(simulated, new_pod)
     worst, best = stuck.run, None
     if simulated.succeeds != explored.best.succeeds:
@@ -169,12 +172,14 @@ def simulate_upgrade(
         *((ignored_fields_sentence(scheduler.name, ignored),) if ignored else ()),
     )
     is_new = Owner.of(old) not in stored
+    wait = simulated.lasting_wait if outcome is RolloutOutcome.HELD else None
     report = RolloutReport(
         cause=told.cause,
         story=told.sentences,
         warnings=(*told.warnings, *_as_warnings(gaps, options)),
         action="Creating" if is_new else action_of(old, steps[-1]),
         under_way=old.is_rolling_out and differences(old, steps[-1]) in ((), (RESTARTED,)),
+        waits_outside=wait is not None,
         key_events=teller.key_events(),
         workload=ObjectName.of(old),
         change=("new",) if is_new else differences(old, steps[-1]),
@@ -200,6 +205,9 @@ def simulate_upgrade(
             *options.assumptions,
         ),
     )
+    if options.fixes and wait is not None:
+        step = Fix.of_manual_step(ManualStep(wait.advice, changes=False))
+        return replace(report, fixes=(step,), with_fixes=(describe(after_wait),))
     if not options.fixes or not report.outcome.finding:
         return report
     fixes = rollout_fixes(stuck)
@@ -415,7 +423,9 @@ def simulate_all(
         rollouts=tuple(rollouts),
         not_checked=unread,
         why_not_checked="custom resources of that kind were not read",
-        warnings=tuple(_as_warnings(list(_gaps_for_all(items, rollouts, options)), options)),
+        warnings=tuple(
+            _as_warnings(list(_gaps_for_all(snapshot, items, rollouts, options)), options)
+        ),
         room={edit.message: count for edit, count in zip(edits, helped, strict=True)},
         assumptions=()
         if all(rollout.proved for rollout in rollouts)
@@ -437,13 +447,21 @@ def _restartable(state: InitialState, namespace: str | None) -> list[Rollable]:
 
 
 def _gaps_for_all(
-    items: Sequence[Rollable], rollouts: Sequence[RolloutSummary], options: UpgradeOptions
+    snapshot: Snapshot,
+    items: Sequence[Rollable],
+    rollouts: Sequence[RolloutSummary],
+    options: UpgradeOptions,
 ) -> Iterator[str]:
     """Yield the assumptions that could change the answers for a list of workloads."""
     if options.never_ready:
         yield NEVER_READY
-    if any(item.members for item in items):
-        yield "the applications that operators run stay healthy"
+    operated = [item for item in items if item.members]
+    unhealthy = {ObjectName.of(item) for item in operated if has_bad_health(item, snapshot)}
+    held = {each.workload for each in rollouts if each.outcome is RolloutOutcome.HELD}
+    if recovering := sorted(map(str, unhealthy - held)):
+        yield f"the health of {few_names(recovering)} recovers"
+    if len(unhealthy) < len(operated):
+        yield f"the {'other ' if unhealthy else ''}applications that operators run stay healthy"
     assumed = {each.workload.kind for each in rollouts if each.controller_basis is Basis.ASSUMED}
     if assumed:
         yield f"the pods of {few_names(sorted(assumed))} are replaced one at a time"

@@ -35,6 +35,8 @@ class RolloutResult(Protocol):
     @property
     def outcome(self) -> RolloutOutcome: ...
     @property
+    def waits_outside(self) -> bool: ...
+    @property
     def worst(self) -> RolloutRun: ...
     @property
     def fixes(self) -> tuple[Fix, ...]: ...
@@ -64,7 +66,7 @@ class Simulate(Protocol):
 
 
 class RolloutProblem(Record):
-    """A changed workload whose rollout stops, may stop, or has an unknown outcome."""
+    """A changed workload whose rollout stops, may stop, waits for something outside, or is unknown."""
 
     target: CheckTarget
     result: RolloutResult
@@ -146,15 +148,17 @@ def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutPr
         also = workloads_of(uncertain) if together else []
         assert target.rollable is not None
         result = simulate(applied.after, target.rollable, also=also, with_fixes=applied.with_fixes)
-        if result.outcome is RolloutOutcome.NOT_CHECKED or (
-            result.outcome.finding and not _completes_in_manifest_order(applied, target, simulate)
-        ):
+        if result.outcome.finding:
+            result = _unstuck_in_manifest_order(applied, target, simulate) or result
+        if result.outcome.stops or result.waits_outside:
             fields = stuck_fields(applied, target, result)
             yield RolloutProblem(target, result, fields, _lower_requests(applied, target, result))
 
 
-def _completes_in_manifest_order(applied: Applied, target: CheckTarget, simulate: Simulate) -> bool:
-    """Return whether the rollout of `target` completes if the manifests are applied in order.
+def _unstuck_in_manifest_order(
+    applied: Applied, target: CheckTarget, simulate: Simulate
+) -> RolloutResult | None:
+    """Return the rollout of `target` with the manifests applied in order, if it then has room.
 
     The simulation in `applied` does not show this, because it creates all new pods before any
     rollout starts.
@@ -164,10 +168,11 @@ def _completes_in_manifest_order(applied: Applied, target: CheckTarget, simulate
     ]
     later = in_order[in_order.index(target) :]
     if all(t.change in (CHANGED, SAME) for t in later) or any(t.is_bare_pod for t in in_order):
-        return False
+        return None
     assert target.rollable is not None
     report = simulate(applied.with_non_workloads, target.rollable, also=workloads_of(in_order))
-    return report.outcome is RolloutOutcome.COMPLETES and not report.worst.displaced
+    fits = report.outcome is RolloutOutcome.COMPLETES or report.waits_outside
+    return report if fits and not report.worst.displaced else None
 
 
 def is_certain_to_roll(spare: CapacityProof, target: CheckTarget) -> bool:

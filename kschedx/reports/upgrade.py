@@ -49,6 +49,8 @@ class RolloutReport(SimulationReport, kw_only=True):
     """A pod of the workload that waits for a node even before the rollout, as "namespace/name"."""
     under_way: Hidden[bool] = False
     """Whether the rollout has begun in the cluster already."""
+    waits_outside: Hidden[bool] = False
+    """Whether the rollout is held by something that is not simulated, such as a hook."""
     replicas: int
     strategy: str
     controller_basis: Basis = Basis.SOURCE

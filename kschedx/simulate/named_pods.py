@@ -13,6 +13,7 @@ from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.workloads.named_pods import NamedPod, NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.pod_view import PodView
@@ -54,6 +55,14 @@ def named_pods(snapshot: Snapshot) -> list[NamedPods]:
 def replacement_for(item: NamedPods) -> Replacement:
     """Return the row that says how the workload's operator replaces pods."""
     return replacement_of(item.group, item.resource_kind) or UNLISTED
+
+
+def has_bad_health(item: Workload, snapshot: Snapshot) -> bool:
+    """Whether the workload's custom resource reports a health that its operator reacts to."""
+    if not isinstance(item, NamedPods):
+        return False
+    stored = snapshot.custom_resource(item.group, item.resource_kind, item.namespace, item.name)
+    return stored is not None and stored.health in dict(replacement_for(item).bad_health)
 
 
 def _derive(top: Operated, pods: Sequence[Pod], snapshot: Snapshot) -> Iterator[NamedPods]:

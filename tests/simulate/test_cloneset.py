@@ -293,6 +293,8 @@ def test_pod_that_waits_for_a_hook_holds_the_rollout(objects, hook, state, updat
 
     assert (report.outcome, report.worst.updated) == ("held", updated)
     assert report.cause == f"{objects[3]['metadata']['name']} waits for its {hook} hook"
+    assert report.story[0].endswith(f"once the {hook} hook has passed.")
+    assert f"the controller that handles the {hook} hook" in report.fixes[0].sentences[0]
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ node shutdown in progress, and a Ready pod that has not joined the cluster.
 
 import pytest
 
-from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.upgrade import simulate_all, simulate_upgrade
 from kschedx.api.record import replace
 from kschedx.ecosystem.pod_replacement import GUARDS_ANNOTATION, REPLACEMENTS, Guard
 from kschedx.simulate.controllers.ordered import creates_allowed
@@ -192,6 +192,41 @@ def test_eck_waits_for_health_unless_a_pod_that_it_replaces_explains_it(states, 
     report = continued(search(masters(states), 1, health))
     waits = f"ECK restarts no Ready pod while the health is {health}"
     assert (report.outcome, report.cause == waits) == (outcome, outcome == "held")
+
+
+def test_held_answer_names_the_end_of_the_wait_and_a_next_step():
+    report = continued(search(masters("ooo"), 1, "red"))
+
+    assert report.story == (
+        "The new pods fit, so the rollout can go on once the cluster is green.",
+    )
+    assert (
+        "This assumes that health and shards allow each restart after the recovery."
+        in report.warnings
+    )
+    assert [fix.sentences[0] for fix in report.fixes] == [
+        "Wait until Elasticsearch default/x is green, or find out why it is not."
+    ]
+
+
+@pytest.mark.parametrize(
+    ("states", "health", "others", "assumed"),
+    [
+        ("ooo", "green", [], ["the applications that operators run stay healthy"]),
+        ("ooo", "red", [], []),
+        ("oou", "red", [], ["the health of Elasticsearch default/x recovers"]),
+        (
+            "ooo",
+            "red",
+            zalando("db", "1", "n1"),
+            ["the other applications that operators run stay healthy"],
+        ),
+    ],
+)
+def test_list_does_not_assume_that_a_red_cluster_stays_healthy(states, health, others, assumed):
+    report = simulate_all(cluster(search(masters(states), 1, health), others), choice(), options())
+
+    assert report.warnings == tuple(f"This assumes that {each}." for each in assumed)
 
 
 def test_bad_health_does_not_hide_a_deadlock():

@@ -98,8 +98,14 @@ class NotChecked(CheckRule):
 
     def _rollouts(self, context: CheckContext) -> Iterator[Finding]:
         for problem in context.rollouts:
-            if problem.result.outcome is RolloutOutcome.NOT_CHECKED:
-                name, result = problem.target.shown, problem.result
+            name, result = problem.target.shown, problem.result
+            if result.waits_outside:
+                headline = f"the rollout of {name} would be held"
+                notes = (*result.story, "Whether that happens is not checked.")
+                yield Finding(
+                    self.code, name, headline, result.cause, notes, fixes=result.fixes, about="wait"
+                )
+            elif result.outcome is RolloutOutcome.NOT_CHECKED:
                 yield Finding(
                     self.code,
                     name,

@@ -90,7 +90,7 @@ class CheckContext(Record, dict=True):
 
     @cached_property
     def rollouts(self) -> Sequence[RolloutProblem]:
-        """The rollouts of changed workloads that stop, may stop or could not be decided."""
+        """The rollouts of changed workloads that stop, may stop, wait or could not be decided."""
         return list(rollout_problems(self.applied, self.simulate))
 
     @cached_property

@@ -90,9 +90,8 @@ def simulated_section(
     """
     if not fixes:
         return section(_HEADING, tag("p", "kschedx found no safe fix."), harmful_fix_list(avoid))
-    return section(
-        f"{_HEADING} (each was simulated)", fix_list(fixes, more), harmful_fix_list(avoid)
-    )
+    each = " (each was simulated)" if all(fix.replayed for fix in fixes) else ""
+    return section(f"{_HEADING}{each}", fix_list(fixes, more), harmful_fix_list(avoid))
 
 
 def harmful_fix_list(fixes: Sequence[Fix]) -> Markup:

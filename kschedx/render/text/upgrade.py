@@ -64,7 +64,7 @@ def _write_rollout(page: Page, report: RolloutReport) -> None:
     hint = write_what_to_do(
         page,
         Fixes(report.fixes, report.avoid),
-        heading=heading,
+        heading="What to do" if report.waits_outside else heading,
         solves_itself=refers_to_why or not report.searched,
     )
     if page.style.details:

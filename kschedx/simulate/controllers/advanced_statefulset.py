@@ -14,7 +14,7 @@ from kschedx.api.record import replace
 from kschedx.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.api.workloads.lifecycle import PREPARING_DELETE
 from kschedx.ecosystem.pod_replacement import ADVANCED_STATEFUL_SET
-from kschedx.simulate.controllers.facts import Basis
+from kschedx.simulate.controllers.facts import Basis, OutsideWait
 from kschedx.simulate.controllers.in_place import assumptions_of, needs_recreation
 from kschedx.simulate.controllers.lifecycle_hooks import blocked_state, hook_wait
 from kschedx.simulate.controllers.ordered import Slot, next_deletions
@@ -68,7 +68,7 @@ class AdvancedStatefulSetController(StatefulSetController):
     def stated_assumptions(self) -> Iterator[str]:
         return assumptions_of(self.world, self.item)
 
-    def outside_wait(self) -> str:
+    def outside_wait(self) -> OutsideWait | None:
         return hook_wait(self.world, self.owner)
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:

@@ -20,6 +20,7 @@ from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.deletion_order import DeletionOrder
+from kschedx.simulate.controllers.facts import OutsideWait
 from kschedx.simulate.controllers.in_place import assumptions_of, needs_recreation
 from kschedx.simulate.controllers.lifecycle_hooks import blocked_state, hook_wait, lifecycle_state
 from kschedx.simulate.controllers.replicaset import choose_pods_to_delete
@@ -286,7 +287,7 @@ class CloneSetController(RevisionController[CloneSet]):
         if any(lifecycle_state(world, live) == PREPARING_UPDATE for live in first):
             yield "a pod in PreparingUpdate counts as old (PreparingUpdateAsUpdate is off)"
 
-    def outside_wait(self) -> str:
+    def outside_wait(self) -> OutsideWait | None:
         return hook_wait(self.world, self.owner)
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:

@@ -15,7 +15,7 @@ from kschedx.api.record import Record
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
-from kschedx.simulate.controllers.facts import Basis, StrategyStep
+from kschedx.simulate.controllers.facts import Basis, OutsideWait, StrategyStep
 from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
@@ -101,12 +101,12 @@ class Controller(ABC, Generic[W]):
         """
         return ""
 
-    def outside_wait(self) -> str:
-        """Return a clause on what the controller waits for in the snapshot, such as a hook; else "".
+    def outside_wait(self) -> OutsideWait | None:
+        """Return what the controller waits for in the snapshot, such as a hook; None if nothing.
 
         Something that is not simulated ends such a wait. `World.keeps_waiting` says whether it lasts.
         """
-        return ""
+        return None
 
     def is_sure_to_complete(self) -> bool:
         """Return whether the running rollout is known to complete without evicting a pod.

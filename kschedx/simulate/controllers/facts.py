@@ -24,6 +24,17 @@ class StrategyStep(Record):
     """Number of pods that must fit at the same time for the whole update to complete."""
 
 
+class OutsideWait(Record):
+    """Something outside the simulation that a controller waits for in the snapshot, such as a hook."""
+
+    cause: str
+    """A clause that says who waits for what."""
+    until: str
+    """A clause that follows "once", such as "the cluster is green"."""
+    advice: str
+    """A sentence on what to do about it."""
+
+
 class Basis(StrEnum):
     """How kschedx knows what a controller does."""
 

@@ -21,6 +21,7 @@ from kschedx.api.workloads.lifecycle import (
 )
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.ownership import Owner
+from kschedx.simulate.controllers.facts import OutsideWait
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
@@ -43,11 +44,17 @@ def blocked_state(world: World, live: LivePod) -> str:
     return ""
 
 
-def hook_wait(world: World, owner: Owner) -> str:
-    """Return a clause on the workload's pods that wait for a hook in the snapshot; else ""."""
+def hook_wait(world: World, owner: Owner) -> OutsideWait | None:
+    """Return the wait of the workload's pods for a hook in the snapshot; None if no pod waits."""
     names, hooks = _waiting(world, owner)
+    if not names:
+        return None
     waits = agree(len(names), "waits for its", "wait for their")
-    return f"{few_names(names)} {waits} {hooks} hook" if names else ""
+    return OutsideWait(
+        f"{few_names(names)} {waits} {hooks} hook",
+        f"the {hooks} hook has passed",
+        f"Wait for the controller that handles the {hooks} hook, or find out why it does not release {few_names(names)}.",
+    )
 
 
 def hook_assumptions(world: World, owner: Owner) -> Iterator[str]:

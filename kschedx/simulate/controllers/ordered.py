@@ -21,7 +21,7 @@ from kschedx.api.workloads.named_pods import NamedPod, NamedPods
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.pod_replacement import UNLISTED, Guard, Replacement, Role, StuckPod
 from kschedx.simulate.controllers.controller import Controller
-from kschedx.simulate.controllers.facts import Basis
+from kschedx.simulate.controllers.facts import Basis, OutsideWait
 from kschedx.simulate.controllers.statefulset import StatefulSetController
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.named_pods import MAX_SET_SIZE, replacement_for
@@ -411,10 +411,14 @@ class OrderedController(Controller[NamedPods]):
             return f"{row.hold.path} is {row.hold.value}, so the {row.roles[-1].name} waits for you"
         return "" if self._rules.max_unavailable else f"{row.max_unavailable_path} is 0"
 
-    def outside_wait(self) -> str:
+    def outside_wait(self) -> OutsideWait | None:
         if not self._kept or self._pause:
-            return ""
-        return f"{self.row.operator} restarts no Ready pod while the health is {self._health}"
+            return None
+        return OutsideWait(
+            f"{self.row.operator} restarts no Ready pod while the health is {self._health}",
+            f"the cluster is {self.row.good_health}",
+            f"Wait until {self.owner} is {self.row.good_health}, or find out why it is not.",
+        )
 
     def method(self) -> str:
         row, item = self._rules, self.item
@@ -443,7 +447,7 @@ class OrderedController(Controller[NamedPods]):
             return
         if self._kept and not self.world.keeps_waiting:
             yield f"the application recovers from {self._health} health"
-        yield row.assumption
+        yield f"{row.assumption} after the recovery" if self.outside_wait() else row.assumption
         resizes = any(_only_resources_differ(self._first, pod) for pod in item.pods)
         paths = (row.max_unavailable_path, row.hold and row.hold.path)
         defaults = [f"the default {path.rpartition('.')[2]}" for path in paths if path]

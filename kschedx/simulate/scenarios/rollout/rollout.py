@@ -16,6 +16,7 @@ from kschedx.cluster.pod_creation import QuotaRefusal
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.controller import Controller, MissedDeadline
+from kschedx.simulate.controllers.facts import OutsideWait
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.controllers.templates import without_hash
 from kschedx.simulate.events import SimulationEvent
@@ -220,10 +221,15 @@ class SimulatedRollout(Record, dict=True):
         """
         if self.complete:
             return ""
-        if self.rollout.keeps_waiting:
-            return self.controller.outside_wait()
+        if self.lasting_wait is not None:
+            return self.lasting_wait.cause
         healthy = not self.not_ready and len(self.pods) == self.wanted
         return self.controller.held_by(self.old, healthy=healthy)
+
+    @property
+    def lasting_wait(self) -> OutsideWait | None:
+        """The controller's `outside_wait`, if it lasts in this run."""
+        return self.controller.outside_wait() if self.rollout.keeps_waiting else None
 
     def with_lasting_wait(self) -> SimulatedRollout:
         """Return the run in which the controller's `outside_wait` lasts, if that holds the rollout.

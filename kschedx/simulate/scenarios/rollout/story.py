@@ -152,8 +152,10 @@ class RolloutTeller:
         stopped = sum(event.code == "deleted" and bool(event.node) for event in own)
         if run.outcome is RolloutOutcome.HELD:
             stay = f"{format_count(run.old, 'pod')} {agree(run.old, 'keeps', 'keep')}"
-            if self._rollout.rollout.keeps_waiting:
-                return Story(run.reason, ("Once that wait ends, the new pods fit.",))
+            if wait := self._rollout.lasting_wait:
+                return Story(
+                    run.reason, (f"The new pods fit, so the rollout can go on once {wait.until}.",)
+                )
             return Story(run.reason, (f"That is on purpose. {stay} the old revision.",))
         if in_place := sum(event.code == "updated-in-place" for event in own):
             text = f"It updates {format_count(in_place, 'pod')} in place, which needs no room."
