@@ -157,3 +157,10 @@ def test_lanes_sort_by_number_however_long_it_is() -> None:
     names = ["worker-2", "worker-10", f"worker-{'9' * 5000}"]
 
     assert sorted(set(names), key=_natural_sort_key) == names
+
+
+def test_page_of_a_rollout_that_completes_misses_no_fix() -> None:
+    page = Parsed(printed("simulate-upgrade deploy/web -f example:upgrade", "html")).text
+
+    assert "would complete" in page
+    assert "no safe fix" not in page

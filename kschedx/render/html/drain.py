@@ -38,7 +38,7 @@ def render_drain(report: DrainReport) -> str:
             _lanes(run),
             event_table(run.timeline, format_duration),
         ),
-        simulated_section(report.fixes, report.avoid),
+        simulated_section(report.fixes, report.avoid, searched=report.searched),
         section("Ready pods", _workloads(run)),
         section("Disruption budgets", _budgets(run)),
         section("How this was found", paragraphs([*assumed, ("Simulated", report.search.message)])),

@@ -82,12 +82,14 @@ def commands(lines: Sequence[str], name: str) -> Markup:
 
 
 def simulated_section(
-    fixes: Sequence[Fix], avoid: Sequence[Fix], more: Sequence[str] = ()
+    fixes: Sequence[Fix], avoid: Sequence[Fix], more: Sequence[str] = (), *, searched: bool
 ) -> Markup:
     """Render the fixes that would let a rollout or drain complete.
 
-    They are followed by the harmful fixes in `avoid`.
+    They are followed by the harmful fixes in `avoid`. Without a search, no fix is missing.
     """
+    if not fixes and not searched:
+        return harmful_fix_list(avoid)
     if not fixes:
         return section(_HEADING, tag("p", "kschedx found no safe fix."), harmful_fix_list(avoid))
     each = " (each was simulated)" if all(fix.replayed for fix in fixes) else ""

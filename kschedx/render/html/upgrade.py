@@ -41,7 +41,7 @@ def render_rollout(report: RolloutReport) -> str:
         )
         if report.best is not None
         else "",
-        simulated_section(report.fixes, report.avoid, drawn),
+        simulated_section(report.fixes, report.avoid, drawn, searched=report.searched),
         section("What would not help (each simulated)", tag("ul", *failed)) if failed else "",
         _policies(report.policies),
         section("How this was found", paragraphs([*assumed, ("Simulated", report.search_summary)])),
