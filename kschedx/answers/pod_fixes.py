@@ -138,10 +138,11 @@ class PodFixSearch(Record):
         new, after = pod.as_replacement(), cluster.without_pods([pod.key])
         for edit in edits:
             new, after = edit.apply(new, after)
-        nodes = self.scheduler.attempt(after.view(new), after, dry_runs=False).winners
+        attempt = self.scheduler.attempt(after.view(new), after, dry_runs=False)
         made = steps(edits, pod, cluster)
-        if nodes:
-            return Fix(edits, f"fits {join_names(nodes, 'or')}", nodes, steps=made)
+        if nodes := attempt.winners:
+            fix = Fix(edits, f"fits {join_names(nodes, 'or')}", nodes, steps=made)
+            return fix.with_other_nodes(attempt.feasible, new, after)
         effect = "This alone may not be enough: the replay finds no node for the new pod."
         return Fix(edits, "no node found", complete=False, steps=made, effects=(effect,))
 

@@ -100,6 +100,19 @@ def few_names(names: Sequence[str], last: str = "and") -> str:
     return f"{names[0]}, {names[1]} {last} {len(names) - 2} more"
 
 
+def best_names(best: Sequence[str], others: Sequence[str] | None = None) -> str:
+    """Join the names of the best choices with "or", such as the nodes with the highest score.
+
+    If the list is cut, its count includes the worse choices. It is a minimum if those are unknown.
+    """
+    short = few_names(best, "or")
+    if short == join_names(best, "or"):
+        return short
+    if others is None:
+        return " or at least ".join(short.rsplit(" or ", 1))
+    return few_names([*best, *others], "or")
+
+
 def agree(count: int, singular: str, plural: str) -> str:
     """Return the word that agrees with the count, such as "is" for 1 and "are" for 2."""
     return singular if count == 1 else plural

@@ -10,6 +10,7 @@ from kschedx.api.meta import LabelSelector
 from kschedx.api.pod import Affinity, Pod, PodAffinityTerm
 from kschedx.api.record import Record, field
 from kschedx.api.scheduling import PriorityClass
+from kschedx.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY, WORKER_INDEX_LABEL
 from kschedx.api.workloads.workload import Templated
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.ownership import controllers, pods_of
@@ -33,6 +34,7 @@ class RuleKind(enum.Enum):
     PRIORITY_CLASS = "priorityClassName"
 
 
+NODE_RULES: Final = (RuleKind.NODE_SELECTOR, RuleKind.NODE_AFFINITY)
 _SINGLE: Final = (RuleKind.RUNTIME_CLASS, RuleKind.SCHEDULER, RuleKind.PRIORITY_CLASS)
 
 
@@ -60,7 +62,13 @@ class TemplateDifferences(Record):
     template_may_be_newer: bool = False
     """Whether the template may have changed since the pod was created."""
     generated: Mapping[PlacementRule, str] = field(default_factory=dict)
-    """The added rules that the workload's controller makes, each with the setting that asks for it."""
+    """The added rules that the workload's controller makes, each with a sentence on why."""
+    not_in_resource: Mapping[PlacementRule, str] = field(default_factory=dict)
+    """The added rules that an operator's custom resource lacks, each with the resource's name."""
+    resource_may_be_newer: bool = False
+    """Whether that resource may have changed since the pod was created."""
+    operator_writes_template: bool = False
+    """Whether those rules are in a template that the operator wrote, such as a StatefulSet's."""
 
     @classmethod
     def of(cls, pod: Pod, snapshot: Snapshot) -> TemplateDifferences:
@@ -69,6 +77,7 @@ class TemplateDifferences(Record):
         if not owners or not owners[0].template.spec.containers:
             return cls()
         owner, generated = owners[0], dict(_generated(pod, owners[-1]))
+        generated |= _tie_to_leader(pod, owners[-1])
         written = tuple(_rules(Pod(metadata=pod.metadata, spec=owner.template.spec)))
         actual = tuple(_rules(pod))
         expected = {*written, *_defaults(pod, owner, snapshot)}
@@ -97,21 +106,36 @@ class TemplateDifferences(Record):
 
 
 def _generated(pod: Pod, workload: Templated) -> Iterator[tuple[PlacementRule, str]]:
-    """Yield the pod's rules that the controller has added, each with the setting that asks for it."""
+    """Yield the pod's rules that the controller has added, each with a sentence on why."""
     if not workload.generated_terms:
         return
     written = set(_rules(Pod(metadata=pod.metadata, spec=workload.template.spec)))
     for kind, term in _terms(pod.spec.affinity or Affinity()):
-        rule, key = _term_rule(kind, term), term.topology_key
+        rule = _term_rule(kind, term)
         tests = (term.label_selector or LabelSelector()).match_expressions
         for label in (test.key for test in tests if test.key not in _merged(term)):
             if rule in written or not (setting := workload.generated_terms.get(label)):
                 continue
-            yield rule, setting
-            if kind is RuleKind.POD_AFFINITY and key in pod.spec.node_selector:
-                # LeaderWorkerSet also ties a worker to the domain of its leader.
-                tie = PlacementRule(RuleKind.NODE_SELECTOR, key, pod.spec.node_selector[key])
-                yield from [] if tie in written else [(tie, setting)]
+            yield rule, f"The controller adds it for the {setting}."
+
+
+def _tie_to_leader(pod: Pod, workload: Templated) -> dict[PlacementRule, str]:
+    """Return the nodeSelector with which a LeaderWorkerSet keeps a worker in its leader's domain."""
+    key = {**workload.metadata.annotations, **pod.metadata.annotations}.get(EXCLUSIVE_TOPOLOGY, "")
+    if key not in pod.spec.node_selector or pod.labels.get(WORKER_INDEX_LABEL, "0") == "0":
+        return {}
+    value = pod.spec.node_selector[key]
+    if workload.name_label and workload.template.spec.node_selector.get(key) == value:
+        return {}
+    why = (
+        f"The controller copies it from the leader's node, for the annotation {EXCLUSIVE_TOPOLOGY}."
+    )
+    return {PlacementRule(RuleKind.NODE_SELECTOR, key, value): why}
+
+
+def node_rules(pod: Pod) -> list[PlacementRule]:
+    """Return the rules of the pod's nodeSelector and required node affinity."""
+    return [rule for rule in _rules(pod) if rule.kind in NODE_RULES]
 
 
 def _defaults(pod: Pod, owner: Templated, snapshot: Snapshot) -> Iterator[PlacementRule]:

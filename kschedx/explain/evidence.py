@@ -33,6 +33,7 @@ from kschedx.explain.situation import (
 )
 from kschedx.explain.units import Unit
 from kschedx.explain.what_if import NOTHING, WhatIf
+from kschedx.fixes.resource_rules import with_resource
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -123,8 +124,9 @@ class Evidence(Record, dict=True):
 
     @cached_property
     def template_differences(self) -> TemplateDifferences:
-        """The placement rules in which the pod differs from its owner's template."""
-        return TemplateDifferences.of(self.pod, self.snapshot)
+        """The placement rules in which the pod differs from its template or custom resource."""
+        found = TemplateDifferences.of(self.pod, self.snapshot)
+        return with_resource(found, self.pod, self.snapshot) if self.exists else found
 
     @cached_property
     def scale_up(self) -> ScaleUp | None:

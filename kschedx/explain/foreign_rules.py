@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
 
 from kschedx.api.namespace import Namespace
 from kschedx.api.node import Taint
@@ -12,7 +11,7 @@ from kschedx.api.record import Record
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.cluster.ownership import controllers
 from kschedx.cluster.placement import tolerated
-from kschedx.cluster.template_differences import PlacementRule, RuleKind
+from kschedx.cluster.template_differences import NODE_RULES, PlacementRule, RuleKind
 from kschedx.ecosystem.node_selectors import (
     NAMESPACE_SELECTORS,
     OPENSHIFT_DEFAULT,
@@ -30,8 +29,6 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import delete_command, join_commands, kubectl
 from kschedx.fixes.edits.manual import ManualStep
-
-NODE_RULES: Final = (RuleKind.NODE_SELECTOR, RuleKind.NODE_AFFINITY)
 
 
 class ForeignRule(Record):
@@ -52,14 +49,18 @@ class ForeignRule(Record):
     def sentence(self, evidence: Evidence) -> str:
         """Return a sentence that names the difference, and who probably made it."""
         template, rule = f"the template of {evidence.workload_of(evidence.pod)}", self.rule.words
-        fact = f"Its {rule} is not in {template}"
+        differences = evidence.template_differences
+        resource = differences.not_in_resource.get(self.rule)
+        fact = f"Its {rule} is not in {resource or template}"
         if not self.added:
             fact = f"It lacks the {rule} that {template} has"
-        if setting := evidence.template_differences.generated.get(self.rule):
-            return f"{fact}. The controller adds it for the {setting}."
+        if why := differences.generated.get(self.rule):
+            return f"{fact}. {why}"
         if annotation := self._annotation(evidence):
             return f"{fact}, but in the namespace's annotation {annotation}."
-        if evidence.template_differences.template_may_be_newer:
+        if resource:
+            return f"{fact}, so {self._beside_resource(evidence)}."
+        if differences.template_may_be_newer:
             return f"{fact}, so the pod is outdated or a webhook changed it."
         if self._is_cluster_default(evidence):
             return f"{fact}, so it probably comes from {OPENSHIFT_DEFAULT}."
@@ -72,6 +73,8 @@ class ForeignRule(Record):
             return None  # it is wanted, and the search for fixes tries the workload's own settings
         if annotation := self._annotation(evidence):
             return clear_annotation_step(annotation, evidence, first=first)
+        if self.rule in evidence.template_differences.not_in_resource:
+            return self._operator_step(evidence)
         if evidence.template_differences.template_may_be_newer:
             source = "a webhook changes it"
             if controllers(pod, evidence.snapshot)[0].partition:
@@ -87,6 +90,41 @@ class ForeignRule(Record):
         change = f"{'adds' if self.added else 'removes'} the {self.rule.words}"
         return ManualStep(
             f"Change the webhook or policy that {change}, and recreate the pod.",
+            confirm=kubectl("get", "mutatingwebhookconfigurations"),
+            first=first,
+        )
+
+    def _beside_resource(self, evidence: Evidence) -> str:
+        """Return a clause on where a rule comes from that the operator's resource lacks."""
+        differences = evidence.template_differences
+        newer = differences.resource_may_be_newer
+        if differences.operator_writes_template:
+            late = ", or has not applied a change yet" if newer else ""
+            return f"its operator probably added it{late}"
+        source = OPENSHIFT_DEFAULT if self._is_cluster_default(evidence) else "a policy"
+        outdated = "the pod is outdated, or " if newer else ""
+        return f"{outdated}a webhook, {source} or its operator added it"
+
+    def _operator_step(self, evidence: Evidence) -> ManualStep:
+        differences, first = evidence.template_differences, self.decides
+        if differences.operator_writes_template:
+            late = ("If there is none, see in its log why it has not applied a change.",)
+            return ManualStep(
+                f"Change the setting for which the operator adds the {self.rule.words}.",
+                late if differences.resource_may_be_newer else (),
+                first=first,
+            )
+        source = "the webhook, policy or setting of the operator that adds"
+        # To delete a pod that runs to completion may fail its job.
+        if differences.resource_may_be_newer and evidence.pod.spec.restart_policy in ("", "Always"):
+            return ManualStep(
+                "Delete the pod, so that its operator recreates it.",
+                (f"If the new pod has the rule too, change {source} it.",),
+                delete_command([evidence.pod.key]),
+                first=first,
+            )
+        return ManualStep(
+            f"Change {source} the {self.rule.words}, and recreate the pod.",
             confirm=kubectl("get", "mutatingwebhookconfigurations"),
             first=first,
         )

@@ -8,7 +8,7 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.words import MAX_NAMES_LISTED, agree, few_names, format_count
+from kschedx.api.words import MAX_NAMES_LISTED, agree, best_names, few_names, format_count
 from kschedx.cluster.clock import format_duration
 from kschedx.ecosystem.taints import STARTING, UNHEALTHY
 from kschedx.engine.causes.cause import Cause
@@ -120,7 +120,7 @@ def _what_it_waits_for(evidence: Evidence) -> str:
     if (after := evidence.what_if.after_terminating) is not None:
         pods = name_pods((each.pod.key for each in after.pods), evidence)
         have = agree(len(after.pods), "has", "have")
-        return f"It fits {few_names(after.nodes, 'or')} once {pods} {have} terminated."
+        return f"It fits {best_names(after.nodes)} once {pods} {have} terminated."
     by_node = evidence.causes.by_node
     recovering = [
         node

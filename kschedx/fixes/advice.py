@@ -10,11 +10,12 @@ from typing import Final
 from kschedx.api.json_patch import as_document, patched
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.words import as_sentence, few_names
+from kschedx.api.words import as_sentence, best_names, few_names
 from kschedx.cluster.names import relative_name, workload_name
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.operators import MAY_NEED_DELETION
+from kschedx.fixes.commands import delete_command
 from kschedx.fixes.diffs import Diff, diff_of
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import CLAIM_TEMPLATES, KUBELET, POD_SPEC_PATHS, Edit, Step
@@ -25,7 +26,7 @@ from kschedx.fixes.edits.wording import Wording
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.lasting import Lasting, make_lasting, template_source
 from kschedx.fixes.owners import find_object, operator_of_pod
-from kschedx.fixes.prices import Restart, eviction_sentences, restart_of
+from kschedx.fixes.prices import Restart, eviction_sentences, group_clause, restart_of
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -51,7 +52,8 @@ def advise(
     items: list[Fix] = []
     for fix in fixes.items:
         down = any(not dip.lowest for earlier in items for dip in earlier.dips)
-        items.append(fix if fix.told else _advise(fix, words, new=new, instead_of_downtime=down))
+        told = fix if fix.told else _advise(fix, words, new=new, instead_of_downtime=down)
+        items.append(told if fix.told else _with_group_price(told, words))
     avoid = (replace(fix, warning=fix.warning or _warning(fix, words)) for fix in fixes.avoid)
     return replace(fixes, items=tuple(items), avoid=tuple(avoid))
 
@@ -106,6 +108,15 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
         *lasting,
     )
     return replace(fix, told=tuple(dict.fromkeys(sentences)), diffs=diffs)
+
+
+def _with_group_price(fix: Fix, words: Wording) -> Fix:
+    """Add a sentence if the fix deletes the pod, and that stops others of its group."""
+    key = words.pod.key
+    deletes = any(command.endswith(delete_command([key])) for command in fix.commands)
+    clause = group_clause([key], words.cluster.snapshot) if deletes else ""
+    price = f"Deleting the pod {words.shorten(clause)}."
+    return replace(fix, told=(*fix.sentences, price)) if clause else fix
 
 
 def _places(fix: Fix, words: Wording) -> list[Lasting]:
@@ -204,7 +215,7 @@ def _default_effects(fix: Fix, words: Wording) -> Iterator[str]:
         new = {edit.name for edit in fix.edits if isinstance(edit, AddNode)}
         nodes = ["the new node" if name in new else name for name in fix.nodes]
         there = words.alone and isinstance(first, NodeEdit) and nodes == [first.node]
-        yield f"The pod then fits {'there' if there else few_names(nodes, 'or')}."
+        yield f"The pod then fits {'there' if there else best_names(nodes, fix.other_nodes)}."
 
 
 # Steps

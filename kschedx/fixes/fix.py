@@ -10,8 +10,9 @@ from collections.abc import Sequence
 from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, NodeNames, published
-from kschedx.api.record import Record
+from kschedx.api.record import Record, replace
 from kschedx.api.words import as_sentence, format_count, join_names
+from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.diffs import Diff
@@ -34,6 +35,8 @@ class Fix(Record):
     """The effect of the edits, such as "fits n1"."""
     nodes: NodeNames = ()
     """The node that the pod gets; several if the scheduler may choose any of them."""
+    other_nodes: Hidden[tuple[str, ...] | None] = None
+    """The nodes that the pod then fits too, but that score lower than `nodes`; None if unknown."""
     evicts: tuple[str, ...] = ()
     """Pods that are evicted as a result of the fix, as "namespace/name"."""
     waiting_count: int | None = None
@@ -95,6 +98,11 @@ class Fix(Record):
         """Create a fix from one step that cannot be simulated, such as installing a driver."""
         made = (step.instructions,)
         return cls((step,), result="not replayed", complete=False, replayed=False, steps=made)
+
+    def with_other_nodes(self, feasible: Sequence[str], pod: Pod, cluster: ClusterView) -> Fix:
+        """Return the fix with the other nodes on which the changed pod could start."""
+        closed = {*self.nodes, *unattachable_nodes(pod, feasible, cluster)}
+        return replace(self, other_nodes=tuple(name for name in feasible if name not in closed))
 
     @published
     def cost(self) -> Cost:

@@ -47,6 +47,7 @@ from kschedx.fixes.edits.resources import LowerOverhead, LowerPodRequest, LowerR
 from kschedx.fixes.edits.workloads import ScaleDown
 from kschedx.fixes.new_nodes import can_set_label
 from kschedx.fixes.owners import operator_of_pod
+from kschedx.fixes.prices import group_clause
 
 if TYPE_CHECKING:
     from kschedx.cluster.readiness import WorkloadReadiness
@@ -384,6 +385,8 @@ def _move_harm(edit: MovePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     for key, pods in sorted(covered.items()):
         if budgets[key].status.disruptions_allowed < len(pods):
             yield f"PodDisruptionBudget {key} does not allow it now"
+    if clause := group_clause(edit.pods, cluster.snapshot):
+        yield f"that {clause}"
 
 
 def _scale_down_harm(edit: ScaleDown, pod: Pod, cluster: ClusterView) -> Iterator[str]:

@@ -16,7 +16,7 @@ from kschedx.api.record import Record, replace
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.ownership import controllers, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
+from kschedx.cluster.template_differences import node_rules
 from kschedx.ecosystem.operators import MAY_NEED_DELETION, REPLICAS, RESOURCES
 from kschedx.ecosystem.pod_replacement import REPLACEMENTS
 from kschedx.ecosystem.replica_scalers import HPA, SCALERS_BY_LABEL
@@ -29,9 +29,11 @@ from kschedx.fixes.owners import (
     find_object,
     operator_of,
     operator_of_pod,
+    part_of,
     pause_of,
 )
 from kschedx.fixes.resource_patch import changed_settings, resource_patch
+from kschedx.fixes.resource_rules import stated_rules
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 _AMBIGUOUS_KINDS: Final = ("Cluster", "Database", "Instance", "Server", "Service")
@@ -133,6 +135,9 @@ def _in_operator(
 ) -> Lasting:
     """Move a step into the custom resource. `edits` ends with the step's edit, if it has one."""
     assert step.target is not None
+    holder, places = _holder(edits[-1], words) if own and edits else (None, ())
+    inherited = holder not in (None, operated)
+    operated = holder or operated
     known, pod, snapshot = operated.known, words.pod, words.cluster.snapshot
     if known.instead:
         advice = f"{operated} has no field for that, so {known.instead}."
@@ -141,14 +146,15 @@ def _in_operator(
     source = deliverer(resource, snapshot) if resource is not None else None
     patch = None
     if own and edits and resource and not resource.metadata.controller:
-        patch = resource_patch(resource, _part_of(operated, pod), pod, edits)
+        patch = resource_patch(resource, part_of(operated, pod), pod, edits)
     command = patch.command if patch and not source else ""
     reverted = step.command and not command
     owned = f"the {step.target.kind} and may undo a patch" if reverted else "the pod"
     item = find_object(step.target, snapshot)
     by_label = item and item.kind_name == "StatefulSet" and not item.metadata.owner_references
-    fields, diff = _fields(edits[-1] if edits else None, operated, words, own=own)
-    sentences = [_set_in(operated, owned, "manages" if by_label else "owns"), *fields]
+    fields, diff = _fields(edits[-1] if edits else None, operated, words, places, own=own)
+    verb = "manages" if by_label or inherited else "owns"
+    sentences = [_set_in(operated, owned, verb), *fields]
     if pause := pause_of(operated, pod.namespace, snapshot):
         sentences.append(f"{pause}, so the change waits until you resume it.")
     if source is not None:
@@ -158,8 +164,18 @@ def _in_operator(
     return Lasting(step, tuple(filter(None, sentences)), diff)
 
 
+def _holder(edit: Edit, words: Wording) -> tuple[Operated | None, tuple[str, ...]]:
+    """Return the resource and its fields that hold the node rules which an edit changes, if known."""
+    kept = node_rules(edit.apply_to_pod(words.pod) if isinstance(edit, PodEdit) else words.pod)
+    changed = [rule for rule in node_rules(words.pod) if rule not in kept]
+    stated = stated_rules(words.pod, words.cluster.snapshot) if changed else None
+    if stated is None or not all(rule in stated.paths for rule in changed):
+        return None, ()
+    return stated.source, tuple(dict.fromkeys(stated.paths[rule] for rule in changed))
+
+
 def _fields(
-    edit: Edit | None, operated: Operated, words: Wording, *, own: bool
+    edit: Edit | None, operated: Operated, words: Wording, places: Sequence[str], *, own: bool
 ) -> tuple[list[str], Diff | None]:
     """Return sentences on the resource's fields for an edit and on how they take effect, and a diff."""
     known, pod, snapshot = operated.known, words.pod, words.cluster.snapshot
@@ -173,7 +189,9 @@ def _fields(
         if known.pod_spec and settings:
             diff = diff_of(str(operated), before, after, f"spec.{pod_spec}")
     paths = dict.fromkeys(_with_part(known.path_of(each), operated, pod) for each in settings)
-    if diff is None and paths and all(paths):
+    if diff is None and places:
+        sentences.append(f"The field is {' and '.join(places)}.")
+    elif diff is None and paths and all(paths):
         legend = f", {known.legend}" if known.legend else ""
         sentences.append(f"The field is {' and '.join(paths)}{legend}.")
     elif diff is not None and (
@@ -199,14 +217,4 @@ def _fields(
 
 def _with_part(path: str, operated: Operated, pod: Pod) -> str:
     """Return a path such as "nodeSets[NAME].count" with the pod's set, if its labels show that."""
-    return path.replace("[NAME]", f"[{_part_of(operated, pod) or 'NAME'}]")
-
-
-def _part_of(operated: Operated, pod: Pod) -> str:
-    """Return the name of the pod's set, such as a node set; empty if its labels do not show it."""
-    rules = POD_RULES.get((operated.group, operated.kind), PodRules())
-    start, part, _ = rules.labels.get(rules.part_label, "").partition("{part}")
-    start, value = start.replace("{name}", operated.name), pod.labels.get(rules.part_label, "")
-    if not (part and value.startswith(start)) or value in rules.part_names.values():
-        return ""
-    return value.removeprefix(start)
+    return path.replace("[NAME]", f"[{part_of(operated, pod) or 'NAME'}]")

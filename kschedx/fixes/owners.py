@@ -11,6 +11,7 @@ from kschedx.api.workloads.named_pods import copies_of_resources
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.ecosystem.deploy_tools import Deliverer, deliverer_of
+from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
 from kschedx.ecosystem.operators import OWNER_KINDS, OwnerKind
 from kschedx.ecosystem.pod_replacement import PARTS, REPLACEMENTS
 from kschedx.ecosystem.top_owners import TOPS_BY_LABEL
@@ -117,3 +118,13 @@ def deliverer(item: Object, snapshot: Snapshot) -> Deliverer | None:
 
     owners = field_owners(item, snapshot)
     return deliverer_of(item, owners.deploy_tool, eks_add_on=owners.eks_add_on)
+
+
+def part_of(operated: Operated, pod: Pod) -> str:
+    """Return the name of the pod's set, such as a node set; empty if its labels do not show it."""
+    rules = POD_RULES.get((operated.group, operated.kind), PodRules())
+    start, part, _ = rules.labels.get(rules.part_label, "").partition("{part}")
+    start, value = start.replace("{name}", operated.name), pod.labels.get(rules.part_label, "")
+    if not (part and value.startswith(start)) or value in rules.part_names.values():
+        return ""
+    return value.removeprefix(start)

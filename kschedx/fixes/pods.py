@@ -14,6 +14,7 @@ from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.ownership import template_owner, waits_for
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.restart_groups import stopped_with
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
@@ -286,12 +287,15 @@ class _PodProblem(FixProblem[Trial]):
                 return None
             nominated = self.cluster.nominated.get(attempt.winners[0], ()) if preempts else ()
             reason = reservation_harm(nominated, self.pod.priority, attempt.pod.priority)
-            return Fix(tuple(filter(None, resolved)), nodes=attempt.winners, harm=reason)
+            fix = Fix(tuple(filter(None, resolved)), nodes=attempt.winners, harm=reason)
+            return fix.with_other_nodes(attempt.feasible, pod, cluster)
         preemption = attempt.preemption
         if not preempts or preemption is None or not preemption.enabled or not preemption.nominated:
             return None
         best = preemption.candidates[preemption.nominated[0]]
         if self._evicts_sibling(best.victims) or all(each.terminating for each in best.victims):
+            return None
+        if self.pod.key in stopped_with((each.key for each in best.victims), cluster.snapshot):
             return None
         after = cluster.without_pods(victim.key for victim in best.victims)
         after = self.scheduler.bind(cluster.view(pod), after, best.node)
@@ -338,6 +342,8 @@ class _PodProblem(FixProblem[Trial]):
         """
         if not isinstance(edit, DeletePods):
             return edit
+        if self.pod.key in stopped_with(edit.pods, self.cluster.snapshot):
+            return None  # its whole group would start again, and meet the same problem
         pods = [view for key in edit.pods if (view := self.cluster.find(key)) is not None]
         if pods and all(pod.terminating for pod in pods):
             return EndDeletion(edit.node, edit.pods, tuple(p.pod.metadata.finalizers for p in pods))

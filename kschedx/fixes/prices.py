@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kschedx.api.pod import Pod
+from kschedx.api.published import Hidden
 from kschedx.api.record import Record
-from kschedx.api.words import agree, format_count
+from kschedx.api.words import agree, few_names, format_count
 from kschedx.cluster.ownership import ordinal, pods_of, rollable_owner
+from kschedx.cluster.restart_groups import stopped_with
 from kschedx.fixes.edits.edit import Edit
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.edits.wording import Wording
+from kschedx.snapshot.snapshot import Snapshot
 
 
 class Dip(Record):
@@ -22,6 +25,8 @@ class Dip(Record):
     before: int
     """Number of Ready pods before the fix."""
     lowest: int
+    has_more: Hidden[bool] = False
+    """Whether the workload wants more pods than those that are Ready."""
 
     @property
     def clause(self) -> str:
@@ -29,7 +34,8 @@ class Dip(Record):
         if self.lowest:
             left = format_count(self.lowest, "Ready pod")
             return f"{self.workload} drops from {self.before} to {left} meanwhile"
-        pods = agree(self.before, "only pod restarts", f"{self.before} pods restart")
+        pod = "Ready pod" if self.has_more else "pod"
+        pods = agree(self.before, f"only {pod} restarts", f"{self.before} {pod}s restart")
         return f"{self.workload} is down while its {pods}"
 
 
@@ -55,7 +61,8 @@ def restart_of(edits: Sequence[Edit], words: Wording) -> Restart:
     placed = [p for p in pods_of(snapshot, before) if p.spec.node_name and not p.terminal]
     ready = sum(map(_is_ready, placed))
     lowest = max(0, min(ready, workload.ready_pods_kept(ready, ordinal(words.pod))))
-    dip = Dip(words.name(f"{before.namespace}/{before.name}"), ready, lowest)
+    name = words.name(f"{before.namespace}/{before.name}")
+    dip = Dip(name, ready, lowest, has_more=not lowest and before.desired_pods > ready)
     return Restart(starts and bool(placed), dip if lowest < ready else None)
 
 
@@ -73,6 +80,16 @@ def eviction_sentences(edits: Sequence[Edit], keys: Sequence[str], words: Wordin
         yield f"It then evicts {words.pods(keys)}{later}."
     elif preempts:
         yield "It may later evict any pod of lower priority."
+    if clause := group_clause(keys, words.cluster.snapshot):
+        yield f"That {words.shorten(clause)}."
     pods = filter(None, (words.cluster.snapshot.get(Pod, key) for key in keys))
     if lost := [pod.key for pod in pods if pod.metadata.controller is None]:
         yield f"Nothing recreates {words.names(lost)}."
+
+
+def group_clause(keys: Sequence[str], snapshot: Snapshot) -> str:
+    """Return what deleting pods does to others, such as "also stops a/b of the same group"; or ""."""
+    others = stopped_with(keys, snapshot)
+    placed = [key for key in others if snapshot.all(Pod)[key].spec.node_name]
+    verb = "also stops" if all(others[key] for key in placed) else "may also stop"
+    return f"{verb} {few_names(placed)} of the same group" if placed else ""

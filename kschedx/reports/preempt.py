@@ -7,7 +7,7 @@ from typing import Final
 
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record
-from kschedx.api.words import agree, as_sentence, few_names, format_count, join_names
+from kschedx.api.words import agree, as_sentence, best_names, few_names, format_count, join_names
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.references import PodReference
 from kschedx.engine.attempt import Attempt, Candidate, Preemption
@@ -272,7 +272,7 @@ class PreemptReport(PodReport, kw_only=True):
     def _result(self) -> str:
         if self.winners:
             fits = "would fit" if self.on_node else "fits"
-            return f"{fits} {few_names(self.winners, 'or')} without preemption"
+            return f"{fits} {best_names(self.winners)} without preemption"
         if not self.nominated:
             return "would fit no node, even with preemption"
         victims = self.candidates[0].victims

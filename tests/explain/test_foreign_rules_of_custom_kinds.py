@@ -120,10 +120,22 @@ def test_term_of_argo_rollouts_is_not_blamed_beside_one_of_the_template() -> Non
     )
 
 
-def test_exclusive_topology_is_traced_to_its_annotation() -> None:
-    rules = {"affinity": {"podAffinity": term("rack", GROUP_KEY_LABEL, "key0")}}
-
-    answer = explained(group("Progressing"), **rules, nodeSelector={"rack": "a"})
+def test_term_of_an_exclusive_topology_is_traced_to_its_annotation() -> None:
+    answer = explained(
+        group("Progressing"), affinity={"podAffinity": term("rack", GROUP_KEY_LABEL, "key0")}
+    )
 
     assert f"The controller adds it for the annotation {EXCLUSIVE_TOPOLOGY}." in said(answer)
     assert "webhook" not in said(answer)
+
+
+@pytest.mark.parametrize("annotated", [0, -1], ids=["LeaderWorkerSet", "pod"])
+def test_selector_of_a_worker_is_traced_to_the_node_of_its_leader(annotated: int) -> None:
+    objects = group("Progressing")
+    objects[annotated]["metadata"]["annotations"] = {EXCLUSIVE_TOPOLOGY: "rack"}
+
+    answer = explained(objects, nodeSelector={"rack": "a"})
+
+    assert f"from the leader's node, for the annotation {EXCLUSIVE_TOPOLOGY}." in said(answer)
+    assert "webhook" not in said(answer)
+    assert template_changes(answer) == []

@@ -95,6 +95,12 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         """The number of pods in a group, including its leader."""
         return max(self.spec.leader_worker_template.size or 1, 1)
 
+    def restarts_group(self, *, starting: bool) -> bool:
+        """Return whether the loss of a worker restarts its group, which may have Pending pods."""
+        policy = self.spec.leader_worker_template.restart_policy
+        after_start = policy == "RecreateGroupAfterStart" and not starting
+        return after_start or policy in ("", "RecreateGroupOnPodRestart")
+
     def template_at(self, position: int) -> PodTemplate:
         """Return the template of the pod at this position of a group, where 0 is the leader."""
         stated = self.spec.leader_worker_template

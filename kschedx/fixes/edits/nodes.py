@@ -9,6 +9,7 @@ from kschedx.api.devices import ResourceSlice
 from kschedx.api.node import Node, Taint
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, exact, show
+from kschedx.api.quantity import amount as amount_of
 from kschedx.api.record import replace
 from kschedx.api.words import few_names, format_count
 from kschedx.cluster.claims import bound_volumes
@@ -328,8 +329,11 @@ class AddNode(Edit):
 
     def describe(self, words: Wording) -> str:
         like = words.cluster.nodes.get(self.like)
+        # Unlike memory, the capacity of cpu is exactly the machine's size.
+        cores = amount_of(CPU, like.node.status.capacity.get(CPU, 0)) if like else 0
+        cpu = show(CPU, cores) if cores >= self.cpu_milli else _machine_size(CPU, self.cpu_milli)
         size = [
-            f"{_machine_size(CPU, self.cpu_milli)} cpu",
+            f"{cpu} cpu",
             _machine_size(MEMORY, self.memory_bytes),
         ]
         if like is not None:

@@ -36,8 +36,6 @@ from kschedx.simulate.world import MAX_PODS_PER_CONTROLLER, World
 from kschedx.snapshot.snapshot import key_of
 
 _GANG_ANNOTATION: Final = "scheduling.k8s.io/group-name"
-_AFTER_START: Final = "RecreateGroupAfterStart"
-_RECREATES_GROUP: Final = ("", "RecreateGroupOnPodRestart", _AFTER_START)
 
 
 class GroupState(Record):
@@ -272,11 +270,9 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             self._create_workers(index, group, positions)
 
     def _has_lost_worker(self, group: Mapping[int, LivePod], positions: set[int]) -> bool:
-        policy = self.item.spec.leader_worker_template.restart_policy
-        if policy == _AFTER_START and any(p.pod.status.phase == "Pending" for p in group.values()):
-            return False
+        starting = any(live.pod.status.phase == "Pending" for live in group.values())
         lost = any(position not in group or not group[position].active for position in positions)
-        return lost and policy in _RECREATES_GROUP
+        return lost and self.item.restarts_group(starting=starting)
 
     def _starts_workers(self, leader: LivePod) -> bool:
         item = self.item

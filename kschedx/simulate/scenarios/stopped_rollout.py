@@ -11,7 +11,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.words import few_names, join_names
+from kschedx.api.words import best_names, join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import REVISION_LABEL, Rollable
@@ -190,7 +190,7 @@ def recreation_fix(outdated_pod: Outdated, pod: Pod, cluster: ClusterView) -> Fi
     if outdated_pod.partition and index is not None:
         edits = (LowerPartition(name, index), *edits)
     then = ", and the rollout completes" if outdated_pod.rollout_completes else ""
-    effects = (f"It then fits {few_names(outdated_pod.nodes, 'or')}{then}.",)
+    effects = (f"It then fits {best_names(outdated_pod.nodes)}{then}.",)
     return Fix(edits, result, outdated_pod.nodes, steps=steps(edits, pod, cluster), effects=effects)
 
 
@@ -253,7 +253,9 @@ def replicas_fix(
             "the rollout completes",
             steps=steps(edits, pod, cluster),
             effects=("The rollout then removes what is old and completes.",),
-            dips=(Dip(item.name, ready, lowest),) if lowest < ready else (),
+            dips=(Dip(item.name, ready, lowest, not lowest and item.desired_pods > ready),)
+            if lowest < ready
+            else (),
         )
     return None
 

@@ -50,7 +50,7 @@ def test_a_provisioners_pod_is_found_by_name(
         ("R505", "kubectl logs nfs-client-provisioner-", "not running"),
         ("R514", "offers none of its 1", "Repair"),
         ("R514", "--field-selector=spec.nodeName=edge1", "is unhealthy"),
-        ("R601", "which field of CephCluster store", "its fields"),
+        ("R601", "Rook adds it to keep the daemon on its node", "Remove"),
         ("R602", "maximum size of node group front", "node group crunch"),
         ("R612", "1. If edge-e81f is gone for good, remove Deployment", "1. Remove"),
     ],

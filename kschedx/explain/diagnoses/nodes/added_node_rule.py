@@ -8,7 +8,7 @@ from typing import ClassVar, Self
 from kschedx.api.scheduling import RuntimeClass
 from kschedx.api.words import as_sentence
 from kschedx.cluster.ownership import controllers, is_one_per_node
-from kschedx.cluster.template_differences import RuleKind
+from kschedx.cluster.template_differences import NODE_RULES, RuleKind
 from kschedx.ecosystem.node_selectors import (
     OPENSHIFT_DEFAULT,
     OPENSHIFT_SELECTOR,
@@ -25,7 +25,6 @@ from kschedx.explain.diagnoses.nodes.labels import (
 )
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.foreign_rules import (
-    NODE_RULES,
     ForeignRule,
     annotation_adding,
     clear_annotation_step,

@@ -82,6 +82,8 @@ class OutdatedNodeRule(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         owner = evidence.workload_of(evidence.pod)
         source = "a webhook adds it" if self.by_template else f"change it in {owner}"
+        if not self.by_template and evidence.template_differences.not_in_resource:
+            source = "a webhook or its operator adds it"
         yield ManualStep(
             f"Delete the pod, so that {owner} recreates it.",
             (f"If the new pod has the rule too, {source}.",),

@@ -9,7 +9,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.storage import (
     PersistentVolumeClaim,
 )
-from kschedx.api.words import agree, few_names
+from kschedx.api.words import agree, best_names, few_names
 from kschedx.cluster.attachments import AttachedElsewhere, unattachable_nodes
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.explain.diagnoses.storage.claims import ClaimDiagnosis
@@ -64,7 +64,7 @@ class VolumeElsewhere(ClaimDiagnosis):
     def state(self, evidence: Evidence) -> str:
         node = evidence.pod.spec.node_name
         if not node:
-            return f"fits {few_names(evidence.attempt.winners, 'or')}, but could not start there"
+            return f"fits {best_names(evidence.attempt.winners)}, but could not start there"
         return f"{'probably ' if self.unchecked_driver else ''}cannot start on {node}"
 
     def reason(self, evidence: Evidence) -> str:

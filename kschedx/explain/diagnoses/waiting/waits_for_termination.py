@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import ClassVar, Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.words import agree, few_names
+from kschedx.api.words import agree, best_names
 from kschedx.cluster.clock import format_duration
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.waiting.leaving import leaving_pods, seconds_overdue, tell_obstacle
@@ -39,7 +39,7 @@ class WaitsForTermination(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         have = agree(len(self.pods), "has", "have")
         pods = name_pods(self.pods, evidence)
-        return f"it fits {few_names(self.nodes, 'or')} once {pods} {have} terminated"
+        return f"it fits {best_names(self.nodes)} once {pods} {have} terminated"
 
     def shared_reason(self, evidence: Evidence) -> str:
         return "waits for other pods to terminate"

@@ -198,7 +198,9 @@ class _RolloutProblem(FixProblem[Trial]):
         ready, without = run.ready, self.stuck.run.ready
         if ready is None or without is None or ready.lowest >= min(without.lowest, run.wanted):
             return ()
-        return (Dip(self.stuck.item.name, ready.before, ready.lowest),)
+        item = self.stuck.item
+        has_more = not ready.lowest and item.desired_pods > ready.before
+        return (Dip(item.name, ready.before, ready.lowest, has_more),)
 
     def _reach(self, edits: Edits) -> Iterator[str]:
         """Yield a reminder if the edits change several sets of pods, such as a Kafka's pools."""

@@ -1,0 +1,44 @@
+"""Finds the pods that stop too if a pod is deleted, such as the workers of a leader."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from kschedx.api.pod import Pod
+from kschedx.api.workloads.leaderworkerset import LeaderWorkerSet
+from kschedx.cluster.ownership import labelled_owner
+from kschedx.ecosystem.restart_groups import LEADER_AND_WORKERS, RESTART_GROUPS, RestartGroup
+from kschedx.snapshot.snapshot import Snapshot
+
+
+def stopped_with(keys: Iterable[str], snapshot: Snapshot) -> dict[str, bool]:
+    """Return the keys of the other pods that may stop if these are deleted, and if that is certain."""
+    pods, found = snapshot.all(Pod), dict[str, bool]()
+    deleted = {key: pods[key] for key in keys if key in pods}
+    for pod in (each for each in deleted.values() if not each.terminating):
+        for group in RESTART_GROUPS:
+            if any(label not in pod.labels for label in group.labels):
+                continue
+            shared = {label: pod.labels[label] for label in group.labels}.items()
+            members = [
+                other
+                for other in pods.values()
+                if other.namespace == pod.namespace and shared <= other.labels.items()
+                if not (other.terminal or other.terminating)
+            ]
+            if (certain := _restarts(group, pod, members, snapshot)) is not None:
+                found |= {each.key: certain or found.get(each.key, False) for each in members}
+    return {key: found[key] for key in sorted(found) if key not in deleted}
+
+
+def _restarts(group: RestartGroup, pod: Pod, members: list[Pod], snapshot: Snapshot) -> bool | None:
+    """Return whether the pod's loss is certain to restart its group; None if it does not."""
+    if group.leader is None or group.leader in pod.labels.items():
+        return group.certain
+    if group is not LEADER_AND_WORKERS:
+        return None
+    owner = labelled_owner(pod, snapshot)
+    if not isinstance(owner, LeaderWorkerSet):
+        return False
+    starting = any(each.status.phase == "Pending" for each in members)
+    return owner.restarts_group(starting=starting) or None

@@ -1,0 +1,120 @@
+"""The node rules of an operator's pod are compared with those of its custom resource."""
+
+from typing import Any
+
+import pytest
+
+from tests.explain.test_foreign_rules import HOSTNAME, REQUIRED
+from tests.explain.test_foreign_rules_of_custom_kinds import explained, said
+from tests.simulate import operators
+from tests.simulate.clusters import Raw, deployment
+from tests.simulate.operators import ECK, owned, resource
+
+GOLD = {"nodeSelector": {"tier": "gold"}}
+TEST = {"key": "tier", "operator": "In", "values": ["gold"]}
+NEAR_GOLD = {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [TEST]}]}}}
+KAFKA, CEPH = "kafka.strimzi.io/v1", "ceph.rook.io/v1"
+
+
+def postgres(generation: int = 1, **spec: Any) -> list[Raw]:
+    item = resource("postgresql.cnpg.io/v1", "Cluster", "pg", **spec)
+    item["metadata"]["generation"] = generation
+    return [item, *operators.cloudnative_pg("pg", "1", "")]
+
+
+def in_template(objects: list[Raw], rules: Raw) -> list[Raw]:
+    for item in objects:
+        item["spec"].get("template", {}).get("spec", {}).update(rules)
+    return objects
+
+
+def ceph(daemon: str, rules: Raw, **spec: Any) -> list[Raw]:
+    objects = in_template(deployment(daemon, "1", ""), rules)
+    owned(objects[0], CEPH, "CephCluster", "ceph")
+    objects[-1]["metadata"]["labels"]["app"] = f"rook-ceph-{daemon}"
+    return [*objects, resource(CEPH, "CephCluster", "ceph", **spec)]
+
+
+def kafka(**pool: Any) -> list[Raw]:
+    whole = resource(KAFKA, "Kafka", "k", kafka={"template": {"pod": {"affinity": NEAR_GOLD}}})
+    own = resource(KAFKA, "KafkaNodePool", "brokers", **pool)
+    return [whole, own, *operators.strimzi("k", "1", "")]
+
+
+@pytest.mark.parametrize("rules", [GOLD, {"affinity": NEAR_GOLD}], ids=["selector", "affinity"])
+def test_rule_that_the_resource_lacks_is_changed_at_its_source(rules: Raw) -> None:
+    answer = explained(postgres(), **rules)
+
+    assert answer.diagnosis.story[-1].endswith(
+        "for tier is not in Cluster pg, so a webhook, a policy or its operator added it."
+    )
+    assert answer.fixes.items[0].text.startswith("Change the webhook, policy or setting")
+    assert "spec." not in said(answer)
+
+
+def test_pod_of_a_changed_resource_may_be_outdated() -> None:
+    answer = explained(postgres(2, affinity={"nodeSelector": {"tier": "silver"}}), **GOLD)
+
+    assert "is not in Cluster pg, so the pod is outdated, or a webhook" in said(answer)
+    assert answer.fixes.items[0].commands == ("kubectl delete pod -n default pg-1",)
+
+
+@pytest.mark.parametrize(
+    "objects",
+    [postgres(affinity=GOLD), postgres()[1:], postgres(affinity={"nodeSelector": 5})],
+    ids=["has it", "not read", "unreadable"],
+)
+def test_field_is_named_unless_the_resource_is_known_to_lack_the_rule(objects: list[Raw]) -> None:
+    text = said(explained(objects, **GOLD))
+
+    assert "The field is spec.affinity.nodeSelector." in text
+    assert "webhook" not in text
+
+
+def test_rule_of_another_node_set_does_not_count() -> None:
+    objects = in_template(operators.eck("es", "1", ""), GOLD)
+    objects[1]["metadata"]["labels"][f"{ECK}/statefulset-name"] = "es-es-data"
+    sets = [{"name": "hot", "podTemplate": {"spec": GOLD}}, {"name": "data"}]
+    objects.append(resource(f"{ECK}/v1", "Elasticsearch", "es", nodeSets=sets))
+
+    text = said(explained(objects, **GOLD))
+
+    assert "is not in Elasticsearch es, so its operator probably added it" in text
+    assert "Set this in" not in text
+
+
+def test_rule_that_a_node_pool_inherits_is_changed_in_its_kafka() -> None:
+    assert (
+        "Set this in Kafka k, which manages the pod. "
+        "The field is spec.kafka.template.pod.affinity.nodeAffinity."
+    ) in said(explained(kafka(), affinity=NEAR_GOLD))
+
+
+def test_node_pool_with_its_own_template_inherits_no_rule() -> None:
+    objects = kafka(template={"pod": {"priorityClassName": "high"}})
+
+    assert "is not in KafkaNodePool brokers" in said(explained(objects, affinity=NEAR_GOLD))
+
+
+def test_rule_for_all_daemons_of_rook_is_changed_there() -> None:
+    rules = {"affinity": NEAR_GOLD}
+    objects = ceph("mon", rules, placement={"all": NEAR_GOLD, "mgr": NEAR_GOLD})
+
+    assert "The field is spec.placement.all.nodeAffinity." in said(explained(objects, **rules))
+
+
+def test_daemon_whose_placement_is_not_read_is_not_compared() -> None:
+    rules = {"affinity": NEAR_GOLD}
+
+    assert "is not in" not in said(explained(ceph("osd", rules), **rules))
+
+
+@pytest.mark.parametrize("daemon", ["mon", "osd"])
+def test_host_name_that_rook_selects_is_neither_removed_nor_blamed_on_others(daemon: str) -> None:
+    rules = {"nodeSelector": {HOSTNAME: "gone"}}
+
+    text = said(explained(ceph(daemon, rules), **rules))
+
+    assert "is not in CephCluster ceph. Rook adds it to keep the daemon on its node." in text
+    assert "webhook" not in text
+    assert "Remove" not in text
