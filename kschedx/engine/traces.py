@@ -18,9 +18,9 @@ from collections.abc import (
     ValuesView,
 )
 from functools import cached_property
-from itertools import islice
+from itertools import chain, islice
 from operator import itemgetter
-from typing import Any, Final, TypeVar
+from typing import Any, TypeVar
 
 from kschedx.api.record import Record
 from kschedx.cluster.node_view import NodeView
@@ -30,8 +30,6 @@ from kschedx.engine.verdict import NodeTrace, Verdict
 
 T = TypeVar("T")
 C = TypeVar("C", bound=Cause)
-_MAX_SCANS: Final = 30
-"""With more groups than this, sorting the nodes of each is faster than scanning all nodes for each."""
 
 
 class AlikeNodes(Record, dict=True):
@@ -41,11 +39,18 @@ class AlikeNodes(Record, dict=True):
     """Filter results with the same plugins and causes. Their node and amounts may be others."""
     causes: dict[str, tuple[Cause, ...]]
     """The causes on each node, by node name, in the cluster's node order."""
+    places: list[int]
+    """The position of each of these nodes among all evaluated nodes."""
 
     @cached_property
     def example(self) -> NodeTrace:
         """The filter results of the first of these nodes."""
         return self.trace_of(next(iter(self.causes)))
+
+    def add(self, place: int, node: str, causes: tuple[Cause, ...]) -> None:
+        """Add the next node, while the groups are being made."""
+        self.places.append(place)
+        self.causes[node] = causes
 
     def trace_of(self, node: str) -> NodeTrace:
         """Return the filter results of one of these nodes."""
@@ -92,7 +97,7 @@ class Traces(Mapping[str, NodeTrace]):
         if isinstance(traces, Traces):
             return traces
         groups: dict[Hashable, AlikeNodes] = {}
-        for name, trace in traces.items():
+        for place, (name, trace) in enumerate(traces.items()):
             key: tuple[Hashable, ...] = (trace.fits_without_nominated,)
             causes: tuple[Cause, ...] = ()
             for verdict in trace.verdicts:
@@ -100,8 +105,8 @@ class Traces(Mapping[str, NodeTrace]):
                 causes += verdict.causes
             group = groups.get(key)
             if group is None:
-                group = groups[key] = AlikeNodes(trace, {})
-            group.causes[name] = causes
+                group = groups[key] = AlikeNodes(trace, {}, [])
+            group.add(place, name, causes)
         grouped = cls(traces, list(groups.values()))
         grouped._by_node = traces
         return grouped
@@ -109,7 +114,7 @@ class Traces(Mapping[str, NodeTrace]):
     @cached_property
     def _by_node(self) -> Mapping[str, NodeTrace]:
         """The results of single nodes. Most explanations need only those of the groups."""
-        return self.merge({n: group.trace_of(n) for n in group.causes} for group in self.alike)
+        return self.merge([(g, {node: g.trace_of(node) for node in g.causes}) for g in self.alike])
 
     def __getitem__(self, name: str) -> NodeTrace:
         return self._by_node[name]
@@ -135,16 +140,16 @@ class Traces(Mapping[str, NodeTrace]):
     @cached_property
     def causes(self) -> Mapping[str, tuple[Cause, ...]]:
         """The causes on each node, by node name."""
-        return self.merge(group.causes for group in self.alike)
+        return self.merge([(group, group.causes) for group in self.alike])
 
     @cached_property
     def outcomes(self) -> Mapping[str, Outcome]:
         """The filter outcome of each node, by node name."""
-        return self.merge(dict.fromkeys(g.causes, g.like.outcome) for g in self.alike)
+        return self.merge([(g, dict.fromkeys(g.causes, g.like.outcome)) for g in self.alike])
 
     def with_outcome(self, outcome: Outcome) -> tuple[str, ...]:
         """Return the nodes that have this filter outcome."""
-        return self.nodes_in(group.causes for group in self.alike if group.like.outcome is outcome)
+        return self.nodes_in(group for group in self.alike if group.like.outcome is outcome)
 
     @cached_property
     def insufficient(self) -> Mapping[str, Mapping[str, InsufficientResource]]:
@@ -164,40 +169,34 @@ class Traces(Mapping[str, NodeTrace]):
         """Return the groups like `alike`, but with no group that mixes these nodes with others."""
         if not names:
             return self.alike
-        groups = [
-            AlikeNodes(group.like, own)
-            for group in self.alike
-            for inside in (True, False)
-            if (own := {n: c for n, c in group.causes.items() if (n in names) is inside})
-        ]
-        return sorted(groups, key=lambda group: self.places[group.example.node])
+        groups: dict[tuple[int, bool], AlikeNodes] = {}
+        for group in self.alike:
+            for place, (name, causes) in zip(group.places, group.causes.items(), strict=True):
+                key = group.places[0], name in names
+                if key not in groups:
+                    groups[key] = AlikeNodes(group.like, {}, [])
+                groups[key].add(place, name, causes)
+        return sorted(groups.values(), key=lambda group: group.places[0])
 
-    def merge(self, parts: Iterable[Mapping[str, T]]) -> Mapping[str, T]:
-        """Merge mappings by node name into one. They and the result are in the cluster's order."""
-        parts = list(parts)
+    def merge(self, parts: Sequence[tuple[AlikeNodes, Mapping[str, T]]]) -> Mapping[str, T]:
+        """Merge the values that some groups have for their nodes, in the cluster's node order."""
         if len(parts) == 1:
-            return parts[0]
-        merged: dict[str, Any] = dict.fromkeys(self.nodes_in(parts))
-        for part in parts:
-            merged.update(part)
+            return parts[0][1]
+        merged: dict[str, Any] = dict.fromkeys(self.nodes_in(group for group, _ in parts))
+        for _, values in parts:
+            merged.update(values)
         return merged
 
-    def nodes_in(self, parts: Iterable[Mapping[str, object]]) -> tuple[str, ...]:
-        """Return the nodes of these mappings. They and the result are in the cluster's order."""
-        parts = list(parts)
-        if len(parts) <= 1:
-            return tuple(*parts)
-        names = set[str]().union(*parts)
-        if len(names) == len(self):
-            return tuple(self)
-        if len(self.alike) > _MAX_SCANS:
-            return tuple(sorted(names, key=self.places.__getitem__))
-        return tuple(filter(names.__contains__, self))
+    def nodes_in(self, groups: Iterable[AlikeNodes]) -> tuple[str, ...]:
+        """Return the nodes of these groups, in the cluster's node order."""
+        parts = {group.places[0]: group.places for group in groups}.values()
+        if sum(map(len, parts)) == len(self):
+            return self._ordered
+        return tuple(map(self._ordered.__getitem__, sorted(chain(*parts))))
 
     @cached_property
-    def places(self) -> Mapping[str, int]:
-        """The position of each node in the cluster's node order."""
-        return dict(zip(self, range(len(self)), strict=True))
+    def _ordered(self) -> tuple[str, ...]:
+        return tuple(self._names)
 
 
 class TracesBuilder:
@@ -230,13 +229,15 @@ class TracesBuilder:
         """Return the results. For the nodes in `exceptions`, those replace the recorded ones."""
         groups: dict[Hashable, AlikeNodes] = {}
         rows = zip(self._nodes, self._keys.values(), self._causes.values(), strict=True)
-        for name, key, causes in rows:
+        for place, (name, key, causes) in enumerate(rows):
             if exceptions and name in exceptions:
-                groups[name] = AlikeNodes(exceptions[name], {name: exceptions[name].causes})
+                groups[name] = AlikeNodes(
+                    exceptions[name], {name: exceptions[name].causes}, [place]
+                )
                 continue
             group = groups.get(key)
             if group is None:
                 verdicts = (*self._common, *[self._verdicts[number] for number in key])
-                group = groups[key] = AlikeNodes(NodeTrace("", verdicts), {})
-            group.causes[name] = causes
+                group = groups[key] = AlikeNodes(NodeTrace("", verdicts), {}, [])
+            group.add(place, name, causes)
         return Traces(self._nodes, list(groups.values()))

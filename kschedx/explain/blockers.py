@@ -7,7 +7,7 @@ reveals a cause that blocks every node, even if other causes come first on some.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import filterfalse
+from itertools import filterfalse, islice
 from typing import Final
 
 from kschedx.api.node import UNSCHEDULABLE
@@ -20,7 +20,7 @@ from kschedx.engine.attempt import Attempt, NodeScore
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, Outcome
 from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.engine.causes.placement import NodeCordoned, NodesNotSatisfying, UntoleratedTaint
-from kschedx.engine.traces import Traces
+from kschedx.engine.traces import AlikeNodes, Traces
 from kschedx.engine.verdict import NodeTrace, Verdict
 from kschedx.explain.room import NodeRoom, node_usage
 
@@ -172,8 +172,7 @@ _Key = tuple[str, str]
 class _Rejection(Record):
     """One cause that rejects the pod on a group of nodes."""
 
-    by_node: Mapping[str, Cause]
-    """The cause with each node's own amounts, by node name."""
+    nodes: AlikeNodes
     plugin: str
     cause: Cause
     """The cause on the first of the nodes."""
@@ -182,12 +181,15 @@ class _Rejection(Record):
     evictable: bool
     """Whether evicting pods could resolve every cause on the nodes."""
 
-    def closest_node(self) -> str:
-        """Return the first of the nodes that lack the least."""
+    def closest(self) -> tuple[int, str, Cause]:
+        """Return the position, name and cause of the first of the nodes that lack the least."""
+        group = self.nodes
         if self.cause.pattern() is self.cause:  # it is the same on all nodes
-            return next(iter(self.by_node))
-        missing = [cause.short_by() or 0 for cause in self.by_node.values()]
-        return list(self.by_node)[missing.index(min(missing))]
+            return group.places[0], group.example.node, self.cause
+        by_node = group.cause_at(group.example.causes.index(self.cause))
+        missing = [cause.short_by() or 0 for cause in by_node.values()]
+        index = missing.index(min(missing))
+        return group.places[index], *next(islice(by_node.items(), index, None))
 
 
 def blockers(
@@ -203,7 +205,7 @@ def blockers(
     skips.
     """
     rejections: dict[_Key, list[_Rejection]] = {}
-    combined: dict[tuple[_Key, ...], list[Mapping[str, object]]] = {}
+    combined: dict[tuple[_Key, ...], list[AlikeNodes]] = {}
     traces = Traces.of(results)
     by_group = [_causes(group.example) for group in traces.alike]
     merged = _merged_subjects(by_group)
@@ -214,11 +216,10 @@ def blockers(
         certain = [item for item in causes if item[2].outcome is not NOT_CHECKED]
         keys = tuple({key: None for key, _, _ in certain or causes})
         if len(keys) > 1:
-            combined.setdefault(keys, []).append(group.causes)
+            combined.setdefault(keys, []).append(group)
         evictable = {cause.outcome for _, _, cause in certain} == only_evictable
         for key, plugin, cause in causes:
-            by_node = group.cause_at(group.example.causes.index(cause))
-            rejection = _Rejection(by_node, plugin, cause, keys == (key,), evictable)
+            rejection = _Rejection(group, plugin, cause, keys == (key,), evictable)
             rejections.setdefault(key, []).append(rejection)
     combinations = [
         Combination(tuple(subject for _, subject in keys), traces.nodes_in(parts))
@@ -285,15 +286,13 @@ def _causes(trace: NodeTrace) -> list[tuple[str, Cause]]:
 
 def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> Blocker:
     def nodes_of(chosen: Iterable[_Rejection]) -> tuple[str, ...]:
-        return traces.nodes_in(rejection.by_node for rejection in chosen)
+        return traces.nodes_in(rejection.nodes for rejection in chosen)
 
-    def rank(candidate: tuple[_Rejection, str]) -> tuple[object, ...]:
-        rejection, node = candidate
-        cause = rejection.by_node[node]
-        return not rejection.alone, cause.short_by() or 0, _distance(cause), traces.places[node]
+    def rank(candidate: tuple[_Rejection, int, str, Cause]) -> tuple[object, ...]:
+        rejection, place, _, cause = candidate
+        return not rejection.alone, cause.short_by() or 0, _distance(cause), place
 
-    nearest, node = min(((r, r.closest_node()) for r in rejections), key=rank)
-    cause = nearest.by_node[node]
+    nearest, _, node, cause = min(((r, *r.closest()) for r in rejections), key=rank)
     details: dict[tuple[tuple[int, ...], str], list[_Rejection]] = {}
     for rejection in rejections:
         if rejection.cause.short_by() is None:

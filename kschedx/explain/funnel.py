@@ -209,10 +209,10 @@ def funnel_of(attempt: Attempt, cluster: ClusterView, resource: str = "") -> Fun
     """
     if attempt.held is not None or attempt.prefilter is not None or attempt.error:
         return Funnel()
-    parts: dict[tuple[Stage, str, str], list[Mapping[str, Cause]]] = {}
+    parts: dict[tuple[Stage, str, str], list[tuple[AlikeNodes, Mapping[str, Cause]]]] = {}
     for nodes, stage, main in _main_causes(attempt, cluster, resource):
         causes = nodes.cause_at(nodes.example.causes.index(main))
-        parts.setdefault((stage, main.code, main.subject()), []).append(causes)
+        parts.setdefault((stage, main.code, main.subject()), []).append((nodes, causes))
     groups = {key: attempt.grouped.merge(own) for key, own in parts.items()}
     if attempt.narrowed_to is not None:
         cause = placement.NodesNotSatisfying(attempt.narrowed_by)

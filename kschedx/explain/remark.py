@@ -13,6 +13,7 @@ from kschedx.api.record import Record, field
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Cause
+from kschedx.engine.traces import AlikeNodes
 
 NAMED_OBJECTS: Final = 20
 """The maximum number of objects that a remark lists.
@@ -74,10 +75,10 @@ class Causes:
     def __init__(self, attempt: Attempt) -> None:
         self._early = attempt.prefilter.causes if attempt.prefilter is not None else ()
         self._traces = attempt.grouped
-        self._by_type: dict[type[Cause], list[Mapping[str, object]]] = {}
+        self._by_type: dict[type[Cause], list[AlikeNodes]] = {}
         for group in self._traces.alike:
             for cause in group.example.causes:
-                self._by_type.setdefault(type(cause), []).append(group.causes)
+                self._by_type.setdefault(type(cause), []).append(group)
         self._by_kind: dict[type[Cause], list[tuple[str, Any]]] = {}
 
     @property
@@ -93,7 +94,7 @@ class Causes:
         """Return (node name, cause) for each cause of this type. The list must not be changed."""
         if kind not in self._by_kind:
             types = {each for each in self._by_type if issubclass(each, kind)}  # usually empty
-            nodes = self._traces.nodes_in(part for each in types for part in self._by_type[each])
+            nodes = self._traces.nodes_in(group for each in types for group in self._by_type[each])
             by_node = self.by_node if nodes else {}
             self._by_kind[kind] = [
                 (node, cause) for node in nodes for cause in by_node[node] if type(cause) in types

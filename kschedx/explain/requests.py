@@ -177,7 +177,7 @@ def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentatio
     """
     lack_of_room = (InsufficientResource, TooManyPods)
     only_full = attempt.grouped.nodes_in(
-        group.causes
+        group
         for group in attempt.grouped.alike
         if all(isinstance(cause, lack_of_room) for cause in group.example.causes)
     )

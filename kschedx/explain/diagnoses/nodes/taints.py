@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.api.node import Taint
@@ -10,6 +10,7 @@ from kschedx.api.words import agree, few_names
 from kschedx.cluster.node_view import NodeView
 from kschedx.ecosystem.taints import purpose_of
 from kschedx.engine.causes.placement import UntoleratedTaint
+from kschedx.engine.traces import AlikeNodes
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.funnel import NodeGroup, Stage
 
@@ -21,13 +22,11 @@ _NUMBERS: Final = ("one", "two", "three", "four", "five", "six", "seven", "eight
 def tainted_nodes(evidence: Evidence) -> dict[Taint, list[NodeView]]:
     """Map each taint that the pod does not tolerate to the nodes that have it."""
     traces, nodes = evidence.attempt.grouped, evidence.cluster.nodes
-    groups: dict[Taint, list[Mapping[str, object]]] = {}
+    groups: dict[Taint, list[AlikeNodes]] = {}
     for group in traces.alike:
         for cause in group.example.causes:
             if isinstance(cause, UntoleratedTaint):
-                groups.setdefault(Taint(cause.key, cause.value, cause.effect), []).append(
-                    group.causes
-                )
+                groups.setdefault(Taint(cause.key, cause.value, cause.effect), []).append(group)
     return {taint: [nodes[n] for n in traces.nodes_in(own)] for taint, own in groups.items()}
 
 
