@@ -14,6 +14,7 @@ from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.base import compare_with_base
+from kschedx.gate.baseline import with_current_names
 from kschedx.gate.check import Simulators, merge_both_cases, run_rules
 from kschedx.gate.delivery import ManifestChange, find_unknown_removals, plan_delivery
 from kschedx.gate.findings import Checked, Finding, worse_than
@@ -71,7 +72,7 @@ def check(
     new, in_base = compare_with_base(findings, change, delivery, find)
     new += about_input
     enabled = settings.apply_to(new)
-    reported = worse_than(enabled, accepted)
+    reported = worse_than(enabled, with_current_names(accepted, enabled, manifests.items))
     if any(finding.suspects for finding in reported):
         reported = list(with_fields(reported, manifests))
     targets = (Checked(t.shown, t.place, t.change) for t in applied.targets)

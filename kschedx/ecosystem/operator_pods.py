@@ -27,10 +27,14 @@ class GeneratedAntiAffinity(Record):
 
     enabled: str
     type: str
-    """The field that says "required" or, by default, "preferred"."""
+    """The field that decides whether the term is required or preferred."""
     topology_key: str
     selects: tuple[str, ...]
     """The keys of the labels in the term's selector."""
+    required: tuple[str | bool | None, ...] = ("required",)
+    """The values of `type` with which the term is required."""
+    in_every_pod: bool = True
+    """Whether a running pod shows the term. Rook drops it once it has chosen a mon's node."""
 
 
 class PodRules(Record):
@@ -98,6 +102,8 @@ class PodRules(Record):
     """The field without which a part inherits the placement of its whole."""
     idle: tuple[tuple[str, str | bool | None], ...] = ()
     """The fields and values with which the resource has no pods."""
+    suspended: tuple[tuple[str, str | bool], ...] = ()
+    """The fields and values with which it has no pods until someone resumes it."""
     not_modelled: tuple[str, ...] = ()
     """The fields with which the pods cannot be derived from the resource."""
     left_out: str = ""
@@ -145,7 +151,7 @@ def _ray(kind: str, not_modelled: tuple[str, ...] = ()) -> PodRules:
         at_most=f"{group}.maxReplicas",
         times=f"{group}.numOfHosts",
         child=("ray.io", "RayCluster", "(-raycluster)?-[a-z0-9]{5}") if root else None,
-        idle=(*_SUSPENDED, (f"{group}.suspend", True)),
+        suspended=(*_SUSPENDED, (f"{group}.suspend", True)),
         not_modelled=not_modelled,
         left_out="workers that Ray's autoscaler adds" + ", and its submitter" * (kind == "RayJob"),
     )
@@ -195,8 +201,8 @@ _WORKFLOW: Final = PodRules(
     "main",
     "{name}-{part}",
     labels={"workflows.argoproj.io/workflow": "{name}"},
-    idle=_SUSPENDED,
-    left_out="steps that run at the same time, sidecars, hooks and the controller's defaults",
+    suspended=_SUSPENDED,
+    left_out="steps that run at the same time, hooks and the controller's defaults",
 )
 
 POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
@@ -275,7 +281,7 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         part_label="jobset.sigs.k8s.io/replicatedjob-name",
         times="replicatedJobs[NAME].template.spec.parallelism",
         times_at_most="replicatedJobs[NAME].template.spec.completions",
-        idle=_SUSPENDED,
+        suspended=_SUSPENDED,
         not_modelled=("replicatedJobs[NAME].dependsOn",),
     ),
     ("serving.knative.dev", "Service"): PodRules(
@@ -301,6 +307,9 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
     ),
     ("ceph.rook.io", "CephCluster"): replace(
         _CEPH,
+        anti_affinity=GeneratedAntiAffinity(
+            "", "DAEMON.allowMultiplePerNode", "", ("app",), (None, False), in_every_pod=False
+        ),
         of_part={DEVICE_SETS: _OSDS, "osd": _OSDS_ON_ANY_NODE, STORAGE_NODES: _OSDS_ON_ONE_NODE},
     ),
     ("ceph.rook.io", "CephFilesystem"): replace(
@@ -321,7 +330,7 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         memory_overhead="(driver or executor).memoryOverhead",
         device="(driver or executor).gpu",
         inherits=("",),
-        idle=_SUSPENDED,
+        suspended=_SUSPENDED,
         not_modelled=("(driver or executor).template", "batchScheduler"),
         left_out="the default memory overhead, and sparkConf",
     ),
@@ -329,7 +338,7 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         "compute",
         "virt-launcher-{name}",
         labels={"kubevirt.io": "virt-launcher", "vm.kubevirt.io/name": "{name}"},
-        idle=(("running", False), ("runStrategy", "Halted")),
+        suspended=(("running", False), ("runStrategy", "Halted")),
         amounts={
             **dict.fromkeys(VM_CPU_COUNTS, "cpu"),
             f"{VM_DOMAIN}.memory.guest": "memory",
@@ -353,7 +362,7 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
             "jobset.sigs.k8s.io/replicatedjob-name": "node",
         },
         child=("jobset.x-k8s.io", "JobSet", ""),
-        idle=_SUSPENDED,
+        suspended=_SUSPENDED,
         left_out="the placement rules and other pods of its runtime",
     ),
 }

@@ -85,6 +85,8 @@ class OwnerKind(Record):
 
     Empty if the operator replaces a Pending pod by itself.
     """
+    placement_note: str = ""
+    """A note for the user on a change of a placement rule."""
     instead: str = ""
     """What the user can do if the kind has no field for any setting of its pods."""
     legend: str = ""
@@ -135,6 +137,7 @@ def _below(prefix: str, *, without: tuple[str, ...] = ()) -> dict[str, str]:
     return {name: f"{prefix}{name}" for name in PLACEMENT if name not in without}
 
 
+_COMPONENT: Final = {**_below(""), CONTAINERS: CONTAINERS, REPLICAS: "minReplicas", LABELS: LABELS}
 _TEMPLATE: Final = "template.spec"
 _SCALED: Final = {REPLICAS: REPLICAS}
 _LIKE_A_DEPLOYMENT: Final = OwnerKind(_TEMPLATE, _SCALED, then="")
@@ -165,13 +168,14 @@ TRAINER_PATCHES: Final = {
 """The lists with which a TrainJob changes its runtime, each with the way to an item's pod spec."""
 WORKFLOW_CALLS: Final = ("steps[][]", "dag.tasks[]")
 """The lists in which a template of a Workflow calls others."""
+WORKFLOW_CONTAINERS: Final = ("sidecars[name]", "initContainers[name]")
 WORKFLOW_UNREAD: Final = ("podSpecPatch", "schedulerName", "podResources", "resourceClaims")
 """The fields of a Workflow or of its templates that affect scheduling, and are not modelled."""
 WORKFLOW_DEFAULTS: Final = tuple(
     f"templateDefaults.{name}"
     for name in (
         *(*WORKFLOW_UNREAD, SELECTOR, TOLERATIONS, "affinity", _PRIORITY),
-        *("container.resources", "script.resources"),
+        *("container.resources", "script.resources", "sidecars", "initContainers"),
     )
 )
 
@@ -242,12 +246,14 @@ def _workflow(resource: str, short: str, root: str = "") -> OwnerKind:
         other_paths={
             root.removesuffix("."): placement,
             f"{root}templates[].script": {RESOURCES: RESOURCES},
+            **{f"{root}templates[].{own}": {RESOURCES: RESOURCES} for own in WORKFLOW_CONTAINERS},
         },
         settings={
             **_SUSPEND,
             **{f"{root}{name}": Scalar.NAME for name in ("entrypoint", "onExit")},
             **{f"{root}{name}": Scalar.PRESENCE for name in unread},
             **{f"{template}.{name}": Scalar.PRESENCE for name in marks},
+            f"{template}.initContainers[].restartPolicy": Scalar.WORD,
             **{f"{template}.{at}.{name}": call[name] for at in WORKFLOW_CALLS for name in call},
         },
     )
@@ -313,7 +319,8 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("serving.knative.dev", "Service"): OwnerKind(
         _TEMPLATE,
-        then="Knative accepts a placement rule only with its flag in config-features.",
+        then="",
+        placement_note="Knative accepts a placement rule only with its flag in config-features.",
         resource="services/v1",
         short=("ksvc",),
         listed=False,
@@ -321,23 +328,17 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("serving.kserve.io", "InferenceService"): OwnerKind(
         fields={
-            **_below("predictor."),
-            RESOURCES: "predictor.model.resources",
-            REPLICAS: "predictor.minReplicas",
+            **{setting: f"COMPONENT.{path}" for setting, path in _COMPONENT.items()},
+            RESOURCES: "COMPONENT.model.resources",
         },
+        legend="where COMPONENT stands for predictor, transformer or explainer",
         then="",
         resource="inferenceservices/v1beta1",
         short=("isvc",),
         listed=False,
         placeholder="COMPONENT",
         parts=("predictor", "transformer", "explainer"),
-        exact={
-            **_below("COMPONENT."),
-            CONTAINERS: "COMPONENT.containers",
-            RESOURCES: "COMPONENT.model.resources",
-            REPLICAS: "COMPONENT.minReplicas",
-            LABELS: "COMPONENT.labels",
-        },
+        other_paths=dict.fromkeys(("transformer", "explainer"), _COMPONENT),
     ),
     ("actions.github.com", "AutoscalingRunnerSet"): OwnerKind(
         _TEMPLATE,
@@ -472,6 +473,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
         settings={
             "external.enable": Scalar.FLAG,
+            **{f"{own}.allowMultiplePerNode": Scalar.FLAG for own in ("mon", "mgr")},
             "storage.onlyApplyOSDPlacement": Scalar.FLAG,
             "storage.useAllNodes": Scalar.FLAG,
             DEVICE_CLASS_RESOURCES: Scalar.PRESENCE,
@@ -547,7 +549,8 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ("argoproj.io", "Workflow"): _workflow("workflows/v1alpha1", "wf"),
     ("argoproj.io", "CronWorkflow"): _workflow("cronworkflows/v1alpha1", "cwf", "workflowSpec."),
     ("tekton.dev", "TaskRun"): OwnerKind(
-        fields={**_below("podTemplate."), RESOURCES: "computeResources"},
+        fields={**_below("podTemplate."), RESOURCES: "computeResources, or that of a step"},
+        exact=_STEP,
         then=_NEW_OBJECT,
         resource="taskruns/v1",
         listed=False,

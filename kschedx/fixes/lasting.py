@@ -6,18 +6,17 @@ Commands whose change would be reverted are removed from the fix.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Any, Final
 
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
-from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.ownership import controllers, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.template_differences import node_rules
-from kschedx.ecosystem.operators import MAY_NEED_DELETION, REPLICAS, RESOURCES
+from kschedx.ecosystem.operators import MAY_NEED_DELETION, PLACEMENT, REPLICAS, RESOURCES
 from kschedx.ecosystem.pod_replacement import REPLACEMENTS
 from kschedx.ecosystem.replica_scalers import HPA, SCALERS_BY_LABEL
 from kschedx.fixes.diffs import Diff, diff_of
@@ -32,6 +31,7 @@ from kschedx.fixes.owners import (
     part_of,
     pause_of,
 )
+from kschedx.fixes.resource_fields import ResourceFields
 from kschedx.fixes.resource_patch import changed_settings, resource_patch
 from kschedx.fixes.resource_rules import stated_rules
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
@@ -180,29 +180,23 @@ def _fields(
     """Return sentences on the resource's fields for an edit and on how they take effect, and a diff."""
     known, pod, snapshot = operated.known, words.pod, words.cluster.snapshot
     sentences = []
-    pod_spec = _with_part(known.pod_spec, operated, pod)
+    fields = ResourceFields.of(operated, pod, snapshot)
     diff, settings = None, [REPLICAS] if edit is not None and edit.scales_to is not None else []
+    before = after = dict[str, Any]()
     if isinstance(edit, PodEdit):
         written = pod.with_spec(priority=None)  # computed from the class, in no manifest
         before, after = as_document(written.spec), as_document(edit.apply_to_pod(written).spec)
         settings = list(changed_settings(before, after))
         if known.pod_spec and settings:
-            diff = diff_of(str(operated), before, after, f"spec.{pod_spec}")
-    paths = dict.fromkeys(_with_part(known.path_of(each), operated, pod) for each in settings)
+            diff = diff_of(str(operated), before, after, fields.pod_spec)
+    # Requests, and a rollout's later fixes, are shown without their diffs.
+    no_diff = known.resource if RESOURCES in settings else words.workload == str(operated)
     if diff is None and places:
         sentences.append(f"The field is {' and '.join(places)}.")
-    elif diff is None and paths and all(paths):
-        legend = f", {known.legend}" if known.legend else ""
-        sentences.append(f"The field is {' and '.join(paths)}{legend}.")
-    elif diff is not None and (
-        known.parts if RESOURCES in settings else words.workload == str(operated)
-    ):
-        # Requests, and a rollout's later fixes, are shown without their diffs.
-        own_fields = ("containers[].resources" if each == RESOURCES else each for each in settings)
-        fields = " and ".join(f"spec.{pod_spec}.{each}" for each in dict.fromkeys(own_fields))
-        sentences.append(f"The field is {fields}.")
-    elif diff is None:
-        sentences.append(f"kschedx does not know which field of {operated} does that.")
+    elif diff is None or no_diff:
+        sentences += fields.sentences(settings, before, after)
+    if any(each in PLACEMENT for each in settings):
+        sentences.append(known.placement_note)
     if settings == [REPLICAS] and not known.scales_down:
         sentences.append("Its operator refuses to scale down, so you cannot undo this.")
     replaced = any(each.replaces_waiting_pods for each in controllers(pod, snapshot))
@@ -213,8 +207,3 @@ def _fields(
         then = "delete the pod afterwards" if pod.metadata.uid else "only new pods get it"
         sentences.append(f"{row.operator} replaces no pod for a priority class, so {then}.")
     return sentences, diff
-
-
-def _with_part(path: str, operated: Operated, pod: Pod) -> str:
-    """Return a path such as "nodeSets[NAME].count" with the pod's set, if its labels show that."""
-    return path.replace("[NAME]", f"[{part_of(operated, pod) or 'NAME'}]")

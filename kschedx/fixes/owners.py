@@ -107,7 +107,7 @@ def operator_of(item: Object) -> Operated | None:
 
 def _custom(owner: OwnerReference) -> Operated | None:
     group = owner.api_version.rpartition("/")[0]
-    if "." not in group or group.endswith(".k8s.io"):
+    if ("." not in group or group.endswith(".k8s.io")) and (group, owner.kind) not in OWNER_KINDS:
         return None
     return Operated(group, owner.kind.removesuffix(f".{group}"), owner.name)
 
@@ -120,9 +120,10 @@ def deliverer(item: Object, snapshot: Snapshot) -> Deliverer | None:
     return deliverer_of(item, owners.deploy_tool, eks_add_on=owners.eks_add_on)
 
 
-def part_of(operated: Operated, pod: Pod) -> str:
+def part_of(operated: Operated, pod: Pod, field: str = "") -> str:
     """Return the name of the pod's set, such as a node set; empty if its labels do not show it."""
     rules = POD_RULES.get((operated.group, operated.kind), PodRules())
+    rules = rules.of_part.get(field, rules)
     start, part, _ = rules.labels.get(rules.part_label, "").partition("{part}")
     start, value = start.replace("{name}", operated.name), pod.labels.get(rules.part_label, "")
     if not (part and value.startswith(start)) or value in rules.part_names.values():

@@ -5,10 +5,13 @@ An accepted finding is reported again only if it gets worse.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import re
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.api.errors import KschedxError
+from kschedx.api.meta import Object
+from kschedx.api.record import replace
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.findings import Finding
 
@@ -46,6 +49,29 @@ def read(value: Any, name: str) -> list[Finding]:
     if not isinstance(accepted, list):
         raise _wrong(name, "it has no list of accepted findings")
     return [_finding(entry, name, index) for index, entry in enumerate(accepted)]
+
+
+def with_current_names(
+    accepted: Sequence[Finding], findings: Sequence[Finding], items: Iterable[Object]
+) -> Iterator[Finding]:
+    """Yield the accepted findings, with the current number for each object with a generateName.
+
+    That number is invented, so it may have changed. One entry still accepts only one finding.
+    """
+    prefixes = {ObjectName.of(item): item.metadata.generate_name for item in items}
+    keys = {entry.key for entry in accepted}
+    others = [own for own in findings if prefixes.get(own.object) and own.key not in keys]
+    current = {own.key for own in findings}
+    for entry in accepted:
+        for own in () if entry.key in current else others:
+            renamed = replace(entry, object=replace(entry.object, name=own.object.name))
+            pattern = re.escape(prefixes[own.object]) + "[0-9]*"
+            if renamed.key == own.key and re.fullmatch(pattern, entry.object.name):
+                others.remove(own)
+                yield renamed
+                break
+        else:
+            yield entry
 
 
 def _finding(entry: Any, name: str, index: int) -> Finding:

@@ -17,16 +17,18 @@ from kschedx.api.record import Record, field, replace
 from kschedx.api.words import join_names
 from kschedx.api.workloads.named_pods import NamedPod, NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.cluster.operated.places import Place, ResourceField
+from kschedx.cluster.operated.pod_requests import invalid_fields
+from kschedx.cluster.operated.pod_sets import PodSet
+from kschedx.cluster.operated.run_pods import STAGES, Stage, overcommitted_machine
 from kschedx.cluster.ownership import Owner, controllers
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.operators import Scalar
+from kschedx.ecosystem.operators import REPLICAS, Scalar
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.fixes.owners import Operated, operators_of_pod
 from kschedx.gate.findings import Change, Checked, Suspect
-from kschedx.gate.places import Place
 from kschedx.gate.pod_set_change import changed_fields, changed_template
-from kschedx.gate.pod_sets import PodSet, pod_sets_of, resources_in, whole_of
-from kschedx.gate.run_pods import STAGES, Stage, overcommitted_machine
+from kschedx.gate.pod_sets import pod_sets_of, resources_in, whole_of
 from kschedx.gate.targets import CHANGED, NEW, SAME, SCALED, CheckTarget
 from kschedx.gate.tied_pods import tied_nodes, tied_template, without_pods
 from kschedx.simulate.named_pods import MAX_SET_SIZE, named_pods, replacement_for
@@ -51,7 +53,7 @@ class ResourceChange(Record):
     """The resource's pods as a workload; None if it has none, or they cannot be derived."""
     sets: Mapping[str, PodSet] = field(default_factory=dict)
     """The set of each pod that is new or changes, by the pod's name."""
-    triggers: tuple[Suspect, ...] = ()
+    triggers: tuple[ResourceField, ...] = ()
     """The fields that start a rollout."""
     deleted: tuple[Object, ...] = ()
     """The pods and workloads that the operator removes before it creates any pod."""
@@ -61,6 +63,10 @@ class ResourceChange(Record):
     """The reason why the change is not checked, or only partly."""
     stages: tuple[PlannedStage, ...] = ()
     """The pods of a run such as a Workflow. They are checked apart from `target`, which is None."""
+    suspension: str = ""
+    """The field that stops some or all pods for now, such as "spec.suspend: true"."""
+    without_target: Change = SAME
+    """The kind of change if there are no pods to check."""
 
     @property
     def is_new(self) -> bool:
@@ -72,7 +78,7 @@ class ResourceChange(Record):
 
     def checked(self, manifests: Manifests) -> Iterator[Checked]:
         """Yield the written resources that have a verdict, but no workload of their own."""
-        change = self.target.change if self.target else NEW if self.stages else SAME
+        change = self.target.change if self.target else NEW if self.stages else self.without_target
         for item in (
             self.written[self.target is not None :] if self.stages or not self.unchecked else ()
         ):
@@ -82,8 +88,19 @@ class ResourceChange(Record):
         """Return the resource's fields for the fields of a pod. `waiting` names pods without a node."""
         blamed = [self.sets[name] for name in waiting if name in self.sets] or self.sets.values()
         sets = {id(pods): pods for pods in blamed}.values()
-        fields = (own for pods in sets for each in suspects for own in pods.translate(each))
-        return (*fields, *self.triggers)
+        fields = (own for pods in sets for each in suspects for own in _translated(each, pods))
+        return (*fields, *map(_as_suspect, self.triggers))
+
+
+def _translated(suspect: Suspect, pods: PodSet) -> Iterable[Suspect]:
+    if suspect.in_pod:
+        return map(_as_suspect, pods.translate(suspect.path))
+    return map(_as_suspect, pods.fields(REPLICAS)) if suspect.path[-1] == REPLICAS else (suspect,)
+
+
+def _as_suspect(own: ResourceField) -> Suspect:
+    steps = (step for step in own.path if not (isinstance(step, str) and step.isdecimal()))
+    return Suspect(("spec", *steps), object=ObjectName.of(own.resource))
 
 
 class PlannedStage(Record):
@@ -96,6 +113,8 @@ class PlannedStage(Record):
 
 def limits(changes: Sequence[ResourceChange]) -> Iterator[str]:
     """Yield notes on what the verdicts about custom resources do not cover."""
+    for own in (own for own in changes if own.suspension):
+        yield f"{own.shown} has {own.suspension}, and the pods that this stops are not checked"
     new = [own for own in changes if own.is_new]
     if new:
         names = join_names([str(own.shown) for own in new])
@@ -173,8 +192,13 @@ class _Planner:
             return change if unchanged else replace(change, unchecked=reason)
         if reason := _why_unknown(written, sets, has_pods=bool(pods)):
             return change if unchanged else replace(change, unchecked=reason)
+        exists = all(self._cluster.get(type(item), key_of(item)) for item in written)
+        suspension = next(filter(None, (own.suspension for own in sets)), "")
+        kind: Change = CHANGED if suspension and not unchanged else SAME
+        change = replace(
+            change, suspension=suspension, without_target=kind if exists or pods else NEW
+        )
         if before is None:
-            exists = all(self._cluster.get(type(item), key_of(item)) for item in written)
             if unchanged and exists:
                 return change
             if (whole.group, whole.kind) in STAGES:
@@ -415,6 +439,8 @@ def _why_unknown(
             return "Kueue decides when its pods are created"
     for pods in sets:
         place, rules = pods.place, pods.place.rules
+        for own in invalid_fields(place):
+            return f"the value of {own} is not valid"
         for path in rules.not_modelled:
             if place.value(path) is not None:
                 return f"its field {path.rpartition('.')[2]} is not modelled"

@@ -9,6 +9,8 @@ from kschedx.api.change import to_plain_values
 from kschedx.api.pod import PodSpec, PodTemplate
 from kschedx.api.quantity import nano
 from kschedx.api.record import replace
+from kschedx.cluster.operated.places import ResourceField
+from kschedx.cluster.operated.pod_sets import REQUIRED, PodSet, main_index, placement_in, with_value
 from kschedx.ecosystem.operators import (
     ANTI_AFFINITY,
     PLACEMENT,
@@ -18,8 +20,6 @@ from kschedx.ecosystem.operators import (
     TOLERATIONS,
     Scalar,
 )
-from kschedx.gate.findings import Suspect
-from kschedx.gate.pod_sets import REQUIRED, PodSet, main_index, with_value
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.files.convert import convert
 
@@ -46,26 +46,30 @@ def changed_template(own: PodTemplate, old: PodSet | None, new: PodSet) -> PodTe
     return replace(own, metadata=replace(own.metadata, labels=labels), spec=changed)
 
 
-def changed_fields(before: PodTemplate, after: PodTemplate, pods: PodSet) -> Iterator[Suspect]:
+def changed_fields(
+    before: PodTemplate, after: PodTemplate, pods: PodSet
+) -> Iterator[ResourceField]:
     """Yield the resource's fields that make two templates differ, and so start a rollout."""
     old, new = to_plain_values(before.spec), to_plain_values(after.spec)
     for setting in PLACEMENT:
         if value_at(old, setting) != value_at(new, setting):
-            yield from pods.suspects(setting)
-            yield from pods.suspects(POD_SPEC, tuple(setting.split(".")))
+            yield from pods.fields(setting)
+            yield from pods.fields(POD_SPEC, tuple(setting.split(".")))
     if [c.resources for c in before.spec.containers] != [
         c.resources for c in after.spec.containers
     ]:
-        yield from pods.suspects(RESOURCES)
-        yield from pods.suspects(POD_SPEC, ("containers", RESOURCES))
+        yield from pods.fields(RESOURCES)
+        yield from pods.fields(POD_SPEC, ("containers", RESOURCES))
     for scalar in (Scalar.IMAGE, Scalar.VERSION):
-        yield from pods.top.suspects(pods.top.scalar(scalar))
+        yield from pods.top.fields(pods.top.scalar(scalar))
 
 
 def _lacks(setting: str, has: Any, new: PodSet) -> bool:
     now, generated = value_at(new.spec, setting), new.place.rules.anti_affinity
     if setting == "affinity.nodeAffinity" and new.place.rules.tied_to:
         return False  # it selects the nodes, and the pod's own may just name its node
+    if generated is not None and not generated.in_every_pod:
+        now, generated = value_at(placement_in((*new.inherited, new.place), {}), setting), None
     if setting != ANTI_AFFINITY or generated is None:
         return bool(now) and not _contains(has, now)
     # The selector of the generated term differs between versions of the operator.

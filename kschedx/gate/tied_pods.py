@@ -14,10 +14,10 @@ from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet, DaemonSetSpec
 from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations, pin_to_node, target_node_of
 from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.operated.places import Place
+from kschedx.cluster.operated.pod_sets import PodSet, placement_in
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.ecosystem.operators import STORAGE_NODES
-from kschedx.gate.places import Place
-from kschedx.gate.pod_sets import PodSet, placement_in
 from kschedx.snapshot.snapshot import Snapshot
 
 

@@ -86,10 +86,10 @@ class CustomResource(Object, frozen=True, kw_only=True):
         value = value_at(self.spec, path)
         return default if value is None or value == UNREADABLE else value
 
-    def rewritten_spec(self, change: Callable[[Leaf, Any], Any]) -> dict[str, Any]:
+    def rewritten_spec(self, change: Callable[[Leaf, Any], Any]) -> Any:
         """Return the kept fields of the spec, each replaced by the result of `change`."""
-        spec = self.spec if isinstance(self.spec, dict) else {}
-        return dict(_rewritten(spec, shape_of(self.group, self.kind), change))
+        spec = {} if self.spec is None else self.spec
+        return _rewritten(spec, shape_of(self.group, self.kind), change)
 
     def unreadable_paths(self) -> list[str]:
         """Return the paths of the fields that had the wrong type."""

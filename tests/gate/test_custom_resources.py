@@ -210,7 +210,8 @@ def test_a_new_resource_fails_only_if_its_pods_cannot_fit(run, found, make, fiel
     assert found(NODES, [make("5")]) == [("unschedulable", field)]
     assert fits.code == 0
     assert fits.out.startswith("No problems in 1 workload")
-    assert "whatever the operator adds to the pods are not checked" in fits.out
+    assert "whatever the operator adds to the pods are not checked" in " ".join(fits.out.split())
+    assert max(map(len, fits.out.splitlines())) <= 100
 
 
 REQUIRED = {"podAntiAffinityType": "required"}

@@ -4,6 +4,7 @@ The paths are written out here, so that a mistake in the project's own table sho
 """
 
 import copy
+import json
 import re
 
 import pytest
@@ -317,6 +318,25 @@ def test_fault_in_a_field_is_found_there(found, row, setting):
     assert field.startswith(f"spec.{ROWS[row][1][setting]}")
 
 
+def fix_texts(answer):
+    findings = json.loads(answer.out)["findings"]
+    return " ".join(text for own in findings for fix in own["fixes"] for text in fix["sentences"])
+
+
+@pytest.mark.parametrize(("row", "setting"), cells(("resources", "nodeSelector").__contains__))
+def test_fix_names_the_field_that_holds_the_value(run, row, setting):
+    answer = run(NODES, [manifest(row, **{setting: FAULTS[setting][0]})], "-o", "json", "--details")
+    diffs = [
+        d for own in json.loads(answer.out)["findings"] for f in own["fixes"] for d in f["diffs"]
+    ]
+    named = re.findall(r"The field is (\S+)\.(?: |$)", fix_texts(answer))
+
+    if named or not diffs:
+        expected = f"spec.{ROWS[row][1][setting]}"
+        assert {re.sub(r"\[.*?\]", "[0]", own) for own in named} == {expected}
+    assert "does not know" not in answer.out
+
+
 @pytest.mark.parametrize(("row", "setting"), cells("tolerations".__eq__))
 def test_tolerations_open_tainted_nodes(found, row, setting):
     assert (
@@ -404,6 +424,75 @@ def test_fields_with_a_form_of_their_own(found, row, fields, rule, field):
     expected = [(rule, field and f"spec.{field}")] if rule else []
 
     assert found(NODES, [manifest(row, **fields)]) == expected
+
+
+def test_fix_of_sparks_memory_names_the_overhead(run):
+    item = manifest(SPARK, **{"executor.memory": "14g", "executor.memoryOverhead": "4096"})
+
+    assert (
+        "The field is spec.executor.memory. The request includes spec.executor.memoryOverhead."
+        in fix_texts(run(NODES, [item], "-o", "json"))
+    )
+
+
+KNATIVE = "serving.knative.dev/v1 Service"
+MONS = "ceph.rook.io/v1 CephCluster mon"
+
+
+@pytest.mark.parametrize(("setting", "said"), [("resources", False), ("nodeSelector", True)])
+def test_knatives_flags_are_named_only_for_placement(run, setting, said):
+    item = manifest(KNATIVE, **{setting: FAULTS[setting][0]})
+
+    assert ("config-features" in fix_texts(run(NODES, [item], "-o", "json"))) == said
+
+
+@pytest.mark.parametrize(
+    ("item", "field"),
+    [
+        ({**manifest(MONS), "spec": "x"}, "spec"),
+        ({**manifest(MONS), "spec": ["a"]}, "spec"),
+        (manifest(MONS, replicas=-1), "spec.mon.count"),
+        (manifest(KNATIVE, minimum="four"), "min-scale"),
+        (manifest(SPARK, **{"executor.memory": "4Gi"}), "spec.executor.memory"),
+        (manifest(SPARK, **{"executor.memoryOverhead": True}), "memoryOverhead"),
+        (manifest(SPARK, **{"driver.coreRequest": "two"}), "spec.driver.coreRequest"),
+        (manifest(SPARK, **{"executor.gpu": {"name": "a/b", "quantity": -1}}), "gpu.quantity"),
+        (manifest(MACHINE, **{f"{DOMAIN}.memory.guest": "4 GB"}), "memory.guest"),
+        (manifest(MACHINE, **{f"{DOMAIN}.cpu.cores": -2}), "cpu.cores"),
+    ],
+)
+def test_invalid_value_is_not_checked(run, item, field):
+    (finding,) = json.loads(run(NODES, [item], "-o", "json").out)["findings"]
+
+    assert finding["rule"] == "not-checked"
+    assert finding["message"].endswith(f"{field} is not valid")
+
+
+@pytest.mark.parametrize(
+    ("row", "field", "value"),
+    [
+        ("argoproj.io/v1alpha1 CronWorkflow", "suspend", True),
+        ("jobset.x-k8s.io/v1alpha2 JobSet", "suspend", True),
+        ("ray.io/v1 RayJob head", "suspend", True),
+        (MACHINE, "runStrategy", "Halted"),
+        (MACHINE, "running", False),
+    ],
+)
+def test_stopped_resource_is_new_and_passes_with_a_note(run, row, field, value):
+    item = manifest(row, resources=FAULTS["resources"][0], **{field: value})
+    answer, report = run(NODES, [item]), json.loads(run(NODES, [item], "-o", "json").out)
+
+    assert answer.code == 0
+    assert f"has spec.{field}: " in answer.out
+    assert [own["change"] for own in report["checked"]] == ["new"]
+
+
+@pytest.mark.parametrize("daemon", ["mon", "mgr"])
+@pytest.mark.parametrize("several", [None, False, True])
+def test_rook_puts_one_daemon_of_a_type_on_each_node(found, daemon, several):
+    item = manifest(MONS, **{daemon: {"count": 4, "allowMultiplePerNode": several}})
+
+    assert [rule for rule, _ in found(NODES, [item])] == ([] if several else ["unschedulable"])
 
 
 @pytest.mark.parametrize(("guest", "fits"), [("32Gi", True), ("33Gi", False)])

@@ -50,6 +50,21 @@ WORKFLOWS = {
         workflow({"name": "a", "script": {"resources": cpu("5")}}),
         too_large(0, "script"),
     ),
+    "an init container": (
+        NODES,
+        workflow(step("a", initContainers=[{"name": "i", "resources": cpu("5")}])),
+        too_large(0, "initContainers[0]"),
+    ),
+    "it ends before the others start": (
+        NODES,
+        workflow(step("a", "3", initContainers=[{"name": "i", "resources": cpu("4")}])),
+        [],
+    ),
+    "a sidecar adds to the container": (
+        NODES,
+        workflow(step("a", "2", sidecars=[{"name": "s", "resources": cpu("3")}])),
+        too_large(0, "sidecars[0]"),
+    ),
     "the exit handler": (NODES, workflow(step("a"), step("b", "5"), onExit="b"), too_large(1)),
     "a template that is never reached": (NODES, workflow(step("a"), step("b", "5")), []),
     "recursion": (NODES, workflow(steps("main", "a"), step("a", "5")), too_large(1)),
@@ -218,3 +233,34 @@ def test_an_upgrade_of_a_run_is_not_checked(run):
     answer = run(NODES, [workflow(step("a"))], command=("simulate-upgrade", "--to"))
 
     assert answer.out.startswith("Workflow default/x is not checked: a run has no rollout")
+
+
+def generated(prefix):
+    return {**workflow(step("a", "5")), "metadata": {"generateName": prefix}}
+
+
+@pytest.mark.parametrize(
+    ("accepted", "prefixes", "reported"),
+    [
+        ("etl-1", ["other-", "etl-"], ["other-1"]),
+        ("etl-7", ["etl-"], []),
+        ("etl-7", ["etl-", "etl-"], ["etl-2"]),
+        ("etl-daily", ["etl-"], ["etl-1"]),
+    ],
+)
+def test_baseline_knows_a_generated_name_by_its_prefix(run, tmp_path, accepted, prefixes, reported):
+    entry = {"rule": ERROR, "kind": "Workflow", "namespace": "default", "about": "template a"}
+    path = tmp_path / "accepted.json"
+    path.write_text(
+        json.dumps({"kind": "CheckBaseline", "accepted": [{**entry, "name": accepted}]})
+    )
+
+    answer = run(NODES, list(map(generated, prefixes)), "--baseline", str(path), "-o", "json")
+
+    assert [own["object"]["name"] for own in json.loads(answer.out)["findings"]] == reported
+
+
+def test_base_knows_a_generated_name_after_another_object_is_added(found):
+    other = resource(ARGO, "Workflow", "y", entrypoint="a", templates=[step("a")])
+
+    assert found(NODES, [other, generated("etl-")], base=[generated("etl-")]) == []

@@ -45,7 +45,9 @@ def ceph(amount, *nodes, resources=(), placement=(), **storage):
         "resources": {"osd": cpu(amount), **dict(resources)},
         "placement": {"osd": dict(placement)},
     }
-    return resource("ceph.rook.io/v1", "CephCluster", "x", storage=storage, **spec)
+    return resource(
+        "ceph.rook.io/v1", "CephCluster", "x", mon={"count": 1}, storage=storage, **spec
+    )
 
 
 def osd(name, on, **labels):
@@ -119,6 +121,14 @@ def test_each_tied_pod_must_fit_its_own_node(found, cluster, manifest, rules):
 
 def test_finding_for_a_listed_node_points_at_the_inherited_request(found):
     assert found(NODES, [ceph("3", "small")]) == [(ERROR, "spec.resources.osd.requests.cpu")]
+
+
+def test_running_mon_needs_no_anti_affinity(found):
+    """Rook replaces it with a selector for the mon's node."""
+    mon = pod("mon-a", "1", on="small", labels={"app": "rook-ceph-mon"})
+    cluster = [*NODES, owned(mon, "ceph.rook.io/v1", "CephCluster", "x")]
+
+    assert found(cluster, [resource("ceph.rook.io/v1", "CephCluster", "x", mon={"count": 2})]) == []
 
 
 def test_no_fix_sends_an_osd_away_from_its_disk(run):

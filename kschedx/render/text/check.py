@@ -23,25 +23,21 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     """Render all findings as text, and then the summary.
 
     Lines are wrapped to the style's width, except for commands and manifest excerpts. `verbose`
-    includes all notes. If there are no findings, piped output is a single line, unless `verbose` or
-    --details is set.
+    includes all notes. If there are no findings, the piped summary is a single line, unless
+    `verbose` or --details is set. What it does not cover follows below it.
     """
     page, tone = Page(style), tones.of_report(report)
     everything = verbose or style.details
     if not report.findings and not everything:
         names = join_names(list(map(str, report.seem_unchanged)))
         unseen = [f"a change of only arguments or environment is not seen: no --base has {names}"]
-        more = (
-            *report.deletions,
-            *report.left_out,
-            *report.limits,
-            *(unseen if report.seem_unchanged else ()),
-        )
-        line = " ".join((report.message, *map(as_sentence, more)))
+        line = " ".join((report.message, *map(as_sentence, (*report.deletions, *report.left_out))))
         if page.width < PIPE_WIDTH:
             page.prose(line, style=tone)
         else:
             page.write_unwrapped(Text(line, style=tone), indent=0)
+        for note in (*report.limits, *(unseen if report.seem_unchanged else ())):
+            page.prose(as_sentence(note))
         return page.text()
     for problem in report.problems:
         _write_problem(page, problem)

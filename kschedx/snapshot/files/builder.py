@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
+from itertools import count
 from typing import Any, Final
 
 import msgspec
@@ -72,6 +73,7 @@ class SnapshotBuilder:
         self._replaced: list[str] = []
         self._annotations: dict[str, str] = {}
         self._originals: dict[tuple[type[Object], str], Original] = {}
+        self._numbers: dict[tuple[type[Object], str, str], Iterator[int]] = {}
         self._trimmed = False
         self.reads_dumps = False
         """Whether the input is a cluster dump rather than manifests.
@@ -135,7 +137,12 @@ class SnapshotBuilder:
         if not metadata.name:
             if not metadata.generate_name:
                 raise KschedxError("no-name", f"{source}: a {kind.name} without metadata.name")
-            metadata = replace(metadata, name=f"{metadata.generate_name}{len(self) + 1}")
+            # The number must not depend on other objects: baselines and --base go by the name.
+            prefix = kind.type, metadata.namespace or self._namespace, metadata.generate_name
+            known = self._objects.get(kind.type, {})
+            names = (f"{prefix[2]}{n}" for n in self._numbers.setdefault(prefix, count(1)))
+            name = next(own for own in names if kind.key(own, prefix[1]) not in known)
+            metadata = replace(metadata, name=name)
         if kind.namespaced and not metadata.namespace:
             metadata = replace(metadata, namespace=self._namespace)
         if metadata is not item.metadata:

@@ -7,24 +7,25 @@ pkg/operator/ceph/cluster/osd/{osd,spec}.go of Rook 1.20.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from math import prod
 from typing import Any, Final
 
 from kschedx.api.quantity import CPU, MEMORY, is_quantity, nano
+from kschedx.cluster.operated.places import Place, ResourceField
 from kschedx.ecosystem.operators import (
     DEVICE_CLASS_RESOURCES,
+    REPLICAS,
     RESOURCES,
     STORAGE_NODES,
     VM_CPU_COUNTS,
     VM_DOMAIN,
 )
-from kschedx.gate.places import Place
 
 Resources = dict[str, Any]
 
 _SIDES: Final = ("requests", "limits")
-_JVM_SIZE: Final = re.compile(r"(\d{1,9})([kmgt]?)b?")
+_JVM_SIZE: Final = re.compile(r"(\d{1,9})([kmgtp]?)b?")
 _MILLI_PER_VIRTUAL_CPU: Final = 100
 """The request for each CPU of a machine with KubeVirt's default cpuAllocationRatio of 10."""
 
@@ -39,6 +40,24 @@ def stated_resources(place: Place, defaults: Sequence[Place]) -> Resources:
     if place.field == STORAGE_NODES:  # requests and limits are inherited separately
         return {side: own[side] for own in reversed(stated) for side in _SIDES if own.get(side)}
     return stated[0] if stated else _java_amounts(place)
+
+
+def invalid_fields(place: Place) -> Iterator[ResourceField]:
+    """Yield the counts and amounts that have the right type, but no meaning."""
+    rules = place.rules
+    counts = (place.path_of(REPLICAS), *rules.at_least, rules.at_most, rules.times)
+    counts += (rules.times_at_most, rules.device and f"{rules.device}.quantity")
+    kinds = {path: "count" for path in counts if isinstance(path, str)}
+    for path, kind in {**kinds, **rules.amounts, rules.memory_overhead: MEMORY}.items():
+        text = str(place.value(path, ""))
+        if kind == "count":
+            valid = bool(re.fullmatch(r"[0-9]{1,10}", text))
+        elif kind == MEMORY and rules.memory_overhead:
+            valid = bool(_JVM_SIZE.fullmatch(text.lower()))
+        else:
+            valid = is_quantity(text) and nano(text) >= 0
+        if text and not valid:
+            yield from place.fields(path)
 
 
 def _machine(place: Place) -> Resources:
@@ -88,7 +107,7 @@ def _java_amounts(place: Place) -> Resources:
 
 def _kibibytes(text: str) -> int:
     size = _JVM_SIZE.fullmatch(text.lower())
-    return int(size[1]) << 10 * "kmgt".index(size[2] or "m") if size else 0
+    return int(size[1]) << 10 * "kmgtp".index(size[2] or "m") if size else 0
 
 
 def device_of(place: Place) -> dict[str, str]:

@@ -11,6 +11,15 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.api.record import Record, replace
+from kschedx.cluster.operated.places import Place, places_in, places_of
+from kschedx.cluster.operated.pod_requests import default_machine_requests, stated_resources
+from kschedx.cluster.operated.pod_sets import (
+    REQUIRED,
+    PodSet,
+    placement_in,
+    pod_set,
+    without_implied_requests,
+)
 from kschedx.ecosystem.operators import (
     CONTAINERS,
     RESOURCES,
@@ -18,17 +27,9 @@ from kschedx.ecosystem.operators import (
     TOLERATIONS,
     TRAINER_PATCHES,
     WORKFLOW_CALLS,
+    WORKFLOW_CONTAINERS,
     WORKFLOW_DEFAULTS,
     WORKFLOW_UNREAD,
-)
-from kschedx.gate.places import Place, places_in, places_of
-from kschedx.gate.pod_requests import default_machine_requests, stated_resources
-from kschedx.gate.pod_sets import (
-    REQUIRED,
-    PodSet,
-    placement_in,
-    pod_set,
-    without_implied_requests,
 )
 from kschedx.snapshot.custom_resources import CustomResource, value_at
 
@@ -107,24 +108,32 @@ def _template_stage(
     """Derive a template's pod. A rule comes whole from it, else its caller, else the Workflow."""
     name, pods = f"template {place.name}", pod_set(place, place.resource.name, None)
     layers = (place, *filter(None, (caller,)), workflow)
-    spec: dict[str, Any] = {CONTAINERS: pods.spec[CONTAINERS]}
+    spec: dict[str, Any] = {}
     for layer in reversed(layers):
         rules = placement_in([layer], {})
         if layer.below("affinity") is not None:
             rules.setdefault("affinity", {})
         spec |= {key: own for key, own in rules.items() if layer is not caller or key != _PRIORITY}
-    pods = replace(pods, inherited=layers[1:])
-    if place.below("script") is not None:
-        script = replace(place, paths={RESOURCES: "script.resources"})
-        main = {"name": place.rules.container, RESOURCES: script.setting(RESOURCES, {})}
-        spec[CONTAINERS] = [main]
-        pods = replace(pods, containers=((place.rules.container, script),))
+    pod_type = "container" if place.below("script") is None else "script"
+    main = place.rules.container, replace(place, paths={RESOURCES: f"{pod_type}.resources"})
+    sidecars, inits = (
+        [(own.name, replace(own, paths={RESOURCES: RESOURCES})) for own in place.places_below(part)]
+        for part in WORKFLOW_CONTAINERS
+    )
+    spec[CONTAINERS] = [_container(*own) for own in (main, *sidecars)]
+    spec["initContainers"] = [_container(*own) for own in inits]
+    pods = replace(pods, inherited=layers[1:], containers=(main, *sidecars, *inits))
     if "{{" in repr(spec):
         return f"the placement of {name} has a parameter"
     doubt = "it runs only if a condition holds" if conditional else ""
     if value_at(spec, f"affinity.podAffinity.{REQUIRED}"):
         doubt = "its pod affinity may select the pod of another step"
     return Stage(replace(pods, spec=spec), name, doubt)
+
+
+def _container(name: str, place: Place) -> dict[str, Any]:
+    policy = {"restartPolicy": "Always"} if place.below("restartPolicy") == "Always" else {}
+    return {"name": name, RESOURCES: place.setting(RESOURCES, {}), **policy}
 
 
 def _train_job_stages(resource: CustomResource) -> Stages:

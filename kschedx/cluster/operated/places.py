@@ -6,21 +6,51 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from kschedx.api.record import Record
-from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
 from kschedx.ecosystem.operators import (
     Scalar,
 )
-from kschedx.gate.findings import Suspect
 from kschedx.snapshot.custom_resources import (
     CustomResource,
     key_of_items,
     steps_of,
+    value_at,
 )
 from kschedx.snapshot.files.field_path import FieldPath, Where
 
 _HERE: Final = "@"
 """The start of a path that is relative to its place, and not to the spec."""
+
+
+class ResourceField(Record):
+    """A field of a custom resource."""
+
+    resource: CustomResource
+    path: FieldPath
+    """The path below `spec`. An item of a list is selected by its name, or else by its number."""
+
+    def __str__(self) -> str:
+        steps = (
+            f"[{own.value}]"
+            if isinstance(own, Where)
+            else f"[{own}]"
+            if own.isdecimal()
+            else f".{own}"
+            for own in self.path
+        )
+        return f"spec{''.join(steps)}"
+
+    @property
+    def is_stated(self) -> bool:
+        """Whether the resource has this field."""
+        value = self.resource.spec
+        for step in self.path:
+            if isinstance(step, Where):  # an operator names a container that has no name
+                items, key = value if isinstance(value, list) else (), step.path[0]
+                value = next((v for v in items if value_at(v, key) in (step.value, "", None)), None)
+            else:
+                value = value_at(value, step.replace(".", r"\."))
+        return value not in (None, "", [], {})
 
 
 class Place(Record):
@@ -78,18 +108,17 @@ class Place(Record):
             (path for path, own in self.resource.known.settings.items() if own is wanted), ""
         )
 
-    def suspects(self, path: str, rest: FieldPath = ()) -> Iterator[Suspect]:
-        """Yield the manifest field at a path of the table, followed by `rest`."""
+    def fields(self, path: str, rest: FieldPath = ()) -> Iterator[ResourceField]:
+        """Yield the field at a path of the table, followed by `rest`; nothing for an empty path."""
         if path:
-            steps = steps_of(self._concrete(path))
-            item = self.field.count(".") + 1 if self.key else None
-            has_name = self.key and self.below(self.key) is not None
-            named = (
-                Where((self.key,), self.name) if own.isdecimal() else own
-                for n, own in enumerate(steps)
-                if not own.isdecimal() or (n == item and has_name)
-            )
-            yield Suspect(("spec", *named, *rest), object=ObjectName.of(self.resource))
+            steps: list[str | Where] = []
+            value = self.resource.spec
+            for step in steps_of(self._concrete(path)):
+                value = value_at(value, step)
+                keys = (key for key in (self.key, "name") if value_at(value, key) is not None)
+                key = next(keys, "") if step.isdecimal() else ""
+                steps.append(Where((key,), value[key]) if key else step)
+            yield ResourceField(self.resource, (*steps, *rest))
 
 
 def places_of(resource: CustomResource) -> Iterator[Place]:

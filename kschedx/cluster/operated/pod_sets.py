@@ -1,0 +1,293 @@
+"""Derives the pods that a custom resource asks for, without what its operator adds to them.
+
+Their requests are a lower bound: if these pods do not fit, the real ones do not either.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from kschedx.api.meta import ObjectMeta
+from kschedx.api.pod import PodSpec, PodTemplate
+from kschedx.api.quantity import CPU, MEMORY
+from kschedx.api.record import Record, replace
+from kschedx.cluster.operated.places import Place, ResourceField, places_in, places_of
+from kschedx.cluster.operated.pod_requests import device_of, stated_resources
+from kschedx.ecosystem.operator_pods import PodRules
+from kschedx.ecosystem.operators import (
+    ANTI_AFFINITY,
+    CONTAINERS,
+    LABELS,
+    PLACEMENT,
+    POD_SPEC,
+    REPLICAS,
+    RESOURCES,
+    TOLERATIONS,
+    Scalar,
+)
+from kschedx.snapshot.custom_resources import (
+    CustomResource,
+    value_at,
+)
+from kschedx.snapshot.files.convert import convert
+from kschedx.snapshot.files.field_path import FieldPath, Where
+
+REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
+_PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
+_CONTAINER_LISTS: Final = ("containers", "initContainers")
+
+
+class PodSet(Record):
+    """The equal pods that one part of a custom resource asks for."""
+
+    place: Place
+    inherited: tuple[Place, ...]
+    """The places whose placement applies too, such as the Kafka of a node pool."""
+    top: Place
+    """The place with the image, the version and the default resources."""
+    prefix: str
+    """The pods' names without their number."""
+    replicas: int
+    labels: Mapping[str, str]
+    spec: dict[str, Any]
+    """The pod spec as plain values."""
+    image: str
+    version: str
+    containers: tuple[tuple[str, Place], ...] = ()
+    """The places that give single containers their resources, by name; the deciding one first."""
+
+    @property
+    def shards(self) -> int:
+        """The number of equal groups into which `replicas` is divided."""
+        return max(int(self.place.value(self.place.rules.times, 1)), 1)
+
+    @property
+    def suspension(self) -> str:
+        """The field that stops the pods for now, such as "spec.suspend: true"; empty if none does."""
+        for path, value in self.place.rules.suspended:
+            if self.place.value(path) == value:
+                shown = value if isinstance(value, str) else str(value).lower()
+                return f"{next(self.place.fields(path))}: {shown}"
+        return ""
+
+    @property
+    def template(self) -> PodTemplate:
+        place, roles = self.place, self.place.rules.roles
+        labels = roles.labels(place.value(place.scalar(Scalar.ROLES))) if roles else {}
+        metadata = ObjectMeta(labels={**self.labels, **labels})
+        return PodTemplate(metadata=metadata, spec=convert(self.spec, PodSpec))
+
+    def unknown_labels(self) -> Iterator[str]:
+        """Yield the labels that required anti-affinity or spread rules select, and that are not derived."""
+        template = self.template
+        labels, spec = template.metadata.labels, template.spec
+        stated = (own.setting(LABELS, {}) for own in places_of(self.place.resource))
+        known = set(labels).union(*stated)
+        anti = spec.affinity and spec.affinity.pod_anti_affinity
+        spread = spec.topology_spread_constraints
+        for selector in (
+            *(term.label_selector for term in (anti.required if anti else ())),
+            *(own.label_selector for own in spread if own.when_unsatisfiable != "ScheduleAnyway"),
+        ):
+            # A known label with another value shows that the rule is about other pods.
+            if selector and all(labels.get(k, v) == v for k, v in selector.match_labels.items()):
+                keys = (*selector.match_labels, *(own.key for own in selector.match_expressions))
+                yield from (key for key in keys if key not in known)
+
+    def has(self, name: str, labels: Mapping[str, str]) -> bool:
+        """Return whether a pod of the resource belongs to this set."""
+        label = self.place.rules.part_label
+        if self.place.rules.other_label in labels:
+            return False
+        if label in labels:
+            return labels[label] == self.labels[label]
+        is_one_of_several = label or "{part}" in self.place.rules.prefix
+        return not is_one_of_several or name.rpartition("-")[0] == self.prefix
+
+    def fields(self, setting: str, rest: FieldPath = ()) -> Iterator[ResourceField]:
+        """Yield the fields that may hold a setting, such as "tolerations"; the deciding one first."""
+        generated = self.place.rules.anti_affinity
+        inherited = self.inherited
+        if setting == RESOURCES:  # a shared part shares only its placement
+            shared = Place(self.place.resource, self.place.rules.shared_part)
+            inherited = (self.top, *(own for own in inherited if own != shared))
+        sources = (self.place, *inherited)
+        if setting == ANTI_AFFINITY and generated is not None:
+            for place in (own for own in sources if own.setting(setting)):
+                yield from place.fields(place.path_of(setting), rest)
+            yield from self.place.fields(generated.type)
+        for place in sources:
+            rules = place.rules
+            for path in rules.at_least if setting == REPLICAS else ():
+                if isinstance(path, str) and _number(place, path) * self.shards == self.replicas:
+                    yield from place.fields(path)
+            yield from place.fields(place.path_of(setting), rest)
+            if setting == RESOURCES and place.paths is None:
+                yield from _amount_fields(place, rest)
+
+    def translate(self, path: FieldPath) -> Iterator[ResourceField]:
+        """Yield the resource's fields that may stand for a field of the pod spec."""
+        if path[0] in _CONTAINER_LISTS and RESOURCES in path:
+            rest = path[path.index(RESOURCES) + 1 :]
+            named = [own.value for own in path if isinstance(own, Where)]
+            for name, place in self.containers:
+                if name in named or not named:
+                    yield from place.fields(place.path_of(RESOURCES), rest)
+            stated = [own.get("name") for own in self.place.setting(CONTAINERS, ())]
+            if not any(name in stated and name != self.place.rules.container for name in named):
+                yield from self.fields(RESOURCES, rest)
+        if path[0] == CONTAINERS:
+            yield from self.fields(CONTAINERS, path[1:])
+        for setting in PLACEMENT:
+            steps = tuple(setting.split("."))
+            if path[: len(steps)] == steps:
+                yield from self.fields(setting, path[len(steps) :])
+        yield from self.fields(POD_SPEC, path)
+
+
+def _amount_fields(place: Place, rest: FieldPath) -> Iterator[ResourceField]:
+    """Yield the fields from which the amount at `rest`, such as ("requests", "cpu"), is computed."""
+    for path, name in reversed(list(place.rules.amounts.items())):
+        if any(str(own).startswith(name) for own in rest):
+            yield from place.fields(path)
+    if device_of(place).keys() & set(rest):
+        yield from place.fields(f"{place.rules.device}.quantity")
+
+
+def pod_set(
+    place: Place, whole_name: str, whole: CustomResource | None, patches: Sequence[Place] = ()
+) -> PodSet:
+    """Derive one set of pods. `whole` is the resource that this one is a part of, or itself.
+
+    The placement rules of `patches` apply too.
+    """
+    resource, rules = place.resource, place.rules
+    names = {"name": resource.name, "part": place.name, "whole": whole_name}
+    labels = {key: value.format(**names) for key, value in rules.labels.items()}
+    above = [Place(whole)] if whole is not None and whole.kind != resource.kind else []
+    inherited = above if place.value(rules.own_template) is None else []
+    if rules.shared_part and not place.value(rules.unshared_by):
+        inherited = [Place(resource, rules.shared_part)]
+    defaults = [own for part in rules.inherits for own in places_in(resource, part)]
+    inherited = [*inherited, *defaults, *patches]
+    spec = placement_in((*inherited, place), place.setting(POD_SPEC, {}))
+    if containers := place.setting(CONTAINERS):
+        spec = {**spec, CONTAINERS: containers}
+    resources = stated_resources(place, (*above, *defaults))
+    if rules.empty_resources_count and place.setting(RESOURCES) is not None:
+        rules = replace(rules, default_resources={})
+    spec = _with_resources(spec, rules, resources)
+    steps = [
+        (f"step-{own.name}", own)
+        for part in (() if resources else rules.steps)
+        for own in places_in(resource, part)
+    ]
+    spec = _with_steps(spec, steps)
+    spec = _with_anti_affinity(spec, place, labels)
+    for source in (*inherited, place):
+        labels = source.setting(LABELS, {}) | labels
+    top = (place, *above)[-1]
+    image, version = (top.value(top.scalar(own), "") for own in (Scalar.IMAGE, Scalar.VERSION))
+    prefix = rules.prefix.format(**names)
+    replicas, sources = _replicas(place), tuple(reversed(steps))
+    return PodSet(
+        place, tuple(inherited), top, prefix, replicas, labels, spec, image, version, sources
+    )
+
+
+def placement_in(places: Sequence[Place], spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a pod spec with the places' rules. Tolerations add up; else a later rule overrides."""
+    for source in places:
+        for setting in PLACEMENT:
+            if value := source.setting(setting):
+                before = value_at(spec, setting) if setting == TOLERATIONS else None
+                spec = with_value(spec, setting, [*before, *value] if before else value)
+    return spec
+
+
+def _replicas(place: Place) -> int:
+    rules = place.rules
+    if any(place.value(path) == value for path, value in (*rules.idle, *rules.suspended)):
+        return 0
+    count = place.setting(REPLICAS, rules.replicas.get(place.field, 1))
+    count = min(count, place.value(rules.at_most, count))
+    count = max(count, 0, *(_number(place, own) for own in rules.at_least))
+    times = place.value(rules.times, 1) * (2 if place.value(rules.doubled_by) else 1)
+    times = min(times, place.value(rules.times_at_most, times))
+    return int(max(count * times, 0))
+
+
+def _number(place: Place, path: str | int) -> int:
+    """Return the number in a field, which may be an annotation; 0 if there is none."""
+    text = str(place.value(path) if isinstance(path, str) else path)
+    return int(text) if re.fullmatch(r"[0-9]{1,10}", text) else 0
+
+
+def without_implied_requests(resources: dict[str, Any]) -> dict[str, Any]:
+    """Drop the limits that would act as requests, for a container that may inherit lower ones.
+
+    The request of an extended resource always equals its limit.
+    """
+    implied = {CPU, MEMORY, "ephemeral-storage"} - resources.get("requests", {}).keys()
+    limits = {name: own for name, own in resources.get("limits", {}).items() if name not in implied}
+    return {**resources, "limits": limits}
+
+
+def _with_steps(spec: dict[str, Any], steps: Sequence[tuple[str, Place]]) -> dict[str, Any]:
+    """Return the spec with one container for each step. A later amount of a step overrides."""
+    merged: dict[str, dict[str, Any]] = {}
+    for name, place in steps:
+        merged[name] = _overridden(merged.get(name, {}), place.setting(RESOURCES, {}))
+    containers = [
+        {"name": n, RESOURCES: without_implied_requests(own)} for n, own in merged.items()
+    ]
+    return {**spec, CONTAINERS: containers} if containers else spec
+
+
+def _overridden(own: dict[str, Any], stated: dict[str, Any]) -> dict[str, Any]:
+    return {side: own.get(side, {}) | stated.get(side, {}) for side in ("requests", "limits")}
+
+
+def with_value(document: dict[str, Any], path: str, value: Any) -> dict[str, Any]:
+    """Return a copy of nested dicts with another value at a dotted path. An empty one removes it."""
+    first, dot, rest = path.partition(".")
+    value = with_value(document.get(first, {}), rest, value) if dot else value
+    return {key: part for key, part in {**document, first: value}.items() if part or key != first}
+
+
+def main_index(containers: list[dict[str, Any]], rules: PodRules) -> int:
+    """Return the position of the container that runs the operator's program."""
+    return next((n for n, own in enumerate(containers) if own.get("name") == rules.container), 0)
+
+
+def _with_resources(spec: dict[str, Any], rules: PodRules, stated: Any) -> dict[str, Any]:
+    containers = list(spec.get("containers", ()))
+    if not containers or (
+        (stated or rules.default_resources)
+        and all(own.get("name") != rules.container for own in containers)
+    ):
+        containers.insert(0, {"name": rules.container or "main"})
+    index = main_index(containers, rules)
+    sides = _overridden(containers[index].get(RESOURCES, {}), stated)
+    resources = sides if any(sides.values()) else rules.default_resources
+    containers[index] = {**containers[index], RESOURCES: resources}
+    return {**spec, "containers": containers}
+
+
+def _with_anti_affinity(
+    spec: dict[str, Any], place: Place, labels: dict[str, str]
+) -> dict[str, Any]:
+    fields = place.rules.anti_affinity
+    if fields is None or not place.value(fields.enabled, default=True):
+        return spec
+    key = place.value(fields.topology_key) or "kubernetes.io/hostname"
+    term = {
+        "topologyKey": key,
+        "labelSelector": {"matchLabels": {own: labels[own] for own in fields.selects}},
+    }
+    required = place.value(fields.type) in fields.required
+    path = f"{ANTI_AFFINITY}.{REQUIRED if required else _PREFERRED}"
+    added = term if required else {"weight": 100, "podAffinityTerm": term}
+    return with_value(spec, path, [added, *(value_at(spec, path) or ())])

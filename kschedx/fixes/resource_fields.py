@@ -1,0 +1,145 @@
+"""Names the field of a custom resource in which to make a change of one of its pods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from kschedx.api.meta import ObjectMeta
+from kschedx.api.pod import Pod
+from kschedx.api.quantity import MEMORY
+from kschedx.api.record import Record, replace
+from kschedx.cluster.operated.places import ResourceField, places_of
+from kschedx.cluster.operated.pod_sets import PodSet, pod_set, with_value
+from kschedx.cluster.operated.run_pods import STAGES, Stage
+from kschedx.ecosystem.operators import CONTAINERS, REPLICAS, RESOURCES
+from kschedx.fixes.diffs import changed_keys
+from kschedx.fixes.owners import Operated, part_of, whole_resource
+from kschedx.snapshot.custom_resources import TYPES, CustomResource, key_of_items, value_at
+from kschedx.snapshot.files.field_path import FieldPath, Where
+from kschedx.snapshot.snapshot import Snapshot
+
+Spec = Mapping[str, Any]
+
+
+class ResourceFields(Record):
+    """The fields of a custom resource that configure one pod."""
+
+    operated: Operated
+    pod: Pod
+    pods: PodSet | None
+    """The set that the pod belongs to; None if that is not known."""
+    is_read: bool
+    """Whether the resource was read. If not, `pods` has only the name of the set."""
+
+    @classmethod
+    def of(cls, operated: Operated, pod: Pod, snapshot: Snapshot) -> ResourceFields:
+        read = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
+        resource = read or _outline(operated, pod)
+        whole = whole_resource(operated, pod).name
+        pods = None if resource is None else _set_of(pod, resource, whole)
+        return cls(operated, pod, pods, read is not None)
+
+    @property
+    def pod_spec(self) -> str:
+        """The path of the embedded pod spec."""
+        path = self.operated.known.pod_spec
+        return str(next(self.pods.place.fields(path))) if self.pods else f"spec.{path}"
+
+    def sentences(self, settings: Sequence[str], before: Spec, after: Spec) -> list[str]:
+        """Return sentences that name the field for each setting in which two pod specs differ."""
+        known, exact = self.operated.known, list[str]()
+        notes, legend = [], ""
+        for setting in dict.fromkeys(settings):
+            changes = list(_changes(setting, before, after))
+            names = [self._field(*change) for change in changes]
+            if not (names and all(names)):
+                own = f"containers[].{setting}" if setting == RESOURCES else setting
+                embedded = known.pod_spec and setting != REPLICAS
+                names = [f"{self.pod_spec}.{own}" if embedded else known.path_of(setting)]
+                legend = f", {known.legend}" if known.legend else ""
+            exact += names
+            if any(MEMORY in details[0] for _, details in changes if details):
+                notes += [f"The request includes {own}." for own in self._overhead()]
+        if not (exact and all(exact)):
+            return [f"kschedx does not know which field of {self.operated} does that."]
+        return [f"The field is {' and '.join(dict.fromkeys(exact))}{legend}.", *notes]
+
+    def _field(self, path: FieldPath, details: Sequence[FieldPath]) -> str:
+        """Return the field that holds one of the details, or else the field that would hold it."""
+        pods, known = self.pods, self.operated.known
+        if pods is None:
+            return ""
+        if path == (REPLICAS,):  # of a single set, the table names the field that scales it
+            return str(next(pods.fields(REPLICAS), "")) if known.parts else ""
+        fields: dict[str, None] = {}
+        for detail in (*details, ()):
+            for own in pods.translate((*path, *detail)):
+                whole = own.path[: -len(detail)] if own.path[-len(detail) :] == detail else own.path
+                name = str(replace(own, path=whole))
+                if own.is_stated:
+                    return name
+                fields[name] = None
+        if known.pod_spec:
+            return ""
+        return next(iter(fields), "") if self.is_read else " or ".join(fields)
+
+    def _overhead(self) -> Iterator[ResourceField]:
+        if self.pods is not None:
+            fields = self.pods.place.fields(self.pods.place.rules.memory_overhead)
+            yield from (own for own in fields if own.is_stated or not self.is_read)
+
+
+def _changes(
+    setting: str, before: Spec, after: Spec
+) -> Iterator[tuple[FieldPath, list[FieldPath]]]:
+    """Yield the path of a setting in a pod spec, with the paths below it that differ."""
+    if setting != RESOURCES:
+        old, new = (value_at(spec, setting) or {} for spec in (before, after))
+        keys = changed_keys(old, new) if isinstance(old, dict) and isinstance(new, dict) else ()
+        yield tuple(setting.split(".")), [(key,) for key in keys]
+        return
+    for group in (CONTAINERS, "initContainers"):
+        for pair in zip(before.get(group, ()), after.get(group, ()), strict=False):
+            details: list[FieldPath] = [
+                (side, name)
+                for side in ("requests", "limits")
+                for name in changed_keys(*(value_at(c, f"{RESOURCES}.{side}") or {} for c in pair))
+            ]
+            if details:
+                yield (group, Where(("name",), pair[0].get("name", "")), RESOURCES), details
+
+
+def _set_of(pod: Pod, resource: CustomResource, whole_name: str) -> PodSet | None:
+    """Return the set that a pod belongs to; None if it belongs to none, or may belong to several."""
+    if stages := STAGES.get((resource.group, resource.kind)):
+        sets = [own.pods for own in stages(resource) if isinstance(own, Stage)]
+    else:
+        sets = [pod_set(place, whole_name, None) for place in places_of(resource)]
+
+    def likeness(own: PodSet) -> tuple[bool, ...]:
+        spec = own.template.spec
+        return (
+            own.prefix == pod.name.rpartition("-")[0],
+            own.place.name in pod.spec.node_selector.values(),  # an OSD on its node
+            own.replicas > 0,
+            (spec.node_selector, spec.affinity) == (pod.spec.node_selector, pod.spec.affinity),
+        )
+
+    sets = sorted((own for own in sets if own.has(pod.name, pod.labels)), key=likeness)
+    best = [own for own in sets if likeness(own) == likeness(sets[-1])]
+    return best[0] if len({own.place.name for own in best}) == 1 else None
+
+
+def _outline(operated: Operated, pod: Pod) -> CustomResource | None:
+    """Return a resource with only the sets that the pod may belong to; None if it has just one."""
+    key, parts = (operated.group, operated.kind), operated.known.parts
+    if key not in TYPES or not parts:
+        return None
+    spec: dict[str, Any] = {}
+    for part in parts:
+        field, item = part.partition("[")[0], key_of_items(part)
+        name = part_of(operated, pod, field)
+        if name or not item:
+            spec = with_value(spec, field, [{item: name}] if item else {field: None})
+    return TYPES[key](metadata=ObjectMeta(name=operated.name, namespace=pod.namespace), spec=spec)
