@@ -422,3 +422,16 @@ def test_class_with_an_absent_driver_is_not_proposed(why):
 
     assert "with StorageClass fast" not in flat(screen)
     assert f"Install the driver {DRIVER}." in flat(screen)
+
+
+def test_zone_that_only_the_volume_rules_out_is_neither_missing_nor_a_typo(why):
+    zone = "topology.kubernetes.io/zone"
+    nodes = [node("n1", {zone: "z1"}), node("n2", {zone: "z2"}, cpu="100m")]
+    objects = [*nodes, volume(zone, "z1"), bound(), pod(nodeSelector={zone: "z2"})]
+
+    diagnosis, screen = why(objects, "--complete")
+
+    assert diagnosis["sharedReason"].endswith("=z2, which no node that it may use offers")
+    assert diagnosis["story"][-1] == "n2 meets the rule, but cannot reach the volume of claim data."
+    assert "probably" not in screen
+    assert form_faults(screen) == []

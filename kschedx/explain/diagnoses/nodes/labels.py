@@ -103,6 +103,8 @@ def correction_of(requirement: FailedRequirement, cluster: ClusterView) -> Corre
         return None
     labels = {label for node in cluster.nodes.values() for label in node.labels.items()}
     if found := sorted(value for own, value in labels if own == key):
+        if not values or set(values) & set(found):
+            return None  # some node has the label, so it is no typo
         typos = (value for value in found for wanted in values if _is_typo(wanted, value))
         return next((Correction(key, value) for value in typos), None)
     keys = sorted({own for own, value in labels if not values or value in values})

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from difflib import get_close_matches
 from typing import ClassVar, Self
 
@@ -22,8 +22,8 @@ from kschedx.explain.diagnoses.nodes.labels import (
     what_nodes_have,
 )
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.funnel import Stage
-from kschedx.explain.funnel_rows import requirement_words
+from kschedx.explain.funnel import Stage, without_nodes
+from kschedx.explain.funnel_rows import phrase, requirement_words
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.node_labels import CorrectNodeLabel
@@ -66,7 +66,7 @@ class NoMatchingNode(Diagnosis):
     def shared_reason(self, evidence: Evidence) -> str:
         if not self.unmet:
             return "no node meets all of its rules for node labels"
-        return f"requires {self.unmet[0]}, which no node offers"
+        return f"requires {self.unmet[0]}, which {_no_node(_unmet(evidence)[:1], evidence)} offers"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         unmet = _unmet(evidence)
@@ -87,8 +87,13 @@ class NoMatchingNode(Diagnosis):
                 yield f"That label is deprecated, and {have} its successor {meant.key}."
             else:
                 yield f"It probably means {meant.key}, which {have}."
+        for group in without_nodes(evidence.funnel.excluded, _failing(first, evidence))[:1]:
+            if group.stage is not Stage.PINNED:
+                meets = agree(len(group.nodes), "meets", "meet")
+                yield f"{few_names(group.nodes)} {meets} the rule, but {phrase(group, evidence)}."
         if len(unmet) > 1:
-            yield f"No node meets {few_names(self.unmet[1:], 'or')} either."
+            others = few_names(self.unmet[1:], "or")
+            yield f"{_no_node(unmet[1:], evidence).capitalize()} meets {others} either."
 
     def _on_combination(self, evidence: Evidence) -> Iterator[str]:
         causes = mismatches(evidence)
@@ -136,6 +141,18 @@ def _unmet(evidence: Evidence) -> list[FailedRequirement]:
     selector = evidence.pod.spec.node_selector
     several = next(iter(causes.values())).alternatives > 1
     return [each for each in unmet_everywhere(causes) if not several or each.key in selector]
+
+
+def _failing(requirement: FailedRequirement, evidence: Evidence) -> set[str]:
+    """Return the nodes that are known to fail a requirement, also those that the pod may not use."""
+    causes = evidence.causes.on_nodes(NodeAffinityMismatch)
+    return {node for node, c in causes if any(own[:3] == requirement[:3] for own in c.failed)}
+
+
+def _no_node(unmet: Iterable[FailedRequirement], evidence: Evidence) -> str:
+    """Return "no node", or "no node that it may use" if another may meet one of the requirements."""
+    everywhere = all(len(_failing(own, evidence)) == len(evidence.cluster.nodes) for own in unmet)
+    return "no node" if everywhere else "no node that it may use"
 
 
 def _only_pool(unmet: FailedRequirement, cluster: ClusterView) -> Correction | None:
