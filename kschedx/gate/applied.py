@@ -102,7 +102,12 @@ class Applied(Record, dict=True):
         if target.is_bare_pod:
             live = self.world.store.pods.get(key_of(target.item))
             return [] if live is None else [live]
-        return self.world.store.pods_of_workload(target.owner)
+        pods = self.world.store.pods_of_workload(target.owner)
+        if isinstance(target.item, NamedPods) and target.before is None:
+            # The resource may own running pods too, which are no part of this workload.
+            names = {pod.name for pod in target.item.pods}
+            return [live for live in pods if live.pod.name in names]
+        return pods
 
     def refused_pods(self, target: CheckTarget, message: str) -> Iterator[str]:
         """Yield the names of an operator's pods that the API server rejects with this message."""

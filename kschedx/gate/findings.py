@@ -190,15 +190,15 @@ def part_of(count: int, total: int, noun: str) -> str:
     return f"its only {noun}" if total == 1 else f"{count} of {total} {noun}s"
 
 
-def pods_would_not(count: int, total: int, name: ObjectName, verb: str) -> str:
+def pods_would_not(count: int, total: int, name: ObjectName, verb: str, noun: str = "pod") -> str:
     """Format a clause such as "2 of the 5 pods of Deployment prod/web would not start"."""
     if name.kind == "Pod":
         return f"{name} would not {verb}"
     if total == 1:
-        return f"the only pod of {name} would not {verb}"
+        return f"the only {noun} of {name} would not {verb}"
     if count == total:
-        return f"none of the {total} pods of {name} would {verb}"
-    return f"{count} of the {total} pods of {name} would not {verb}"
+        return f"none of the {total} {noun}s of {name} would {verb}"
+    return f"{count} of the {total} {noun}s of {name} would not {verb}"
 
 
 def deletions(names: Sequence[ObjectName]) -> tuple[str, ...]:

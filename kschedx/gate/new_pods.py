@@ -159,9 +159,11 @@ class NewPods(Record, dict=True):
             headline = f"the pod of {target.shown} would not fit {nodes}"
         else:
             missing += _not_created_yet(self.applied, target, wanted)
-            pods = "the pod" if workload is None else part_of(missing, wanted, "pod")
+            placed = (live for live in self.applied.pods(target) if live.node)
+            wanted, noun = counted_pods(self.applied, target, placed)
+            pods = "the pod" if workload is None else part_of(missing, wanted, noun)
             effect = f"{pods} {agree(missing, 'gets', 'get')} no node"
-            headline = pods_would_not(missing, wanted, target.shown, "get a node")
+            headline = pods_would_not(missing, wanted, target.shown, "get a node", noun)
         notes, lines = list(first.notes()), tuple(first.lines())
         if first.evidence.shortage is not None and self._takes_room(first.evidence.shortage):
             notes.append("Other new pods of these manifests take part of the room.")
@@ -221,6 +223,17 @@ class NewPods(Record, dict=True):
 def wanted_pods(applied: Applied, target: CheckTarget) -> int:
     """Return the number of pods that the workload should have."""
     return 1 if target.is_bare_pod else controller_of(applied.world, target.owner).desired_pods()
+
+
+def counted_pods(applied: Applied, target: CheckTarget, fine: Iterable[LivePod]) -> tuple[int, str]:
+    """Return the total and the noun for a headline about the pods that are not among `fine`.
+
+    For an operator's resource, these are the sets with such pods, as in "5 mon pods".
+    """
+    for change in applied.delivery.resources:
+        if change.sizes and change.shown == target.shown:
+            return change.peers({live.pod.name for live in fine})
+    return wanted_pods(applied, target), "pod"
 
 
 def _not_created_yet(applied: Applied, target: CheckTarget, wanted: int) -> int:

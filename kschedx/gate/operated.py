@@ -7,7 +7,8 @@ its running pods.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import count, islice
 from typing import Any, Final
 
@@ -53,6 +54,8 @@ class ResourceChange(Record):
     """The resource's pods as a workload; None if it has none, or they cannot be derived."""
     sets: Mapping[str, PodSet] = field(default_factory=dict)
     """The set of each pod that is new or changes, by the pod's name."""
+    sizes: Mapping[str, int] = field(default_factory=dict)
+    """The number of pods of each role, if `target` lacks the running pods that stay."""
     triggers: tuple[ResourceField, ...] = ()
     """The fields that start a rollout."""
     deleted: tuple[Object, ...] = ()
@@ -75,6 +78,20 @@ class ResourceChange(Record):
     @property
     def shown(self) -> ObjectName:
         return ObjectName.of(self.written[0])
+
+    @property
+    def unchecked_headline(self) -> str:
+        """A clause that says how much of the change `unchecked` is about."""
+        if self.unchecked == _NO_CONTROLLER:
+            return f"the rollout of {self.shown} is not checked"
+        return f"{self.shown} is {'only partly' if self.stages or self.target else 'not'} checked"
+
+    def peers(self, fine: Collection[str]) -> tuple[int, str]:
+        """Return the number of pods in the roles that are not all `fine`, and a noun for them."""
+        roles = sorted({own.role for name, own in self.sets.items() if name not in fine})
+        roles = roles or sorted(self.sizes)
+        noun = f"{join_names(roles)} pod" if len(roles) < len(self.sizes) else "pod"
+        return sum(self.sizes[role] for role in roles), noun
 
     def checked(self, manifests: Manifests) -> Iterator[Checked]:
         """Yield the written resources that have a verdict, but no workload of their own."""
@@ -350,14 +367,16 @@ class _Planner:
         """Create the missing pods. Running pods that change are taken to be gone by then."""
         pods: list[NamedPod] = []
         blamed: dict[str, PodSet] = {}
+        sizes: Counter[str] = Counter()
         for own in sets:
-            members, old = (
-                [pod for pod in running if own.has(pod.name, pod.labels)],
-                was.get(own.prefix),
-            )
+            members = [pod for pod in running if own.has(pod.name, pod.labels)]
+            old = was.get(own.prefix)
+            if old is not None and not old.replicas:
+                old = None  # another set has made these pods
             nodes = None
             if own.place.rules.tied_to:
                 nodes, members = tied_nodes(own, members, self._cluster)
+            sizes[own.role] += own.replicas if nodes is None else len(nodes)
             templates = [PodTemplate(metadata=pod.metadata, spec=pod.spec) for pod in members]
             if any(changed_template(each, old, own) != each for each in templates):
                 gone = (item for pod in members for item in (pod, *controllers(pod, self._cluster)))
@@ -379,7 +398,7 @@ class _Planner:
         if not pods:
             return change
         return self._with_target(
-            replace(change, sets=blamed), replace(empty, pods=tuple(pods)), None, NEW
+            replace(change, sets=blamed, sizes=+sizes), replace(empty, pods=tuple(pods)), None, NEW
         )
 
     def _with_target(

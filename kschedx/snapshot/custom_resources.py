@@ -180,7 +180,8 @@ def field_names() -> set[str]:
 def _rewritten(value: Any, shape: Any, change: Callable[[Leaf, Any], Any]) -> Any:
     if isinstance(shape, dict) and isinstance(value, dict):
         for key in (key for key in shape if key.endswith("*")):
-            value = {**value, key: any(str(own).startswith(key[:-1]) for own in value) or None}
+            stated = (str(own) for own, part in value.items() if part is not None)
+            value = {**value, key: any(own.startswith(key[:-1]) for own in stated) or None}
         present = (key for key in shape if value.get(key) is not None)
         return {key: _rewritten(value[key], shape[key], change) for key in present}
     if isinstance(shape, list) and isinstance(value, list):

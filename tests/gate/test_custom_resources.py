@@ -5,7 +5,9 @@ import json
 import pytest
 
 from kschedx.ecosystem.operator_pods import POD_RULES
+from kschedx.gate.pod_sets import pod_sets_of, whole_of
 from kschedx.snapshot.custom_resources import TYPES
+from kschedx.snapshot.files.convert import convert
 from tests.simulate import operators
 from tests.simulate.clusters import deployment, node, pod
 from tests.simulate.operators import resource
@@ -623,3 +625,36 @@ def test_a_change_of_a_paused_resource_is_not_checked_until_it_resumes(run):
 
     assert "is paused (spec.paused: true)" in " ".join(run(cluster, [prometheus("9")]).out.split())
     assert run(cluster, [prometheus("9", paused=False)]).code == 1
+
+
+def running_pods(manifest):
+    """Return the pods of a resource as its operator creates them, all on one node."""
+    item = convert(manifest, TYPES[manifest["apiVersion"].partition("/")[0], manifest["kind"]])
+    return [
+        operators.owned(
+            pod(f"{own.prefix}-{number}", "1", on="a", labels=dict(own.template.metadata.labels))
+            | {"spec": {**own.spec, "nodeName": "a"}},
+            manifest["apiVersion"],
+            item.kind,
+            item.name,
+        )
+        for own in pod_sets_of([item], whole_of(item))
+        for number in range(own.replicas)
+    ]
+
+
+@pytest.mark.parametrize("kind", NEW)
+def test_an_unchanged_resource_with_its_running_pods_is_no_finding(found, kind):
+    manifest = NEW[kind][0]("1")
+
+    assert found([node("a", "16"), *running_pods(manifest), manifest], [manifest]) == []
+
+
+@pytest.mark.parametrize("amount", ["1", "2", "17"])
+# A run that has started cannot be compared with its pods.
+@pytest.mark.parametrize("kind", [own for own in NEW if own not in ("Workflow", "TrainJob")])
+def test_the_verdict_is_the_same_without_the_resource_in_the_snapshot(found, kind, amount):
+    old, new = NEW[kind][0]("1"), NEW[kind][0](amount)
+    cluster = [node("a", "16"), *running_pods(old)]
+
+    assert found([*cluster, old], [new]) == found(cluster, [new])

@@ -142,3 +142,49 @@ def test_no_fix_sends_an_osd_away_from_its_disk(run):
     assert "Lower the cpu request" in new
     assert "osd-0 is Pending" in old
     assert "Remove the" not in new + old
+
+
+OWN_REQUEST = {"name": "small", "resources": cpu("500m")}
+CHANGES = {
+    "nothing": (ceph("500m"), ceph("500m"), []),
+    "the request": (ceph("500m"), ceph("1500m"), [ERROR, UNKNOWN]),
+    "to a list of nodes": (ceph("500m"), ceph("500m", "small"), []),
+    "to a list and the request": (ceph("500m"), ceph("1500m", "small"), [ERROR, UNKNOWN]),
+    "to all nodes, which ends a node's own request": (
+        ceph("1500m", OWN_REQUEST),
+        ceph("1500m"),
+        [ERROR, UNKNOWN],
+    ),
+}
+
+
+@pytest.mark.parametrize("stored", [False, True], ids=["only its pods", "with the resource"])
+@pytest.mark.parametrize(("old", "new", "rules"), CHANGES.values(), ids=CHANGES)
+def test_a_change_reaches_the_running_osds(found, old, new, rules, stored):
+    assert [rule for rule, _ in found([*OSDS, *[old] * stored], [new])] == rules
+
+
+def test_headlines_name_the_set_of_pods_and_the_rollout(run):
+    mon = pod("mon-a", "1", on="large", labels={"app": "rook-ceph-mon"})
+    cluster = [*OSDS, owned(mon, "ceph.rook.io/v1", "CephCluster", "x")]
+    more_mons = ceph("500m")
+    more_mons["spec"]["mon"]["count"] = 3
+
+    mons, osds = (run(cluster, [own]).out for own in (more_mons, ceph("3", "small", "large")))
+
+    assert "1 of the 3 mon pods of CephCluster default/x would not get a node" in mons
+    assert "2 of the 3 osd pods of CephCluster default/x would not get a node" in osds
+    assert "the rollout of CephCluster default/x is not checked" in osds
+
+    quota = resource("v1", "ResourceQuota", "q", hard={"pods": "4"})
+    refused = run([*cluster, quota], [more_mons]).out
+    assert "2 of the 4 mgr and mon pods of CephCluster default/x would not be created" in refused
+
+
+def test_a_mon_that_already_waits_is_not_blamed_on_the_change(run):
+    mon = pod("mon-a", "9", labels={"app": "rook-ceph-mon"})
+    cluster = [*OSDS, owned(mon, "ceph.rook.io/v1", "CephCluster", "x")]
+    more_mons = ceph("500m", resources={"mon": cpu("9")})
+    more_mons["spec"]["mon"]["count"] = 2
+
+    assert "1 of the 2 mon pods of CephCluster default/x" in run(cluster, [more_mons]).out

@@ -64,6 +64,11 @@ class PodSet(Record):
         return max(int(self.place.value(self.place.rules.times, 1)), 1)
 
     @property
+    def role(self) -> str:
+        """The word that tells these pods from the resource's others, such as "mon"."""
+        return self.place.rules.container if self.place.rules.tied_to else self.place.name
+
+    @property
     def suspension(self) -> str:
         """The field that stops the pods for now, such as "spec.suspend: true"; empty if none does."""
         for path, value in self.place.rules.suspended:

@@ -76,8 +76,7 @@ class NotChecked(CheckRule):
         for change in applied.delivery.resources:
             if change.unchecked:
                 finding = self._shared_finding(change.shown, change.unchecked, "custom resource")
-                partly = replace(finding, headline=f"{change.shown} is only partly checked")
-                yield partly if change.stages else finding
+                yield replace(finding, headline=change.unchecked_headline)
         for target in applied.targets:
             if reason := target.why_not_simulated:
                 yield self._shared_finding(target.shown, reason, "controller")

@@ -12,7 +12,7 @@ from kschedx.gate import suspects
 from kschedx.gate.applied import Applied
 from kschedx.gate.delivery import Delivery
 from kschedx.gate.findings import Finding, Severity, part_of, pods_would_not
-from kschedx.gate.new_pods import wanted_pods
+from kschedx.gate.new_pods import counted_pods, wanted_pods
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.snapshot.admission.validation import immutable_in_workload
 
@@ -72,15 +72,15 @@ class PodsNotCreated(CheckRule):
                 item = world.store.workloads.get(owner)
                 parent = owner_of(item.metadata) if item is not None else None
                 if target.owner in (owner, parent):
-                    wanted = wanted_pods(applied, target)
-                    missing = wanted - len(applied.pods(target))
-                    effect = f"{part_of(missing, wanted, 'pod')} cannot be created"
+                    missing = wanted_pods(applied, target) - len(applied.pods(target))
+                    wanted, noun = counted_pods(applied, target, applied.pods(target))
+                    effect = f"{part_of(missing, wanted, noun)} cannot be created"
                     count = suspects.replicas(wanted) if missing < wanted else ()
                     fields = suspects.of_quota(target.template.spec, why.resource)
                     yield Finding(
                         self.code,
                         target.shown,
-                        pods_would_not(missing, wanted, target.shown, "be created"),
+                        pods_would_not(missing, wanted, target.shown, "be created", noun),
                         why.message,
                         suspects=(*count, *fields) if why.need else (),
                         about="quota",
