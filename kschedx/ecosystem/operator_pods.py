@@ -37,6 +37,16 @@ class GeneratedAntiAffinity(Record):
     """Whether a running pod shows the term. Rook drops it once it has chosen a mon's node."""
 
 
+class Formula(Record):
+    """A note on how a request is computed from a field, so that nobody copies its number there."""
+
+    amount: str
+    """The start of the requested resource's name."""
+    note: str
+    fields: tuple[str, ...] = ("",)
+    """The ends of the fields that the note is about. By default it is about all."""
+
+
 class PodRules(Record):
     """How the pods of one kind of custom resource are named, labelled and counted.
 
@@ -77,6 +87,7 @@ class PodRules(Record):
     """Whether `resources: {}` means no requests, and not `default_resources`."""
     amounts: Mapping[str, str] = field(default_factory=dict)
     """The fields from which requests are computed, each with the start of its resource's name."""
+    formulas: tuple[Formula, ...] = ()
     memory_overhead: str = ""
     """The field whose size is added to the memory of `amounts`."""
     device: str = ""
@@ -327,6 +338,14 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
             "(driver or executor).coreRequest": "cpu",
             "(driver or executor).memory": "memory",
         },
+        formulas=(
+            Formula("cpu", "For a fraction of a cpu, set coreRequest instead.", (".cores",)),
+            Formula(
+                "memory",
+                "Set a lower value there: the request that fits is memory plus memoryOverhead, "
+                "which is by default 10% or more. Spark writes 1Gi as 1g, and 1Mi as 1m.",
+            ),
+        ),
         memory_overhead="(driver or executor).memoryOverhead",
         device="(driver or executor).gpu",
         inherits=("",),
@@ -344,6 +363,21 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
             f"{VM_DOMAIN}.memory.guest": "memory",
             f"{VM_DOMAIN}.memory.hugepages.pageSize": "hugepages-",
         },
+        formulas=(
+            Formula(
+                "cpu",
+                "Do not copy that number: the request is cores x sockets x threads with dedicated "
+                "CPUs, and otherwise by default a tenth of that.",
+                (*VM_CPU_COUNTS, VM_DOMAIN),
+            ),
+            Formula(
+                "memory",
+                "Set a lower value there: the request that fits includes KubeVirt's overhead.",
+            ),
+            Formula(
+                "hugepages-", "The request is the size of the machine's memory, not that of a page."
+            ),
+        ),
         not_modelled=("instancetype",),
         left_out="its overhead and devices, and KubeVirt's settings for overcommit",
     ),

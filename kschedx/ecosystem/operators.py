@@ -111,6 +111,8 @@ class OwnerKind(Record):
     settings: Mapping[str, Scalar] = field(default_factory=dict)
     """Further fields to keep, such as the update strategy. All other fields are dropped."""
     pauses: tuple[Pause, ...] = ()
+    stop_annotation: str = ""
+    """The annotation that, if it is "true", leaves the resource without pods."""
     scales_down: bool = True
     """Whether the operator accepts a lower number of replicas."""
 
@@ -339,6 +341,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         placeholder="COMPONENT",
         parts=("predictor", "transformer", "explainer"),
         other_paths=dict.fromkeys(("transformer", "explainer"), _COMPONENT),
+        stop_annotation="serving.kserve.io/stop",
     ),
     ("actions.github.com", "AutoscalingRunnerSet"): OwnerKind(
         _TEMPLATE,
@@ -349,7 +352,8 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
     ),
     ("kafka.strimzi.io", "KafkaNodePool"): OwnerKind(
         fields={**_below("template.pod.", without=(SELECTOR,)), RESOURCES: RESOURCES, **_SCALED},
-        then="A pool with its own template.pod inherits none of the Kafka's.",
+        then="",
+        placement_note="A pool with its own template.pod inherits none of the Kafka's.",
         resource="kafkanodepools/v1",
         short=("knp",),
         exact={LABELS: "template.pod.metadata.labels"},

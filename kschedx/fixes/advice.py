@@ -48,7 +48,7 @@ def advise(
     to start a rollout.
     """
     namespace = pod.namespace if namespace is None else namespace
-    words = Wording(pod, cluster, namespace, _workload(pod, cluster.snapshot, namespace))
+    words = Wording(pod, cluster, namespace, _workload(pod, cluster.snapshot, namespace), new=new)
     items: list[Fix] = []
     for fix in fixes.items:
         down = any(not dip.lowest for earlier in items for dip in earlier.dips)
@@ -81,8 +81,7 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
     fix = replace(fix, dips=fix.dips or tuple(filter(None, [restart.dip])))
     places = _places(fix, words)
     lasting = tuple(dict.fromkeys(sentence for place in places for sentence in place.sentences))
-    # A new template is rolled out anyway, or the fix says so already.
-    if new or any(step.code == RecreatePods.code for step in fix.steps):
+    if any(step.code == RecreatePods.code for step in fix.steps):  # the fix says so already
         lasting = tuple(sentence for sentence in lasting if sentence != MAY_NEED_DELETION)
     fix = replace(fix, steps=tuple(place.step for place in places), lasting=lasting)
     diffs = (*_diffs(fix.steps, words), *(place.diff for place in places if place.diff))
@@ -158,8 +157,10 @@ def _advise_manual(fix: Fix, step: ManualStep, words: Wording) -> Fix:
 
     They say whether the change starts a rollout, and where to make it so that it is not reverted.
     """
-    restart, lasting = restart_of(fix.edits, words), template_source(words)
-    fix = replace(fix, effects=(), dips=tuple(filter(None, [restart.dip])), lasting=lasting)
+    restart, place = restart_of(fix.edits, words), template_source(step, words)
+    dips, lasting = tuple(filter(None, [restart.dip])), place.sentences
+    steps = (place.step,) if place.step.owner else fix.steps
+    fix = replace(fix, steps=steps, effects=(), dips=dips, lasting=lasting)
     price = _outcome(fix, words, starts_rollout=restart.starts_rollout)
     return replace(fix, told=(step.action, *step.notes, *price, *lasting, *step.untested))
 

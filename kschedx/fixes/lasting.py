@@ -13,14 +13,22 @@ from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
 from kschedx.api.record import Record, replace
 from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.operated.pod_sets import REQUIRED, with_value
 from kschedx.cluster.ownership import controllers, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.template_differences import node_rules
-from kschedx.ecosystem.operators import MAY_NEED_DELETION, PLACEMENT, REPLICAS, RESOURCES
+from kschedx.ecosystem.operators import (
+    ANTI_AFFINITY,
+    MAY_NEED_DELETION,
+    PLACEMENT,
+    REPLICAS,
+    RESOURCES,
+)
 from kschedx.ecosystem.pod_replacement import REPLACEMENTS
 from kschedx.ecosystem.replica_scalers import HPA, SCALERS_BY_LABEL
 from kschedx.fixes.diffs import Diff, diff_of
 from kschedx.fixes.edits.edit import KUBELET, Edit, PodEdit, Step
+from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.wording import Wording
 from kschedx.fixes.owners import (
     Operated,
@@ -85,16 +93,19 @@ def make_lasting(
     return Lasting(step, source.sentences(f"{target.kind} {target.name}"))
 
 
-def template_source(words: Wording) -> tuple[str, ...]:
-    """Return sentences on where to change a pod template that an operator or a tool manages."""
-    pod, snapshot = words.pod, words.cluster.snapshot
+def template_source(manual: ManualStep, words: Wording) -> Lasting:
+    """Add advice to a manual step on where to change a template that an operator or a tool manages."""
+    pod, snapshot, step = words.pod, words.cluster.snapshot, manual.instructions
     if operated := operator_of_pod(pod, snapshot):
-        return (_set_in(operated, "the pod"),)
+        if manual.prefers_anti_affinity:
+            step = replace(step, target=ObjectIdentity.of(pod))
+            return _in_operator(step, [manual], operated, words, own=True)
+        return Lasting(step, (_set_in(operated, "the pod"),))
     top = top_controller_of(pod, snapshot)
     target = ObjectIdentity(top.kind, pod.namespace, top.name) if top else ObjectIdentity.of(pod)
     item = find_object(target, snapshot)
     source = deliverer(item, snapshot) if item is not None else None
-    return source.sentences(f"{target.kind} {target.name}") if source is not None else ()
+    return Lasting(step, source.sentences(f"{target.kind} {target.name}") if source else ())
 
 
 def _in_autoscaler(
@@ -189,6 +200,8 @@ def _fields(
         settings = list(changed_settings(before, after))
         if known.pod_spec and settings:
             diff = diff_of(str(operated), before, after, fields.pod_spec)
+    elif isinstance(edit, ManualStep) and edit.prefers_anti_affinity:
+        settings, before = [ANTI_AFFINITY], with_value({}, f"{ANTI_AFFINITY}.{REQUIRED}", [{}])
     # Requests, and a rollout's later fixes, are shown without their diffs.
     no_diff = known.resource if RESOURCES in settings else words.workload == str(operated)
     if diff is None and places:
@@ -200,7 +213,8 @@ def _fields(
     if settings == [REPLICAS] and not known.scales_down:
         sentences.append("Its operator refuses to scale down, so you cannot undo this.")
     replaced = any(each.replaces_waiting_pods for each in controllers(pod, snapshot))
-    if own and isinstance(edit, PodEdit) and not (replaced and known.then == MAY_NEED_DELETION):
+    needless = words.new or (replaced and known.then == MAY_NEED_DELETION)
+    if own and isinstance(edit, PodEdit) and not needless:
         sentences.append(known.then)
     row = REPLACEMENTS.get((operated.group, operated.kind))
     if own and row is not None and row.ignores_priority and "priorityClassName" in settings:

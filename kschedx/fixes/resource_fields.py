@@ -7,11 +7,11 @@ from typing import Any
 
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod
-from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record, replace
-from kschedx.cluster.operated.places import ResourceField, places_of
+from kschedx.cluster.operated.places import places_of
 from kschedx.cluster.operated.pod_sets import PodSet, pod_set, with_value
 from kschedx.cluster.operated.run_pods import STAGES, Stage
+from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
 from kschedx.ecosystem.operators import CONTAINERS, REPLICAS, RESOURCES
 from kschedx.fixes.diffs import changed_keys
 from kschedx.fixes.owners import Operated, part_of, whole_resource
@@ -49,7 +49,7 @@ class ResourceFields(Record):
     def sentences(self, settings: Sequence[str], before: Spec, after: Spec) -> list[str]:
         """Return sentences that name the field for each setting in which two pod specs differ."""
         known, exact = self.operated.known, list[str]()
-        notes, legend = [], ""
+        notes, legend = list[str](), ""
         for setting in dict.fromkeys(settings):
             changes = list(_changes(setting, before, after))
             names = [self._field(*change) for change in changes]
@@ -59,8 +59,8 @@ class ResourceFields(Record):
                 names = [f"{self.pod_spec}.{own}" if embedded else known.path_of(setting)]
                 legend = f", {known.legend}" if known.legend else ""
             exact += names
-            if any(MEMORY in details[0] for _, details in changes if details):
-                notes += [f"The request includes {own}." for own in self._overhead()]
+            amounts = [str(own[-1]) for _, details in changes for own in details]
+            notes += self._formulas(amounts, names) if setting == RESOURCES else ()
         if not (exact and all(exact)):
             return [f"kschedx does not know which field of {self.operated} does that."]
         return [f"The field is {' and '.join(dict.fromkeys(exact))}{legend}.", *notes]
@@ -84,10 +84,12 @@ class ResourceFields(Record):
             return ""
         return next(iter(fields), "") if self.is_read else " or ".join(fields)
 
-    def _overhead(self) -> Iterator[ResourceField]:
-        if self.pods is not None:
-            fields = self.pods.place.fields(self.pods.place.rules.memory_overhead)
-            yield from (own for own in fields if own.is_stated or not self.is_read)
+    def _formulas(self, amounts: Sequence[str], fields: Sequence[str]) -> Iterator[str]:
+        """Yield a note for each changed request that is not simply the value of its field."""
+        for own in POD_RULES.get((self.operated.group, self.operated.kind), PodRules()).formulas:
+            changes = any(amount.startswith(own.amount) for amount in amounts)
+            if changes and any(field.endswith(own.fields) for field in fields):
+                yield own.note
 
 
 def _changes(

@@ -8,11 +8,13 @@ from typing import Any
 
 from kschedx.api.json_patch import Operation, as_document, operations
 from kschedx.api.pod import Pod
+from kschedx.cluster.operated.pod_sets import REQUIRED
 from kschedx.ecosystem.operator_pods import POD_RULES
-from kschedx.ecosystem.operators import PLACEMENT, POD_SPEC, REPLICAS, RESOURCES
+from kschedx.ecosystem.operators import ANTI_AFFINITY, PLACEMENT, POD_SPEC, REPLICAS, RESOURCES
 from kschedx.fixes.commands import ResourcePatch
 from kschedx.fixes.diffs import changed_keys
 from kschedx.fixes.edits.edit import Edit, PodEdit
+from kschedx.fixes.edits.manual import ManualStep
 from kschedx.snapshot.custom_resources import CustomResource, value_at
 
 
@@ -85,6 +87,9 @@ class _Editor:
         if edit.scales_to is not None:
             self._set(self._paths[REPLICAS], edit.scales_to)
             return
+        if isinstance(edit, ManualStep) and edit.prefers_anti_affinity:
+            self._prefer_anti_affinity()
+            return
         if not isinstance(edit, PodEdit):
             raise _InexactError
         before = as_document(self._pod.spec)
@@ -97,6 +102,19 @@ class _Editor:
                 path = self._placement_path(setting)
                 sides = value_at(before, setting), value_at(after, setting)
                 self._set(path, _carried(self._get(path), *sides))
+
+    def _prefer_anti_affinity(self) -> None:
+        """Switch the operator's own term to preferred, if that is the pod's only required one."""
+        own = self._rules.anti_affinity
+        terms = value_at(as_document(self._pod.spec), f"{ANTI_AFFINITY}.{REQUIRED}") or ()
+        if (
+            own is None
+            or len(terms) != 1
+            or self._get(f"spec.{own.type}") != "required"
+            or self._get(f"{self._paths[ANTI_AFFINITY]}.{REQUIRED}")
+        ):
+            raise _InexactError
+        self._set(f"spec.{own.type}", "preferred")
 
     def _get(self, path: str) -> Any:
         return value_at(self.document, path)

@@ -184,8 +184,8 @@ class _Planner:
         new = old | {ObjectName.of(item): self._applied(item) for item in written}
 
         def order(item: CustomResource) -> tuple[bool, bool]:
-            before = old.get(ObjectName.of(item))
-            same = before is not None and before.spec == new[ObjectName.of(item)].spec
+            before, after = old.get(ObjectName.of(item)), new[ObjectName.of(item)]
+            same = before is not None and (before.spec, before.stop) == (after.spec, after.stop)
             return same, item.kind != whole.kind
 
         change = ResourceChange(tuple(sorted(written, key=order)))

@@ -377,6 +377,7 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     "yunikorn.apache.org/queue": Text.NAME,
     "yunikorn.apache.org/task-group-name": Text.NAME,
     SCALE_DOWN_DEADLINE: Text.TIME,
+    "serving.kserve.io/stop": Text.WORD,
     "sla-waiting-time": Text.DURATION,
     "storage.alpha.kubernetes.io/migrated-plugins": Text.DRIVERS,
     "storageclass.beta.kubernetes.io/is-default-class": Text.WORD,

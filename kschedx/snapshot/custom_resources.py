@@ -77,6 +77,13 @@ class CustomResource(Object, frozen=True, kw_only=True):
         return ""
 
     @property
+    def stop(self) -> str:
+        """The annotation that leaves the resource without pods, with its value; empty if none does."""
+        key = self.known.stop_annotation
+        is_set = key and self.metadata.annotations.get(key, "").lower() == "true"
+        return f"{key}: true" if is_set else ""
+
+    @property
     def health(self) -> str:
         """The application's health as its operator reports it; empty if it is not read."""
         return (getattr(self, "status", None) or HealthStatus()).health

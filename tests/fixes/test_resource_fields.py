@@ -16,6 +16,14 @@ OSD = {"app": "rook-ceph-osd", "ceph.rook.io/DeviceSet": "b"}
 SETS = "spec.storage.storageClassDeviceSets"
 
 
+def why(tmp_path, items, *options):
+    path = tmp_path / "cluster.json"
+    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    return " ".join(
+        ask("why", "p", "-f", str(path), "--complete", *options).out.replace("#", "").split()
+    )
+
+
 def device_sets(**own):
     sets = [{"name": "a", "resources": LARGE}, {"name": "b", **own}]
     return {"storage": {"storageClassDeviceSets": sets}, "resources": {"osd": LARGE}}
@@ -38,9 +46,53 @@ def test_field_is_that_of_the_pods_set(tmp_path, kind, labels, spec, field):
     waiting["spec"]["containers"][0]["name"] = "app"
     items = [node("a", "4"), owned(waiting, *kind, "x")]
     items += [resource(*kind, "x", **spec)] if spec else []
-    path = tmp_path / "cluster.json"
-    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
 
-    screen = " ".join(ask("why", "p", "-f", str(path), "--complete").out.split())
+    assert f"The field is {field}." in why(tmp_path, items)
 
-    assert f"The field is {field}." in screen
+
+def test_existing_machine_is_restarted(tmp_path):
+    items = [node("a", "4"), owned(pod("p", "5"), "kubevirt.io/v1", "VirtualMachine", "x")]
+
+    assert "a tenth of that. Then restart the machine." in why(tmp_path, items)
+
+
+@pytest.mark.parametrize(("cpu", "said"), [("5", False), ("1", True)])
+def test_inheritance_of_a_node_pool_is_named_only_for_placement(tmp_path, cpu, said):
+    waiting = owned(pod("p", cpu), "kafka.strimzi.io/v1", "KafkaNodePool", "x")
+    host = node("a", "4")
+    host["spec"] = {"taints": [{"key": "db", "effect": "NoSchedule"}] * said}
+
+    screen = why(tmp_path, [host, waiting])
+
+    assert "Set this in KafkaNodePool x" in screen
+    assert ("inherits none" in screen) == said
+
+
+POSTGRES = "postgresql.cnpg.io/v1", "Cluster"
+LABELS = {"cnpg.io/cluster": "x", "cnpg.io/podRole": "instance"}
+TERM = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": LABELS}}
+APART = {"requiredDuringSchedulingIgnoredDuringExecution": [TERM]}
+
+
+@pytest.mark.parametrize(
+    ("affinity", "field", "patched"),
+    [
+        ({"podAntiAffinityType": "required"}, "podAntiAffinityType", True),
+        ({"additionalPodAntiAffinity": APART}, "additionalPodAntiAffinity", False),
+        (None, "podAntiAffinityType or .additionalPodAntiAffinity", False),
+    ],
+)
+def test_anti_affinity_is_made_preferred_in_the_resource(tmp_path, affinity, field, patched):
+    pods = [owned(pod(name, "1"), *POSTGRES, "x") for name in "pq"]
+    for each in pods:
+        each["metadata"]["labels"] = LABELS
+        each["spec"]["containers"][0]["name"] = "postgres"
+        each["spec"]["affinity"] = {"podAntiAffinity": APART}
+    pods[1]["spec"]["nodeName"], pods[1]["status"] = "a", {"phase": "Running"}
+    items = [node("a", "4"), *pods]
+    items += [resource(*POSTGRES, "x", affinity=affinity)] if affinity else []
+
+    screen = why(tmp_path, items, "--fix", "1")
+
+    assert f"The field is spec.affinity.{field}." in screen
+    assert ('{"spec":{"affinity":{"podAntiAffinityType":"preferred"}}}' in screen) == patched

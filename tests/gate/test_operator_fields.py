@@ -426,13 +426,44 @@ def test_fields_with_a_form_of_their_own(found, row, fields, rule, field):
     assert found(NODES, [manifest(row, **fields)]) == expected
 
 
-def test_fix_of_sparks_memory_names_the_overhead(run):
-    item = manifest(SPARK, **{"executor.memory": "14g", "executor.memoryOverhead": "4096"})
+@pytest.mark.parametrize(
+    ("row", "fields", "end"),
+    [
+        (SPARK, {"executor.memory": "20g"}, "10% or more. Spark writes 1Gi as 1g, and 1Mi as 1m."),
+        (SPARK, {"executor.memory": "14g", "executor.memoryOverhead": "4096"}, "1Mi as 1m."),
+        (SPARK, {"executor.cores": 5}, "set coreRequest instead."),
+        (SPARK, {"executor.coreRequest": "5"}, "The field is spec.executor.coreRequest."),
+        (MACHINE, {f"{DOMAIN}.cpu": {"cores": 3, "sockets": 2, **DEDICATED}}, "a tenth of that."),
+        (MACHINE, {"resources": {"requests": {"memory": "20Gi"}}}, "KubeVirt's overhead."),
+        (MACHINE, {"resources": {"requests": {"cpu": "5"}}}, f"is spec.{DOMAIN}.resources."),
+    ],
+)
+def test_fix_of_a_new_resource_ends_with_how_its_request_is_computed(run, row, fields, end):
+    (finding,) = json.loads(run(NODES, [manifest(row, **fields)], "-o", "json").out)["findings"]
 
-    assert (
-        "The field is spec.executor.memory. The request includes spec.executor.memoryOverhead."
-        in fix_texts(run(NODES, [item], "-o", "json"))
-    )
+    assert finding["fixes"][0]["sentences"][-1].endswith(end)
+
+
+def inference_service(stop):
+    row = next(row for row in ROWS if "InferenceService" in row)
+    item = manifest(row, resources=FAULTS["resources"][0])
+    item["metadata"]["annotations"] = {"serving.kserve.io/stop": stop}
+    return item
+
+
+@pytest.mark.parametrize("stop", ["true", "True"])
+def test_stopped_inference_service_passes_with_a_note(run, found, stop):
+    item = inference_service(stop)
+
+    assert found(NODES, [item]) == []
+    assert "has serving.kserve.io/stop: true" in " ".join(run(NODES, [item]).out.split())
+
+
+@pytest.mark.parametrize("stored", [[], ["true"]], ids=["new", "resumed"])
+def test_inference_service_that_is_not_stopped_is_checked(found, stored):
+    cluster = [*NODES, *map(inference_service, stored)]
+
+    assert [rule for rule, _ in found(cluster, [inference_service("false")])] == ["unschedulable"]
 
 
 KNATIVE = "serving.knative.dev/v1 Service"

@@ -75,7 +75,7 @@ class PodSet(Record):
             if self.place.value(path) == value:
                 shown = value if isinstance(value, str) else str(value).lower()
                 return f"{next(self.place.fields(path))}: {shown}"
-        return ""
+        return self.place.resource.stop
 
     @property
     def template(self) -> PodTemplate:
@@ -215,6 +215,8 @@ def placement_in(places: Sequence[Place], spec: dict[str, Any]) -> dict[str, Any
 def _replicas(place: Place) -> int:
     rules = place.rules
     if any(place.value(path) == value for path, value in (*rules.idle, *rules.suspended)):
+        return 0
+    if place.resource.stop:
         return 0
     count = place.setting(REPLICAS, rules.replicas.get(place.field, 1))
     count = min(count, place.value(rules.at_most, count))

@@ -35,6 +35,8 @@ class ManualStep(Edit):
     If so, the advice also says whether a rollout starts, and where to make the change so that it is
     not reverted.
     """
+    prefers_anti_affinity: bool = False
+    """Whether the step makes the pod's required anti-affinity preferred."""
 
     @property
     def message(self) -> str:

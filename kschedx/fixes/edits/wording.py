@@ -25,6 +25,8 @@ class Wording(Record):
     """The pod's workload, such as "Deployment web"; "the pod" if an operator owns it."""
     alone: bool = True
     """Whether the edit being described gets the pod a node by itself, without other edits."""
+    new: bool = False
+    """Whether the pod is yet to be made from a new template, so that nothing needs a restart."""
 
     def name(self, key: str) -> str:
         """Return "namespace/name" without the namespace if that is the pod's own."""

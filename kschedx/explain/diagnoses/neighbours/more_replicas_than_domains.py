@@ -75,4 +75,5 @@ class MoreReplicasThanDomains(Diagnosis):
             ("Running replicas keep the old rule, so they may have to be deleted one at a time.",),
             corrects=True,
             in_template=True,
+            prefers_anti_affinity=True,
         )
