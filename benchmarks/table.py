@@ -45,7 +45,8 @@ Each row is one command as a user runs it, from start to exit.
 ## Growth
 
 How the time grows with the cluster: processor seconds of `why` for one pod, with ten pods per node. A straight line through the two
-smallest clusters is *linear*. `|` marks the target, 1.3 times that line; a bar should end before it.
+smallest clusters is *linear*. `|` marks the target, 1.3 times that line; a bar should end before it. Up to 1,000 nodes,
+`why` searches for more fixes, which makes that bar longer.
 
 ```text
 {plot}

@@ -5,20 +5,19 @@ It shows their age and what would help them.
 
 from __future__ import annotations
 
-from collections import ChainMap
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime
+from functools import cache, partial
 from typing import Final
 
-from kschedx.answers.replay import AllReplays
+from kschedx.answers.pending_pods import map_pending
+from kschedx.answers.replay import AllReplays, Replay
 from kschedx.answers.setup import Setup
-from kschedx.answers.why import MIN_PODS_FOR_PARALLEL, WhyQuestion, why_pending
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
 from kschedx.api.record import replace
-from kschedx.api.spread import ParallelMap, map_sequentially, split_into_parts
-from kschedx.api.words import OnProgress, no_progress
+from kschedx.api.spread import ParallelMap, map_sequentially
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.views import ClusterView
@@ -28,7 +27,10 @@ from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Ability
 from kschedx.explain.blockers import Blocker
-from kschedx.explain.explanation import Explanation
+from kschedx.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.explain.diagnoses.table import diagnose
+from kschedx.explain.evidence import Evidence
+from kschedx.explain.explanation import IGNORED, blockers_of
 from kschedx.explain.preemption_summary import PreemptionVerdict
 from kschedx.explain.situation import CAPACITY_CODES, FITS_NO_NODE, Situation
 from kschedx.fixes.edits.nodes import AddNode
@@ -42,6 +44,8 @@ _UNKNOWN: Final = (
     Situation.SCHEDULER_NOT_SERVED,
 )
 """The situations in which it is unknown what would help a pod."""
+_AddNode = Callable[[AddNode, ClusterView], ClusterView]
+"""Returns the cluster with a new node. It is cached, because most pods try the same ones."""
 
 
 def watch(
@@ -59,41 +63,40 @@ def watch(
     replays = AllReplays(snapshot, setup)
     with suppress(ValueError):
         now = datetime.fromisoformat(snapshot.taken_at or "")
+    namespace = namespace or snapshot.only_namespace
+    pods = (pod for pod in snapshot.all(Pod).values() if namespace in (None, pod.namespace))
+    summarize = partial(_summarize, add_node=cache(AddNode.apply_to_cluster))
     workloads: dict[tuple[str, str, str], PendingWorkload] = {}
-    question = WhyQuestion(namespace=namespace, with_kueue=False, spread=spread)
-    explanations = why_pending(question, replays).explanations
-
-    def try_new_nodes(part: Sequence[Explanation], _: OnProgress) -> dict[str, int | None]:
-        return {each.pod.key: _new_node_helps(each, snapshot, replays) for each in part}
-
-    parts = split_into_parts(explanations, MIN_PODS_FOR_PARALLEL)
-    new_node_helps = ChainMap(*spread(try_new_nodes, parts, no_progress))
-    for explanation in explanations:
-        evicts = _preemption_helps(explanation)
-        cause, reason = _cause(explanation)
-        for reference in explanation.pods:
-            pod = snapshot.all(Pod)[reference.key]
-            top = top_controller_of(pod, snapshot)
-            workload = f"{top.kind}/{top.name}" if top is not None else ""
-            key = pod.namespace, workload, cause
-            previous = workloads.get(key)
-            one = PendingWorkload(
-                namespace=pod.namespace,
-                workload=workload,
-                cause=cause,
-                pods=1,
-                preemption_helps=evicts,
-                new_node_helps=new_node_helps[explanation.pod.key],
-                seconds=_age(pod, now),
-                reason=reason,
-            )
-            workloads[key] = one if previous is None else _merge(previous, one)
+    for pod, alike in map_pending(replays, pods, summarize, spread):
+        top = top_controller_of(pod, snapshot)
+        workload = f"{top.kind}/{top.name}" if top is not None else ""
+        key = pod.namespace, workload, alike.cause
+        one = replace(alike, workload=workload, seconds=_age(pod, now))
+        workloads[key] = _merge(workloads[key], one) if key in workloads else one
     return WatchReport(tuple(workloads[key] for key in sorted(workloads)))
 
 
+def _summarize(replay: Replay, pod: Pod, add_node: _AddNode) -> PendingWorkload:
+    """Return the cause of one pod and what would help it, without its workload and age."""
+    evidence = replay.evidence(pod, with_drift=False)
+    diagnosis, blockers = diagnose(evidence), blockers_of(evidence)[0]
+    return PendingWorkload(
+        namespace=pod.namespace,
+        workload="",
+        cause=_cause(evidence, diagnosis, blockers),
+        pods=1,
+        preemption_helps=_preemption_helps(evidence),
+        new_node_helps=_new_node_helps(evidence, blockers, replay, add_node),
+        seconds=0,
+        reason=diagnosis.shared_reason(evidence) or diagnosis.state(evidence),
+    )
+
+
 def _merge(some: PendingWorkload, one: PendingWorkload) -> PendingWorkload:
+    is_worse = some.preemption_helps == some.pods and not one.preemption_helps
     return replace(
         some,
+        reason=one.reason if is_worse else some.reason,
         pods=some.pods + one.pods,
         preemption_helps=_sum(some.preemption_helps, one.preemption_helps),
         new_node_helps=_sum(some.new_node_helps, one.new_node_helps),
@@ -105,16 +108,14 @@ def _sum(some: int | None, one: int | None) -> int | None:
     return None if some is None or one is None else some + one
 
 
-def _cause(explanation: Explanation) -> tuple[str, str]:
-    """Return the code of the main reason why a pod is Pending, and that reason in words."""
-    reason = explanation.diagnosis.shared_reason or explanation.diagnosis.state
-    if explanation.rejection:
-        return explanation.rejection[0].code, reason
-    if explanation.blockers and explanation.situation in FITS_NO_NODE:
-        return explanation.blockers[0].cause.code, reason
-    if explanation.situation is Situation.ALREADY_PLACED:
-        return explanation.diagnosis.code, reason
-    return explanation.situation, reason
+def _cause(evidence: Evidence, diagnosis: Diagnosis, blockers: Sequence[Blocker]) -> str:
+    """Return the code of the main reason why a pod is Pending."""
+    rejection = evidence.attempt.held or evidence.attempt.prefilter
+    if rejection is not None and evidence.situation not in IGNORED:
+        return rejection.causes[0].code
+    if blockers and evidence.situation in FITS_NO_NODE:
+        return blockers[0].cause.code
+    return diagnosis.code if evidence.situation is Situation.ALREADY_PLACED else evidence.situation
 
 
 def _age(pod: Pod, now: datetime) -> int:
@@ -126,10 +127,10 @@ def _age(pod: Pod, now: datetime) -> int:
         return 0
 
 
-def _preemption_helps(explanation: Explanation) -> int | None:
+def _preemption_helps(evidence: Evidence) -> int | None:
     """Return 1 if preemption would get the pod a node, 0 if not, and None if that is unknown."""
-    preemption = explanation.preemption
-    if explanation.situation in _UNKNOWN:
+    preemption = None if evidence.situation in IGNORED else evidence.preemption
+    if evidence.situation in _UNKNOWN:
         return None
     if preemption is not None and preemption.verdict is PreemptionVerdict.NOT_CHECKED:
         return None
@@ -137,31 +138,29 @@ def _preemption_helps(explanation: Explanation) -> int | None:
 
 
 def _new_node_helps(
-    explanation: Explanation, snapshot: Snapshot, replays: AllReplays
+    evidence: Evidence, blockers: Sequence[Blocker], replay: Replay, add_node: _AddNode
 ) -> int | None:
     """Return 1 if a new node would help the pod, 0 if not, and None if that is unknown.
 
     A new node helps if the autoscaler would add one, or if a copy of an existing node would fit the
     pod.
     """
-    if explanation.scale_up is not None and explanation.scale_up.adds:
+    if evidence.scale_up is not None and evidence.scale_up.adds:
         return 1
-    if explanation.situation in _UNKNOWN:
+    if evidence.situation in _UNKNOWN:
         return None
-    if explanation.situation not in FITS_NO_NODE:
+    if evidence.situation not in FITS_NO_NODE:
         return 0
-    pod = snapshot.all(Pod)[explanation.pod.key]
-    replay = replays.of(pod)
     if Ability.FILTER_NODE not in replay.scheduler.abilities:
         return None
     helps: int | None = 0
     rules = None
-    for edit in _new_nodes(explanation, replay.cluster):
-        _, cluster = edit.apply(pod, replay.cluster)
+    for edit in _new_nodes(blockers, replay.cluster):
+        cluster = add_node(edit, replay.cluster)
         try:
             if rules is not None and rules.rejected_by_node_alone(cluster.nodes[edit.name]):
                 continue  # such as a node that is too small; this saves preparing the rules again
-            rules = replay.scheduler.rules(cluster.view(pod), cluster)
+            rules = replay.scheduler.rules(evidence.attempt.pod, cluster)
             verdicts = rules.verdicts_on(cluster.nodes[edit.name])
         except CycleError:
             return None
@@ -172,13 +171,13 @@ def _new_node_helps(
     return helps
 
 
-def _new_nodes(explanation: Explanation, cluster: ClusterView) -> Iterator[AddNode]:
+def _new_nodes(blockers: Sequence[Blocker], cluster: ClusterView) -> Iterator[AddNode]:
     """Yield hypothetical new nodes on which to try the pod.
 
     Each is a copy of an existing node, with one copy per combination of size and zone, the
     largest first. A node is skipped if its copy would reject the pod too, such as for a missing label.
     """
-    unsuitable = {name for b in explanation.blockers if _affects_new_node(b) for name in b.nodes}
+    unsuitable = {name for b in blockers if _affects_new_node(b) for name in b.nodes}
     for nodes in sorted(cluster.index.by_size, key=lambda same: -same[0].allocatable.get(CPU, 0)):
         by_zone = {n.labels.get(ZONE): n for n in reversed(nodes) if n.name not in unsuitable}
         yield from map(AddNode.of, by_zone.values())

@@ -5,12 +5,12 @@ It covers one pod, the pods of one workload, or all Pending pods.
 
 from __future__ import annotations
 
-import itertools
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from kschedx.answers.replay import AllReplays, Explained
+from kschedx.answers.pending_pods import map_pending
+from kschedx.answers.replay import AllReplays, Explained, Replay
 from kschedx.answers.resource_pods import ResourcePods, find_resource
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_node, find_target
@@ -20,7 +20,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.selectors import EVERYTHING, Selector
-from kschedx.api.spread import ParallelMap, map_sequentially, split_into_parts
+from kschedx.api.spread import ParallelMap, map_sequentially
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Workload
@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     from kschedx.answers.admission import Admissions
     from kschedx.explain.kueue.owners import Queued
 
-MIN_PODS_FOR_PARALLEL: Final = 20
-"""Explanations are computed in parallel if there are at least this many distinct pods."""
 _MISSING_RIGHTS_NOTE: Final = (
     "to replay the scheduler and test fixes, kschedx needs the rights to list nodes, and pods in "
     "all namespaces. The file docs/rbac.yaml grants them"
@@ -83,7 +81,7 @@ def why(
     """
     replays = AllReplays(snapshot, setup, on_progress)
     if question.target is None:
-        return why_pending(question, replays)
+        return _why_pending(question, replays)
     admissions = admissions_of(replays)
     target = find_target_or_queued(snapshot, question.target, question.namespace, admissions)
     if isinstance(target, list):
@@ -167,7 +165,7 @@ def _count_alike(pod: Pod, replays: AllReplays) -> int:
     )
 
 
-def why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+def _why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     """Explain all Pending pods that the question's namespace and selector match."""
     snapshot = replays.snapshot
     namespace = question.namespace or snapshot.only_namespace
@@ -231,52 +229,18 @@ def _why_workload(
 def _explain_all(
     replays: AllReplays, pods: Iterable[Pod], question: WhyQuestion
 ) -> list[tuple[Pod, Explained]]:
-    """Return (pod, explanation) for each of the given pods that is Pending.
+    """Return (pod, explanation) for each of the given pods that is Pending."""
 
-    If the scheduler treats several pods alike, only one of them is replayed.
-    """
-    waiting: list[tuple[Pod, tuple[str, str]]] = []
-    for pod in pods:
-        if not pod.pending:
-            continue
-        replay = replays.of(pod)
-        if pod.spec.node_name:  # its own status and events decide, and it needs no replay
-            waiting.append((pod, (pod.key, "")))
-        else:
-            waiting.append((pod, ("", replay.scheduler.equivalence_key(replay.cluster.view(pod)))))
+    def explain(replay: Replay, pod: Pod) -> Explained:
+        return replay.explain(
+            pod,
+            with_nodes=question.with_nodes,
+            with_fixes=question.with_fixes and question.target is not None,
+            all_fixes=question.all_fixes,
+            with_drift=False,
+        )
 
-    pod_by_shape: dict[tuple[str, str], Pod] = {}
-    for pod, shape in waiting:
-        pod_by_shape.setdefault(shape, pod)
-    pods = list(pod_by_shape.values())
-    numbers = itertools.count()
-
-    def explain(part: Sequence[Pod], on_progress: OnProgress) -> list[Explained]:
-        results = []
-        for pod in part:
-            on_progress("kinds of pods", next(numbers), len(pods))
-            results.append(
-                replays.of(pod).explain(
-                    pod,
-                    with_nodes=question.with_nodes,
-                    with_fixes=question.with_fixes and question.target is not None,
-                    all_fixes=question.all_fixes,
-                    with_drift=False,
-                )
-            )
-        return results
-
-    # The first is explained before the work is shared: what it finds out helps the others.
-    parts = [pods[:1], *split_into_parts(pods[1:], MIN_PODS_FOR_PARALLEL)]
-    results_by_part = [explain(parts[0], no_progress)]
-    results_by_part += question.spread(explain, parts[1:], replays.on_progress)
-    replays.on_progress("kinds of pods", len(pods), len(pods))
-    explained = {
-        pod.key: result
-        for part, results in zip(parts, results_by_part, strict=True)
-        for pod, result in zip(part, results, strict=True)
-    }
-    return [(pod, explained[pod_by_shape[shape].key]) for pod, shape in waiting]
+    return map_pending(replays, pods, explain, question.spread)
 
 
 def _report(replays: AllReplays, explained: list[tuple[Pod, Explained]]) -> WhyReport:

@@ -301,7 +301,7 @@ class Explanation(Record):
             yield Topic.ROLLOUT, f"{stopped.command} simulates it step by step"
 
 
-_IGNORED: Final = (
+IGNORED: Final = (
     Situation.BEING_DELETED,
     Situation.ALREADY_PLACED,
     Situation.VOLUME_ELSEWHERE,
@@ -339,16 +339,11 @@ def explain(
     )
     if not evidence.replayed:
         return common(recorded=recorded_message(pod))
-    if situation in _IGNORED:
+    if situation in IGNORED:
         return common(placement=evidence.placement)
     before_nodes = attempt.held or attempt.prefilter
-    by_node: Mapping[str, NodeTrace] = {}
-    names: Iterable[str] = ()
-    if before_nodes is None and not attempt.error:
-        by_node = attempt.traces
-        names = by_node if attempt.narrowed_to is None else cluster.nodes
-    traces = traces_of_all(by_node, attempt.narrowed_by, names)
-    grouped, combinations = blockers_of_all(by_node, attempt.narrowed_by, names)
+    traces = traces_of_all(*_filter_results(evidence))
+    grouped, combinations = blockers_of(evidence)
     short = diagnosis.short_resource(evidence)
     is_real = pod.metadata.uid and not cluster.snapshot.has_what_if_changes
     return common(
@@ -377,6 +372,22 @@ def explain(
         requests=resource_requests(attempt.pod),
         nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),
     )
+
+
+def blockers_of(evidence: Evidence) -> tuple[tuple[Blocker, ...], tuple[Combination, ...]]:
+    """Group all nodes by the single causes, and by the combinations, that keep the pod off them."""
+    return blockers_of_all(*_filter_results(evidence))
+
+
+def _filter_results(
+    evidence: Evidence,
+) -> tuple[Mapping[str, NodeTrace], tuple[str, ...], Iterable[str]]:
+    """Return the results by node, the plugins that excluded other nodes, and all nodes' names."""
+    attempt = evidence.attempt
+    if attempt.held is not None or attempt.prefilter is not None or attempt.error:
+        return {}, attempt.narrowed_by, ()
+    names = attempt.traces if attempt.narrowed_to is None else evidence.cluster.nodes
+    return attempt.traces, attempt.narrowed_by, names
 
 
 def _explain_if_tried(evidence: Evidence | None, *, with_nodes: bool) -> Explanation | None:
