@@ -130,6 +130,20 @@ def test_new_node_helps_beside_cordoned_nodes_unless_its_labels_would_not_match(
     ]
 
 
+def test_workload_has_the_reason_of_a_pod_that_preemption_does_not_help() -> None:
+    cluster = snapshot(
+        node(),
+        pod("old", node="n1", requests={"cpu": "4"}),
+        pod("urgent", requests={"cpu": "2"}, priority=9),
+        pod("same", requests={"cpu": "1"}),
+    )
+
+    (found,) = watch(cluster, setup(), None, NOW).workloads
+
+    assert (found.pods, found.preemption_helps) == (2, 1)
+    assert found.reason == "the nodes that it may use have too little free cpu"
+
+
 def test_unknown_value_has_no_metric() -> None:
     text = render_metrics(WatchReport((waiting(new_node_helps=None),)), read_at=1, errors=0)
 
