@@ -16,7 +16,8 @@ class Subcommand(TyperCommand):
         It still handles every other command line: numbers, help, completion and all errors.
         """
         given, extra, _ = self.make_parser(ctx).parse_args(list(args))
-        types = get_type_hints(self.callback)
+        # Since Python 3.14, typer's wrapper lacks the annotations that `with_groups` sets.
+        types = get_type_hints(getattr(self.callback, "__wrapped__", self.callback))
         values = {}
         for param in self.get_params(ctx):
             value = given.get(param.name)
