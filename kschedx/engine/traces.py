@@ -7,6 +7,7 @@ free cpu, is therefore worked out once for each group instead of once for each n
 from __future__ import annotations
 
 from collections.abc import (
+    Callable,
     Collection,
     Hashable,
     ItemsView,
@@ -18,7 +19,7 @@ from collections.abc import (
     ValuesView,
 )
 from functools import cached_property
-from itertools import chain, islice
+from itertools import chain, count, islice
 from operator import itemgetter
 from typing import Any, TypeVar
 
@@ -47,11 +48,6 @@ class AlikeNodes(Record, dict=True):
         """The filter results of the first of these nodes."""
         return self.trace_of(next(iter(self.causes)))
 
-    def add(self, place: int, node: str, causes: tuple[Cause, ...]) -> None:
-        """Add the next node, while the groups are being made."""
-        self.places.append(place)
-        self.causes[node] = causes
-
     def trace_of(self, node: str) -> NodeTrace:
         """Return the filter results of one of these nodes."""
         if node == self.like.node:
@@ -72,6 +68,32 @@ class AlikeNodes(Record, dict=True):
     @cached_property
     def _cause_at(self) -> dict[int, Mapping[str, Cause]]:
         return {}
+
+
+_Row = tuple[int, str, Hashable, tuple[Cause, ...]]
+"""A node's position, its name, a key that is equal for alike nodes, and its causes."""
+
+
+def _group(rows: Iterable[_Row], like: Callable[[str], NodeTrace]) -> list[AlikeNodes]:
+    """Group the nodes with equal keys. `like` is called with the first node of each group."""
+    groups: dict[Hashable, AlikeNodes] = {}
+    for place, name, key, causes in rows:
+        group = groups.get(key)
+        if group is None:
+            group = groups[key] = AlikeNodes(like(name), {}, [])
+        group.places.append(place)
+        group.causes[name] = causes
+    return list(groups.values())
+
+
+def _rows_of(traces: Mapping[str, NodeTrace]) -> Iterator[_Row]:
+    for place, (name, trace) in enumerate(traces.items()):
+        key: tuple[Hashable, ...] = (trace.fits_without_nominated,)
+        causes: tuple[Cause, ...] = ()
+        for verdict in trace.verdicts:
+            key += (_pattern_of(verdict.plugin, verdict.causes),)
+            causes += verdict.causes
+        yield place, name, key, causes
 
 
 def _pattern_of(plugin: str, causes: Iterable[Cause]) -> Hashable:
@@ -96,18 +118,7 @@ class Traces(Mapping[str, NodeTrace]):
         """Group the results of single nodes, unless they are grouped already."""
         if isinstance(traces, Traces):
             return traces
-        groups: dict[Hashable, AlikeNodes] = {}
-        for place, (name, trace) in enumerate(traces.items()):
-            key: tuple[Hashable, ...] = (trace.fits_without_nominated,)
-            causes: tuple[Cause, ...] = ()
-            for verdict in trace.verdicts:
-                key += (_pattern_of(verdict.plugin, verdict.causes),)
-                causes += verdict.causes
-            group = groups.get(key)
-            if group is None:
-                group = groups[key] = AlikeNodes(trace, {}, [])
-            group.add(place, name, causes)
-        grouped = cls(traces, list(groups.values()))
+        grouped = cls(traces, _group(_rows_of(traces), traces.__getitem__))
         grouped._by_node = traces
         return grouped
 
@@ -169,14 +180,13 @@ class Traces(Mapping[str, NodeTrace]):
         """Return the groups like `alike`, but with no group that mixes these nodes with others."""
         if not names:
             return self.alike
-        groups: dict[tuple[int, bool], AlikeNodes] = {}
-        for group in self.alike:
-            for place, (name, causes) in zip(group.places, group.causes.items(), strict=True):
-                key = group.places[0], name in names
-                if key not in groups:
-                    groups[key] = AlikeNodes(group.like, {}, [])
-                groups[key].add(place, name, causes)
-        return sorted(groups.values(), key=lambda group: group.places[0])
+
+        def split(group: AlikeNodes) -> list[AlikeNodes]:
+            keys = map(names.__contains__, group.causes)
+            rows = zip(group.places, group.causes, keys, group.causes.values(), strict=True)
+            return _group(rows, lambda _: group.like)
+
+        return sorted(chain(*map(split, self.alike)), key=lambda group: group.places[0])
 
     def merge(self, parts: Sequence[tuple[AlikeNodes, Mapping[str, T]]]) -> Mapping[str, T]:
         """Merge the values that some groups have for their nodes, in the cluster's node order."""
@@ -227,17 +237,15 @@ class TracesBuilder:
 
     def build(self, exceptions: Mapping[str, NodeTrace]) -> Traces:
         """Return the results. For the nodes in `exceptions`, those replace the recorded ones."""
-        groups: dict[Hashable, AlikeNodes] = {}
-        rows = zip(self._nodes, self._keys.values(), self._causes.values(), strict=True)
-        for place, (name, key, causes) in enumerate(rows):
-            if exceptions and name in exceptions:
-                groups[name] = AlikeNodes(
-                    exceptions[name], {name: exceptions[name].causes}, [place]
-                )
-                continue
-            group = groups.get(key)
-            if group is None:
-                verdicts = (*self._common, *[self._verdicts[number] for number in key])
-                group = groups[key] = AlikeNodes(NodeTrace("", verdicts), {}, [])
-            group.add(place, name, causes)
-        return Traces(self._nodes, list(groups.values()))
+        for unused, (name, trace) in enumerate(exceptions.items(), len(self._verdicts)):
+            node = self._nodes[name]
+            self._keys[node], self._causes[node] = (unused,), trace.causes  # a group of its own
+
+        def like(name: str) -> NodeTrace:
+            if name in exceptions:
+                return exceptions[name]
+            own = [self._verdicts[number] for number in self._keys[self._nodes[name]]]
+            return NodeTrace("", (*self._common, *own))
+
+        rows = zip(count(), self._nodes, self._keys.values(), self._causes.values())
+        return Traces(self._nodes, _group(rows, like))
