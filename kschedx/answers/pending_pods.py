@@ -10,11 +10,22 @@ from kschedx.answers.replay import AllReplays, Replay
 from kschedx.api.pod import Pod
 from kschedx.api.spread import ParallelMap, split_into_parts
 from kschedx.api.words import OnProgress, no_progress
+from kschedx.snapshot.snapshot import Snapshot
 
 T = TypeVar("T")
 
 _MIN_PODS_FOR_PARALLEL: Final = 20
 """The work is done in parallel if there are at least this many distinct pods."""
+
+
+def pods_in(snapshot: Snapshot, namespace: str | None) -> tuple[str | None, list[Pod]]:
+    """Return the namespace that a question covers, or None for all, and the pods in it.
+
+    A question about all namespaces covers only one if the others' pods could not be read.
+    """
+    namespace = namespace or snapshot.only_namespace
+    pods = snapshot.all(Pod).values()
+    return namespace, [pod for pod in pods if namespace in (None, pod.namespace)]
 
 
 def map_pending(

@@ -11,7 +11,7 @@ from datetime import datetime
 from functools import cache, partial
 from typing import Final
 
-from kschedx.answers.pending_pods import map_pending
+from kschedx.answers.pending_pods import map_pending, pods_in
 from kschedx.answers.replay import AllReplays, Replay
 from kschedx.answers.setup import Setup
 from kschedx.api.pod import Pod
@@ -30,8 +30,8 @@ from kschedx.explain.blockers import Blocker
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.explanation import IGNORED, blockers_of
-from kschedx.explain.preemption_summary import PreemptionVerdict
+from kschedx.explain.explanation import Obstacles, obstacles_of
+from kschedx.explain.preemption_summary import PreemptionSummary, PreemptionVerdict
 from kschedx.explain.situation import CAPACITY_CODES, FITS_NO_NODE, Situation
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.reports.watch import PendingWorkload, WatchReport
@@ -63,8 +63,7 @@ def watch(
     replays = AllReplays(snapshot, setup)
     with suppress(ValueError):
         now = datetime.fromisoformat(snapshot.taken_at or "")
-    namespace = namespace or snapshot.only_namespace
-    pods = (pod for pod in snapshot.all(Pod).values() if namespace in (None, pod.namespace))
+    _, pods = pods_in(snapshot, namespace)
     summarize = partial(_summarize, add_node=cache(AddNode.apply_to_cluster))
     workloads: dict[tuple[str, str, str], PendingWorkload] = {}
     for pod, alike in map_pending(replays, pods, summarize, spread):
@@ -79,14 +78,14 @@ def watch(
 def _summarize(replay: Replay, pod: Pod, add_node: _AddNode) -> PendingWorkload:
     """Return the cause of one pod and what would help it, without its workload and age."""
     evidence = replay.evidence(pod, with_drift=False)
-    diagnosis, blockers = diagnose(evidence), blockers_of(evidence)[0]
+    diagnosis, obstacles = diagnose(evidence), obstacles_of(evidence) or Obstacles()
     return PendingWorkload(
         namespace=pod.namespace,
         workload="",
-        cause=_cause(evidence, diagnosis, blockers),
+        cause=_cause(evidence, diagnosis, obstacles),
         pods=1,
-        preemption_helps=_preemption_helps(evidence),
-        new_node_helps=_new_node_helps(evidence, blockers, replay, add_node),
+        preemption_helps=_preemption_helps(evidence.situation, obstacles.preemption),
+        new_node_helps=_new_node_helps(evidence, obstacles.blockers, replay, add_node),
         seconds=0,
         reason=diagnosis.shared_reason(evidence) or diagnosis.state(evidence),
     )
@@ -108,13 +107,12 @@ def _sum(some: int | None, one: int | None) -> int | None:
     return None if some is None or one is None else some + one
 
 
-def _cause(evidence: Evidence, diagnosis: Diagnosis, blockers: Sequence[Blocker]) -> str:
+def _cause(evidence: Evidence, diagnosis: Diagnosis, obstacles: Obstacles) -> str:
     """Return the code of the main reason why a pod is Pending."""
-    rejection = evidence.attempt.held or evidence.attempt.prefilter
-    if rejection is not None and evidence.situation not in IGNORED:
-        return rejection.causes[0].code
-    if blockers and evidence.situation in FITS_NO_NODE:
-        return blockers[0].cause.code
+    if obstacles.rejection is not None:
+        return obstacles.rejection.causes[0].code
+    if obstacles.blockers and evidence.situation in FITS_NO_NODE:
+        return obstacles.blockers[0].cause.code
     return diagnosis.code if evidence.situation is Situation.ALREADY_PLACED else evidence.situation
 
 
@@ -127,10 +125,9 @@ def _age(pod: Pod, now: datetime) -> int:
         return 0
 
 
-def _preemption_helps(evidence: Evidence) -> int | None:
+def _preemption_helps(situation: Situation, preemption: PreemptionSummary | None) -> int | None:
     """Return 1 if preemption would get the pod a node, 0 if not, and None if that is unknown."""
-    preemption = None if evidence.situation in IGNORED else evidence.preemption
-    if evidence.situation in _UNKNOWN:
+    if situation in _UNKNOWN:
         return None
     if preemption is not None and preemption.verdict is PreemptionVerdict.NOT_CHECKED:
         return None

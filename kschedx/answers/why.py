@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from kschedx.answers.pending_pods import map_pending
+from kschedx.answers.pending_pods import map_pending, pods_in
 from kschedx.answers.replay import AllReplays, Explained, Replay
 from kschedx.answers.resource_pods import ResourcePods, find_resource
 from kschedx.answers.setup import Setup
@@ -168,12 +168,8 @@ def _count_alike(pod: Pod, replays: AllReplays) -> int:
 def _why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     """Explain all Pending pods that the question's namespace and selector match."""
     snapshot = replays.snapshot
-    namespace = question.namespace or snapshot.only_namespace
-    pods = [
-        pod
-        for pod in snapshot.all(Pod).values()
-        if namespace in (None, pod.namespace) and question.selector.matches(pod.labels)
-    ]
+    namespace, pods = pods_in(snapshot, question.namespace)
+    pods = [pod for pod in pods if question.selector.matches(pod.labels)]
     report = _report(replays, _explain_all(replays, pods, question))
     asked = "all namespaces" if namespace is None else f"namespace {namespace}"
     if question.with_kueue and (admissions := admissions_of(replays)):

@@ -15,7 +15,7 @@ from kschedx.api.words import few_names
 from kschedx.cluster.names import workload_name
 from kschedx.cluster.references import PodReference
 from kschedx.engine.attempt import UNKNOWN_SCORING
-from kschedx.engine.verdict import NodeTrace
+from kschedx.engine.verdict import NodeTrace, Verdict
 from kschedx.explain.agreement import Agreement, AgreementStatus
 from kschedx.explain.also_blocked import AlsoBlocked
 from kschedx.explain.blockers import (
@@ -301,13 +301,31 @@ class Explanation(Record):
             yield Topic.ROLLOUT, f"{stopped.command} simulates it step by step"
 
 
-IGNORED: Final = (
+_IGNORED: Final = (
     Situation.BEING_DELETED,
     Situation.ALREADY_PLACED,
     Situation.VOLUME_ELSEWHERE,
     Situation.FINISHED,
 )
 """The situations in which no scheduler tries the pod any more."""
+
+
+class Obstacles(Record):
+    """What keeps a pod off the nodes, and whether preemption would change that."""
+
+    rejection: Verdict | None = None
+    """The verdict that stops the pod before any node is checked."""
+    blockers: tuple[Blocker, ...] = ()
+    combinations: tuple[Combination, ...] = ()
+    preemption: PreemptionSummary | None = None
+
+
+def obstacles_of(evidence: Evidence) -> Obstacles | None:
+    """Return what the scheduler finds against the pod; None if no scheduler tries it any more."""
+    if evidence.situation in _IGNORED:
+        return None
+    rejection = evidence.attempt.held or evidence.attempt.prefilter
+    return Obstacles(rejection, *blockers_of_all(*_filter_results(evidence)), evidence.preemption)
 
 
 def explain(
@@ -339,11 +357,11 @@ def explain(
     )
     if not evidence.replayed:
         return common(recorded=recorded_message(pod))
-    if situation in IGNORED:
+    obstacles = obstacles_of(evidence)
+    if obstacles is None:
         return common(placement=evidence.placement)
-    before_nodes = attempt.held or attempt.prefilter
+    before_nodes, grouped = obstacles.rejection, obstacles.blockers
     traces = traces_of_all(*_filter_results(evidence))
-    grouped, combinations = blockers_of(evidence)
     short = diagnosis.short_resource(evidence)
     is_real = pod.metadata.uid and not cluster.snapshot.has_what_if_changes
     return common(
@@ -357,10 +375,10 @@ def explain(
         retry=attempt.retry if situation is Situation.FITS_NOW and is_real else "",
         rejection=causes_of([before_nodes] if before_nodes is not None else []),
         blockers=grouped,
-        combinations=combinations,
+        combinations=obstacles.combinations,
         shortfalls=() if attempt.winners else tuple(describe_shortfalls(grouped, evidence)),
         fragmentation=fragmentations(attempt, cluster) if situation in FITS_NO_NODE else (),
-        preemption=evidence.preemption,
+        preemption=obstacles.preemption,
         scheduler_message="" if situation is Situation.SCHEDULER_NOT_SERVED else attempt.message,
         agreement=evidence.agreement,
         nomination=evidence.nomination,
@@ -372,11 +390,6 @@ def explain(
         requests=resource_requests(attempt.pod),
         nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),
     )
-
-
-def blockers_of(evidence: Evidence) -> tuple[tuple[Blocker, ...], tuple[Combination, ...]]:
-    """Group all nodes by the single causes, and by the combinations, that keep the pod off them."""
-    return blockers_of_all(*_filter_results(evidence))
 
 
 def _filter_results(
