@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Hashable, Set
 from functools import cached_property
 
 from kschedx.api.event import Event
@@ -13,6 +13,7 @@ from kschedx.cluster.names import relative_name, workload_name
 from kschedx.cluster.template_differences import TemplateDifferences
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
+from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.agreement import Agreement, Replayed, compare
 from kschedx.explain.also_blocked import AlsoBlocked
@@ -121,6 +122,19 @@ class Evidence(Record, dict=True):
     def causes(self) -> Causes:
         """All causes on all nodes. `funnel`, in contrast, has only the main cause on each."""
         return Causes(self.attempt)
+
+    def nodes_failing(self, requirement: FailedRequirement) -> Set[str]:
+        """Return the nodes known to fail a rule for labels, also those that the pod may not use."""
+        return self._nodes_failing.get(requirement[:3], frozenset())
+
+    @cached_property
+    def _nodes_failing(self) -> dict[Hashable, set[str]]:
+        found: dict[Hashable, set[str]] = {}
+        for group in self.attempt.grouped.alike:
+            for cause in group.like.causes:
+                for own in cause.failed if isinstance(cause, NodeAffinityMismatch) else ():
+                    found.setdefault(own[:3], set()).update(group.causes)
+        return found
 
     @cached_property
     def template_differences(self) -> TemplateDifferences:

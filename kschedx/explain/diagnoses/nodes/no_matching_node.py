@@ -87,7 +87,7 @@ class NoMatchingNode(Diagnosis):
                 yield f"That label is deprecated, and {have} its successor {meant.key}."
             else:
                 yield f"It probably means {meant.key}, which {have}."
-        for group in without_nodes(evidence.funnel.excluded, _failing(first, evidence))[:1]:
+        for group in without_nodes(evidence.funnel.excluded, evidence.nodes_failing(first))[:1]:
             if group.stage is not Stage.PINNED:
                 meets = agree(len(group.nodes), "meets", "meet")
                 yield f"{few_names(group.nodes)} {meets} the rule, but {phrase(group, evidence)}."
@@ -143,15 +143,10 @@ def _unmet(evidence: Evidence) -> list[FailedRequirement]:
     return [each for each in unmet_everywhere(causes) if not several or each.key in selector]
 
 
-def _failing(requirement: FailedRequirement, evidence: Evidence) -> set[str]:
-    """Return the nodes that are known to fail a requirement, also those that the pod may not use."""
-    causes = evidence.causes.on_nodes(NodeAffinityMismatch)
-    return {node for node, c in causes if any(own[:3] == requirement[:3] for own in c.failed)}
-
-
 def _no_node(unmet: Iterable[FailedRequirement], evidence: Evidence) -> str:
     """Return "no node", or "no node that it may use" if another may meet one of the requirements."""
-    everywhere = all(len(_failing(own, evidence)) == len(evidence.cluster.nodes) for own in unmet)
+    count = len(evidence.cluster.nodes)
+    everywhere = all(len(evidence.nodes_failing(own)) == count for own in unmet)
     return "no node" if everywhere else "no node that it may use"
 
 
