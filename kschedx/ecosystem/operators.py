@@ -23,7 +23,7 @@ POD_SPEC: Final = "podSpec"
 CONTAINERS: Final = "containers"
 SELECTOR: Final = "nodeSelector"
 TOLERATIONS: Final = "tolerations"
-_NODE_AFFINITY: Final = "affinity.nodeAffinity"
+NODE_AFFINITY: Final = "affinity.nodeAffinity"
 _AFFINITY: Final = "affinity.podAffinity"
 ANTI_AFFINITY: Final = "affinity.podAntiAffinity"
 _SPREAD: Final = "topologySpreadConstraints"
@@ -31,7 +31,7 @@ _PRIORITY: Final = "priorityClassName"
 PLACEMENT: Final = (
     SELECTOR,
     TOLERATIONS,
-    _NODE_AFFINITY,
+    NODE_AFFINITY,
     _AFFINITY,
     ANTI_AFFINITY,
     _SPREAD,
@@ -203,7 +203,7 @@ def _ray(resource: str, root: str = "", **settings: Scalar) -> OwnerKind:
 
 
 def _ceph_placement(prefix: str) -> dict[str, str]:
-    names = (TOLERATIONS, _NODE_AFFINITY, _AFFINITY, ANTI_AFFINITY, _SPREAD)
+    names = (TOLERATIONS, NODE_AFFINITY, _AFFINITY, ANTI_AFFINITY, _SPREAD)
     return {name: f"{prefix}{name.removeprefix('affinity.')}" for name in names}
 
 
@@ -409,7 +409,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         fields={
             RESOURCES: RESOURCES,
             TOLERATIONS: TOLERATIONS,
-            _NODE_AFFINITY: "nodeAffinity",
+            NODE_AFFINITY: "nodeAffinity",
             _SPREAD: _SPREAD,
             _PRIORITY: "podPriorityClassName",
             REPLICAS: "numberOfInstances",

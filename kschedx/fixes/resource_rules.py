@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
+from kschedx.cluster.operated.places import places_of
+from kschedx.cluster.operated.pod_sets import pod_set, with_value
 from kschedx.cluster.ownership import controllers
 from kschedx.cluster.template_differences import (
     PlacementRule,
@@ -15,10 +16,11 @@ from kschedx.cluster.template_differences import (
     node_rules,
 )
 from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
-from kschedx.ecosystem.operators import SELECTOR
+from kschedx.ecosystem.operators import NODE_AFFINITY, POD_SPEC, SELECTOR
 from kschedx.ecosystem.resource_node_rules import COMPARED_PODS, OWN_SELECTORS
 from kschedx.fixes.owners import Operated, operator_of_pod, part_of, whole_resource
-from kschedx.snapshot.custom_resources import CustomResource, value_at
+from kschedx.snapshot.custom_resources import CustomResource, steps_of
+from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -47,9 +49,8 @@ def stated_rules(pod: Pod, snapshot: Snapshot) -> StatedRules | None:
         source, item = whole, _resource(whole, pod, snapshot) if whole != source else None
     if own is None or item is None:
         return None
-    found = _walk(item.spec, "spec", _other_parts(source, pod), part_of(source, pod))
     changed = any(each.metadata.generation != 1 for each in (own, item))
-    return StatedRules(source, dict(found), changed)
+    return StatedRules(source, _paths(item, part_of(source, pod)), changed)
 
 
 def with_resource(
@@ -81,34 +82,13 @@ def _resource(name: Operated, pod: Pod, snapshot: Snapshot) -> CustomResource | 
     return None if item is None or item.unreadable_paths() else item
 
 
-def _other_parts(source: Operated, pod: Pod) -> set[str]:
-    """Return the fields that describe other pods of the resource, such as "mgr" for a mon."""
-    part, shared = part_of(source, pod), POD_RULES[source.group, source.kind].shared_part
-    return set(source.known.parts) - {part, shared} if part else set()
-
-
-def _walk(
-    value: Any, path: str, skipped: set[str], part: str
-) -> Iterator[tuple[PlacementRule, str]]:
-    """Yield the node rules in a part of a resource, without those of its other sets of pods."""
-    if isinstance(value, list):
-        for item in value:
-            name = value_at(item, "name") or value_at(item, "groupName")
-            if not part or name == part:
-                yield from _walk(item, f"{path}[{name}]", skipped, part)
-    for key, inner in value.items() if isinstance(value, dict) else ():
-        here = f"{path}.{key}"
-        if key == SELECTOR and isinstance(inner, dict):
-            for label in inner.items():
-                yield PlacementRule(RuleKind.NODE_SELECTOR, *label), here
-        elif key == "nodeAffinity":
-            yield from ((rule, here) for rule in _affinity_rules(inner))
-        elif key not in skipped:
-            yield from _walk(inner, here, skipped, part)
-
-
-def _affinity_rules(affinity: Any) -> Iterator[PlacementRule]:
-    terms = value_at(affinity, "requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms")
-    for test in (each for term in terms or () for each in term.get("matchExpressions", ())):
-        setting = test.get("operator", ""), frozenset(test.get("values", ()))
-        yield PlacementRule(RuleKind.NODE_AFFINITY, test.get("key", ""), setting)
+def _paths(resource: CustomResource, part: str) -> dict[PlacementRule, str]:
+    """Return the field of each node rule of one set of pods, or of all sets if `part` is empty."""
+    paths: dict[PlacementRule, str] = {}
+    for place in (own for own in places_of(resource) if part in ("", own.name)):
+        pods = pod_set(place, resource.name, None)
+        for setting in (SELECTOR, NODE_AFFINITY):
+            for field in (*pods.fields(POD_SPEC, steps_of(setting)), *pods.fields(setting)):
+                pod = convert(with_value({}, f"spec.{setting}", field.value), Pod)
+                paths |= dict.fromkeys(node_rules(pod), str(field))
+    return paths

@@ -43,6 +43,11 @@ class ResourceField(Record):
     @property
     def is_stated(self) -> bool:
         """Whether the resource has this field."""
+        return self.value not in (None, "", [], {})
+
+    @property
+    def value(self) -> Any:
+        """The field's plain value; None if the resource lacks it."""
         value = self.resource.spec
         for step in self.path:
             if isinstance(step, Where):  # an operator names a container that has no name
@@ -50,7 +55,7 @@ class ResourceField(Record):
                 value = next((v for v in items if value_at(v, key) in (step.value, "", None)), None)
             else:
                 value = value_at(value, step.replace(".", r"\."))
-        return value not in (None, "", [], {})
+        return value
 
 
 class Place(Record):
