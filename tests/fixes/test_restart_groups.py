@@ -8,6 +8,7 @@ from kschedx.fixes.edits.deletions import MovePods
 from kschedx.fixes.harm import harm
 from tests.builders import replay
 from tests.explain.test_foreign_rules_of_custom_kinds import explained, group, said
+from tests.fixes.test_resource_fields import why
 from tests.simulate.clusters import Raw, cluster, node, pod
 from tests.simulate.custom_workloads import leader_worker_set
 
@@ -43,13 +44,70 @@ def test_group_of_a_leader_follows_its_restart_policy(
     assert stopped(objects, deleted) == expected
 
 
-def test_head_of_ray_may_stop_its_workers_but_no_worker_stops_the_head() -> None:
-    pods = [
-        pod(role, "1", on="n1", labels={"ray.io/cluster": "ray", "ray.io/node-type": role})
-        for role in ("head", "worker")
-    ]
+def member(name: str, index: str, position: str) -> dict[str, str]:
+    labels = {"name": name, "group-index": index, "worker-index": position}
+    return {f"leaderworkerset.sigs.k8s.io/{key}": value for key, value in labels.items()}
 
-    assert (stopped(pods, "head"), stopped(pods, "worker")) == ({"worker": False}, {})
+
+def ray(name: str, role: str, replica: str = "") -> dict[str, str]:
+    hosts = {"ray.io/worker-group-replica-name": replica} if replica else {}
+    return {"ray.io/cluster": name, "ray.io/node-type": role, **hosts}
+
+
+def spark(name: str, role: str) -> dict[str, str]:
+    return {"sparkoperator.k8s.io/app-name": name, "spark-role": role}
+
+
+def job(name: str, role: str) -> dict[str, str]:
+    return {"jobset.sigs.k8s.io/jobset-name": name, "jobset.sigs.k8s.io/replicatedjob-name": role}
+
+
+# The labels are spelled as the products set them, so that a wrong one in the table shows.
+LABELS = {
+    "leader": member("a", "0", "0"),
+    "follower": member("a", "0", "1"),
+    "follower-of-other-group": member("a", "1", "1"),
+    "follower-of-other-set": member("b", "0", "1"),
+    "head": ray("a", "head"),
+    "worker": ray("a", "worker"),
+    "head-of-hosts": ray("b", "head"),
+    "host-0": ray("b", "worker", "tpu-x"),
+    "host-1": ray("b", "worker", "tpu-x"),
+    "host-of-other-replica": ray("b", "worker", "tpu-y"),
+    "host-of-other-cluster": ray("c", "worker", "tpu-x"),
+    "driver": spark("a", "driver"),
+    "executor": spark("a", "executor"),
+    "executor-of-other-app": spark("b", "executor"),
+    "trainer": job("a", "train"),
+    "loader": job("a", "load"),
+    "trainer-of-other-set": job("b", "train"),
+}
+
+
+@pytest.mark.parametrize(
+    ("moved", "expected"),
+    [
+        ("leader", "also stops follower"),  # it owns the workers' StatefulSet
+        ("follower", "may also stop leader"),  # the restartPolicy is not read
+        ("head", "may also stop worker"),  # not if Ray's GCS is fault tolerant
+        ("worker", ""),
+        ("host-0", "also stops host-1"),  # KubeRay deletes an incomplete replica
+        ("driver", "also stops executor"),  # it owns the executors
+        ("executor", ""),
+        ("trainer", "may also stop loader"),  # backoffLimit and failurePolicy decide
+    ],
+)
+def test_why_warns_of_the_pods_that_stop_with_a_moved_one(tmp_path, moved, expected) -> None:
+    pods = [
+        pod(name, "3", on="n1" if name == moved else "n2", owner=("ReplicaSet", name), labels=own)
+        for name, own in LABELS.items()
+    ]
+    nodes = node("n1", labels={"a": "b"}), node("n2", "400")
+
+    screen = why(tmp_path, [*pods, pod("p", "3", nodeSelector={"a": "b"}), *nodes], "--all-fixes")
+
+    avoided = f"Avoid deleting a pod of ReplicaSet {moved}: that {expected} of the same group."
+    assert (avoided if expected else f"Move a pod of ReplicaSet {moved} from n1") in screen
 
 
 def test_own_leader_is_not_moved() -> None:
