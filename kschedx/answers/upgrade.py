@@ -28,9 +28,10 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.fix import Fix
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.simulate.control_plane import ControlPlane, InitialState
+from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.kinds import CONTROLLERS
+from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.named_pods import has_bad_health
 from kschedx.simulate.orders import MAX_RUNS, explore
 from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof

@@ -41,7 +41,7 @@ class BudgetIndex:
 
     def __init__(self, budgets: Mapping[str, PodDisruptionBudget], pods: Iterable[Pod]) -> None:
         self._selectors = by_namespace(budgets.values())
-        self._cache: dict[tuple[str, frozenset[tuple[str, str]]], list[str]] = {}
+        self._cache: dict[tuple[str, ...], list[str]] = {}
         self.pods: dict[str, list[str]] = {}
         """Keys of the pods that each budget covers, by the budget's key."""
         for pod in pods:
@@ -50,13 +50,14 @@ class BudgetIndex:
 
     def of(self, pod: Pod) -> list[str]:
         """Return the keys of the budgets that cover the pod."""
-        if pod.namespace not in self._selectors:
+        namespace, labels = pod.metadata.namespace, pod.metadata.labels
+        if namespace not in self._selectors:
             return []
-        shape = pod.namespace, frozenset(pod.labels.items())  # that of its siblings, too
+        shape = namespace, *labels, *labels.values()  # that of its siblings, too
         known = self._cache.get(shape)
         if known is None:
-            own = self._selectors[pod.namespace].candidates(pod.labels)
-            known = [key for key, _, selector in own if selector.matches(pod.labels)]
+            own = self._selectors[namespace].candidates(labels)
+            known = [key for key, _, selector in own if selector.matches(labels)]
             self._cache[shape] = known
         return known
 

@@ -99,6 +99,12 @@ class NodeView:
         """The distinct AffinityTerms of this node's pods that have required anti-affinity."""
         return frozenset(pod.affinity for pod in self.pods_with_required_anti_affinity)
 
+    @cached_property
+    def scored_affinities(self) -> tuple[AffinityTerms, ...]:
+        """The AffinityTerms of each pod that has terms other than required anti-affinity."""
+        terms = [pod.affinity for pod in self.pods_with_affinity]
+        return tuple([own for own in terms if own.required or own.preferred or own.preferred_anti])
+
     def select(self, pods: Sequence[PodView], selector: Selector) -> list[PodView]:
         """Return the pods that match the selector. All of `pods` must be on this node."""
         if len(pods) > 1 and not self._pod_labels.issuperset(selector.exact):
@@ -117,6 +123,8 @@ class NodeView:
         """Return a copy of the node view without these pods, which are matched by key."""
         here = {pod.key for pod in self.pods}
         gone = tuple([pod for pod in pods if pod.key in here])
+        if not gone:
+            return self
         keys = {pod.key for pod in gone}
         return self._with_pods(tuple(p for p in self.pods if p.key not in keys), (), gone)
 

@@ -97,9 +97,9 @@ def is_part_of_workload(item: Workload) -> bool:
     return named and item.metadata.controller is not None
 
 
-def has_labelled_owners(snapshot: Snapshot) -> bool:
-    """Return whether `labelled_owner` can find anything in this snapshot."""
-    return any(map(snapshot.all, _LABELLED))
+def labelled_owners(snapshot: Snapshot) -> set[Owner]:
+    """Return the workloads that `labelled_owner` can find in this snapshot."""
+    return {Owner.of(item) for kind in _LABELLED for item in snapshot.all(kind).values()}
 
 
 def is_one_per_node(pod: Pod) -> bool:
@@ -158,7 +158,7 @@ def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
     Pods without a controller are stored under the key None.
     """
     by_owner = defaultdict[Owner | None, list[Pod]](list)
-    by_label = has_labelled_owners(snapshot)
+    by_label = labelled_owners(snapshot)
     for pod in snapshot.all(Pod).values():
         owner = owner_of(pod.metadata)
         by_owner[owner].append(pod)

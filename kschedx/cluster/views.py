@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import Final
+from typing import Any, Final, TypeVar
 
 from kschedx.api.meta import Object
 from kschedx.api.namespace import Namespace
@@ -19,6 +19,9 @@ from kschedx.cluster.node_index import NodeIndex
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.snapshot import Snapshot
+
+K = TypeVar("K", bound=Hashable)
+T = TypeVar("T")
 
 
 class ClusterView:
@@ -50,29 +53,16 @@ class ClusterView:
         self._by_namespace = by_namespace
 
     @classmethod
-    def of(
-        cls,
-        snapshot: Snapshot,
-        accounting: Accounting | None = None,
-        like: ClusterView | None = None,
-    ) -> ClusterView:
-        """Build the view of a whole snapshot, in O(pods + nodes).
-
-        `like` is an earlier ClusterView. Its views of unchanged pods and nodes are reused, provided
-        that it has the same `accounting`.
-        """
+    def of(cls, snapshot: Snapshot, accounting: Accounting | None = None) -> ClusterView:
+        """Build the view of a whole snapshot, in O(pods + nodes)."""
         accounting = accounting or Accounting()
-        if like is not None and like.accounting != accounting:
-            like = None
-        known = like.pod_views() if like is not None else {}
         placed: dict[str, list[PodView]] = {name: [] for name in snapshot.all(Node)}
         waiting: dict[str, PodView] = {}
         gathered: dict[str, dict[str, list[PodView]]] = defaultdict(dict)
         for key, pod in snapshot.all(Pod).items():
             if pod.terminal:
                 continue
-            old = known.get(key) if known else None
-            view = old if old is not None and old.pod is pod else PodView.of(pod, accounting, key)
+            view = PodView.of(pod, accounting, key)
             node_name = pod.spec.node_name
             there = placed.get(node_name)
             if not node_name:
@@ -81,10 +71,34 @@ class ClusterView:
                 there.append(view)
                 gathered[view.namespace].setdefault(node_name, []).append(view)
         nodes = {
-            name: _node_view(node, tuple(placed[name]), like)
-            for name, node in snapshot.all(Node).items()
+            name: NodeView(node, tuple(placed[name])) for name, node in snapshot.all(Node).items()
         }
         return cls(snapshot, accounting, nodes, waiting, dict(gathered))
+
+    def updated_to(self, snapshot: Snapshot) -> ClusterView:
+        """Return the view of a similar snapshot, which shares the views of unchanged pods and nodes.
+
+        This view must show the pods and nodes of its own snapshot, as one from `of` does.
+        """
+        pods, nodes = snapshot.all(Pod), snapshot.all(Node)
+        names = set(self.snapshot.changed_keys(Node, snapshot))
+        for key in self.snapshot.changed_keys(Pod, snapshot):
+            versions = filter(None, (self.snapshot.get(Pod, key), pods.get(key)))
+            names.update(pod.spec.node_name for pod in versions)
+        known = {
+            pod.key: pod for name in names & self.nodes.keys() for pod in self.nodes[name].pods
+        }
+        known |= self.waiting
+        placed: dict[str, list[PodView]] = {name: [] for name in (*names, "")}
+        for key, pod in pods.items():
+            if pod.spec.node_name in placed and not pod.terminal:
+                old = known.get(key)
+                view = old if old is not None and old.pod is pod else self.view(pod)
+                placed[pod.spec.node_name].append(view)
+        changed: dict[str, NodeView | None] = dict.fromkeys(self.nodes.keys() - nodes.keys())
+        changed |= {n: NodeView(node, tuple(placed[n])) for n, node in nodes.items() if n in names}
+        waiting = {view.key: view for view in placed[""]}
+        return self._replace_nodes(changed, waiting).with_snapshot(snapshot)
 
     def pod_views(self) -> dict[str, PodView]:
         """Return all pending pods and all pods on nodes, by key."""
@@ -122,6 +136,20 @@ class ClusterView:
     def index(self) -> NodeIndex:
         """The nodes, grouped by their taints or labels."""
         return NodeIndex(self.nodes.values())
+
+    def cached_for_nodes(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
+        """Return `compute(self, key)`, which must read only Node objects, and no pods.
+
+        Views that are made from this one by changing pods share the result.
+        """
+        if (compute, key) not in self._node_cache:
+            self._node_cache[compute, key] = compute(self, key)
+        result: T = self._node_cache[compute, key]
+        return result
+
+    @cached_property
+    def _node_cache(self) -> dict[Hashable, Any]:
+        return {}
 
     @cached_property
     def affinity_nodes(self) -> tuple[NodeView, ...]:
@@ -226,9 +254,8 @@ class ClusterView:
         waiting = self.waiting if waiting is None else waiting
         if not nodes:
             own = self.nodes, waiting, self._by_namespace
-            return self._copy_cache_to(
-                ClusterView(self.snapshot, self.accounting, *own), _AFFINITY_CACHES
-            )
+            new = ClusterView(self.snapshot, self.accounting, *own)
+            return self._copy_cache_to(new, _NODE_CACHES)
         changed = dict(self.nodes)
         by_namespace = dict(self._by_namespace)
         touched: dict[str, dict[str, Sequence[PodView]]] = {}
@@ -260,20 +287,23 @@ class ClusterView:
 
     def _unaffected_by(
         self, nodes: Mapping[str, NodeView | None], after: ClusterView
-    ) -> Iterable[str]:
-        """Return the names of the cached properties that stay valid in `after`, where `nodes` differ."""
+    ) -> Iterator[str]:
+        """Yield the names of the cached properties that stay valid in `after`, where `nodes` differ."""
         pairs = [(self.nodes.get(name), view) for name, view in nodes.items()]
+        if all(old and new and old.node is new.node for old, new in pairs):
+            yield "_node_cache"
         if not any(view and view.pods_with_affinity for pair in pairs for view in pair):
-            return _AFFINITY_CACHES
+            yield from _AFFINITY_CACHES
+            return
         if "required_anti_affinities" not in self.__dict__:
-            return ()
+            return
         came = frozenset[AffinityTerms]().union(*(_repelling(new) for _, new in pairs))
         gone = frozenset[AffinityTerms]().union(*(_repelling(old) for old, _ in pairs)) - came
-        same = came <= self.required_anti_affinities and all(
+        if came <= self.required_anti_affinities and all(
             any(terms in node.required_anti_affinities for node in after.nodes.values())
             for terms in gone
-        )
-        return ("required_anti_affinities",) if same else ()
+        ):
+            yield "required_anti_affinities"
 
     def _copy_cache_to(self, new: ClusterView, names: Iterable[str]) -> ClusterView:
         """Copy the cached properties in `names` to the view `new`, and return `new`.
@@ -366,10 +396,10 @@ class ClusterView:
         return self._without(gone).with_snapshot(release_devices(ended, self.snapshot))
 
     def _without(self, gone: Collection[str]) -> ClusterView:
+        hosts = [name for name, view in self.nodes.items() for pod in view.pods if pod.key in gone]
         nodes = {
-            name: view.without(tuple(pod for pod in view.pods if pod.key in gone))
-            for name, view in self.nodes.items()
-            if any(pod.key in gone for pod in view.pods)
+            name: self.nodes[name].without(pod for pod in self.nodes[name].pods if pod.key in gone)
+            for name in dict.fromkeys(hosts)
         }
         waiting = {key: view for key, view in self.waiting.items() if key not in gone}
         return self._replace_nodes(nodes, waiting)
@@ -418,7 +448,7 @@ class ClusterView:
         if snapshot is self.snapshot:
             return self
         new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
-        return self._copy_cache_to(new, (*_AFFINITY_CACHES, "nominated"))
+        return self._copy_cache_to(new, (*_NODE_CACHES, "nominated"))
 
 
 _AFFINITY_CACHES: Final = (
@@ -431,13 +461,9 @@ _AFFINITY_CACHES: Final = (
 They stay valid when a node changes, unless a pod on that node has inter-pod affinity or
 anti-affinity.
 """
+_NODE_CACHES: Final = (*_AFFINITY_CACHES, "_node_cache")
+"""Names of the cached properties that stay valid as long as no node or pod on a node changes."""
 
 
 def _repelling(node: NodeView | None) -> frozenset[AffinityTerms]:
     return frozenset() if node is None else node.required_anti_affinities
-
-
-def _node_view(node: Node, pods: tuple[PodView, ...], like: ClusterView | None) -> NodeView:
-    old = like.nodes.get(node.metadata.name) if like is not None else None
-    same = old is not None and old.node is node and old.pods == pods
-    return old if old is not None and same else NodeView(node, pods)

@@ -10,7 +10,7 @@ from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kschedx.cluster.pod_creation import QuotaRefusal, admit_pod, quota_refusals
 from kschedx.cluster.pod_view import PodView
-from kschedx.simulate.control_plane import SIMULATED_UID_PREFIX, InitialState
+from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX, InitialState
 from kschedx.simulate.store import ObjectStore
 from kschedx.snapshot.admission.admit import Admission
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from kschedx.api.node import NO_EXECUTE
 from kschedx.api.quantity import show_each
-from kschedx.cluster.host_ports import HostPorts
+from kschedx.cluster.host_ports import ports_overlap
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.simulate.events import ATTACHED, GONE, STARTED, STOPPED
@@ -34,8 +34,12 @@ def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
     if not RequiredNodeAffinity.of(live.pod).matches(node):
         return "NodeAffinity", "its node affinity does not match the node"
     # Not others.host_ports: the scheduler's set forgets a port that one of two holders gives up.
-    taken = HostPorts((pod.key, port) for pod in others.pods for port in pod.host_ports)
-    if any(taken.holder(wanted) is not None for wanted in live.view.host_ports):
+    if any(
+        ports_overlap(wanted, taken)
+        for wanted in live.view.host_ports
+        for pod in others.pods
+        for taken in pod.host_ports
+    ):
         return "NodePorts", "its host port is in use"
     effects = (NO_EXECUTE,)
     if untolerated_taints(node.node.spec.taints, live.pod.spec.tolerations, effects):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.api.meta import ObjectMeta
@@ -29,13 +29,21 @@ _OTHER_OWNERS: Final = frozenset({"Node", "Pod", *WORKLOADS_BY_NAME}) - {Statefu
 """Kinds of direct owners whose pods no operator replaces by name."""
 
 
-def named_pods(snapshot: Snapshot) -> list[NamedPods]:
-    """Return one workload for each custom resource with named pods, in O(pods)."""
+def may_own_named_pods(kind: str) -> bool:
+    """Return whether an operator may replace the pods of this kind of direct owner by name."""
+    return kind not in _OTHER_OWNERS
+
+
+def named_pods(snapshot: Snapshot, pods: Iterable[Pod] | None = None) -> list[NamedPods]:
+    """Return one workload for each custom resource with named pods, in O(pods).
+
+    `pods` saves time. It must include all pods whose owner `may_own_named_pods`.
+    """
     found: dict[tuple[str, str, str, str], list[Pod]] = {}
     plain_sets: set[tuple[str, str]] = set()
-    for pod in snapshot.all(Pod).values():
+    for pod in snapshot.all(Pod).values() if pods is None else pods:
         owner = pod.metadata.controller
-        if owner is None or owner.kind in _OTHER_OWNERS:
+        if owner is None or not may_own_named_pods(owner.kind):
             continue
         if owner.kind == StatefulSet.kind_name and (pod.namespace, owner.name) in plain_sets:
             continue

@@ -18,7 +18,7 @@ from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 class ObjectStore:
     """The pods and workloads that the API server holds. Writes do not notify controllers."""
 
-    def __init__(self, pods: dict[str, LivePod], workloads: Iterable[Workload]) -> None:
+    def __init__(self, pods: dict[str, LivePod]) -> None:
         owned: dict[Owner, dict[str, None]] = {}
         for key, live in pods.items():
             if live.owner is not None:
@@ -34,8 +34,6 @@ class ObjectStore:
         self._operators: dict[Owner, Owner] = {}
         """The operator's workload that each direct owner of pods counts towards."""
         self._top_owner_cache: dict[Owner, Owner] = {}
-        for item in workloads:
-            self.put_workload(item)
 
     def copy(self) -> ObjectStore:
         """Return a copy of the store. Changing the copy does not affect the original."""
@@ -48,6 +46,18 @@ class ObjectStore:
         other._top_owner_cache = {}
         return other
 
+    def with_pods(self, changed: Mapping[str, LivePod], removed: Iterable[str]) -> ObjectStore:
+        """Return a store without workloads, in which these pods are added, replaced or removed."""
+        other = ObjectStore({})
+        other.pods, other.owned = dict(self.pods), dict(self.owned)
+        for key in removed:
+            other.remove_pod(other.pods[key])
+        for key, live in changed.items():
+            if key in other.pods and other.pods[key].owner != live.owner:
+                other.remove_pod(other.pods[key])
+            other.add_pod(live)
+        return other
+
     def add_pod(self, live: LivePod) -> None:
         if live.owner is not None:
             self.owned[live.owner] = {**self.owned.get(live.owner, {}), live.key: None}
@@ -58,6 +68,8 @@ class ObjectStore:
         if live.owner is not None:
             self.owned[live.owner] = remaining = dict(self.owned[live.owner])
             remaining.pop(live.key, None)
+            if not remaining:
+                del self.owned[live.owner]
 
     def put_workload(self, item: Workload) -> None:
         """Create or replace a workload."""

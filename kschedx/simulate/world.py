@@ -209,7 +209,7 @@ class World:
         item = self.store.workloads.get(owner)
         parent = owner_of(item.metadata) if item is not None else None
         siblings = self.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
-        before = sum(self.initial.active.get(member, 0) for member in siblings)
+        before = sum(map(self.initial.count_active, siblings))
         count = min(missing, max(MAX_PODS_PER_CONTROLLER, before) - existing)
         self.unsimulated_pods[owner] = missing - count
         return count

@@ -148,6 +148,14 @@ class Snapshot(Record):
         complete = self.complete and kind.kind_name not in self.not_asked
         return complete or (bool(places) if namespace is None else namespace in places)
 
+    def changed_keys(self, kind: type[Object], other: Snapshot) -> list[str]:
+        """Return the keys of the objects of one kind that `other` has removed, added or replaced."""
+        before, after = self.all(kind), other.all(kind)
+        if before is after:
+            return []
+        removed = [key for key in before if key not in after]
+        return removed + [key for key, item in after.items() if before.get(key) is not item]
+
     def with_objects(self, items: Iterable[Object]) -> Snapshot:
         """Return a snapshot with these objects added, replacing any of the same kind and key."""
         changed: dict[type[Object], dict[str, Object]] = {}

@@ -427,7 +427,7 @@ class DecisionCache(Decisions):
         profile = rejections.filters.profile
         if not profile.scores_known:
             return None
-        feasible = [node for name, node in cluster.nodes.items() if name in rejections.fits]
+        feasible = [cluster.nodes[name] for name in rejections.fits]  # the order does not matter
         self.node_evaluations += len(feasible)
         try:
             winners = top_scorers(score_nodes(profile, pod, cluster, feasible))

@@ -14,6 +14,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.record import Record
+from kschedx.cluster.accounting import Amounts
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.pod_view import PodView
@@ -82,12 +83,13 @@ class DeletionOrder:
     def _fits_after_deletion(self, live: LivePod) -> _FitsAfterDeletion:
         if self._other_pending is None:
             self._other_pending = _other_pending_shapes(self._world, live)
-        before = self._world.cluster.nodes[live.node]
-        after = self._world.views.without(before, (live.view,))
+        node = self._world.cluster.nodes[live.node]
+        freed = {} if live.terminal else live.view.requests
         fits = self._replacement is None or self._replacement.fits(
-            before if self._beside else after
+            node, {} if self._beside else freed
         )
-        self._cache[live.key] = tuple([shape.fits(after) for shape in self._other_pending]), fits
+        others = tuple([shape.fits(node, freed) for shape in self._other_pending])
+        self._cache[live.key] = others, fits
         return self._cache[live.key]
 
 
@@ -101,9 +103,11 @@ class _Shape(Record):
     def of(cls, pod: PodView) -> _Shape:
         return cls(pod, RequiredNodeAffinity.of(pod.pod))
 
-    def fits(self, node: NodeView) -> bool:
+    def fits(self, node: NodeView, freed: Amounts) -> bool:
+        """Return whether the pod fits the node once these amounts are freed there."""
         for name, wanted in self.pod.requests.items():
-            if wanted > 0 and wanted > node.allocatable.get(name, 0) - node.requested.get(name, 0):
+            used = node.requested.get(name, 0) - freed.get(name, 0)
+            if wanted > 0 and wanted > node.allocatable.get(name, 0) - used:
                 return False
         return self.affinity.matches(node)
 

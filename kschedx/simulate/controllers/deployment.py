@@ -145,7 +145,7 @@ class DeploymentController(Controller[Deployment]):
         deadline, newest = self.item.spec.progress_deadline_seconds, self._new_replica_set()
         if self.item.paused or newest is None or deadline is None or deadline >= _NO_DEADLINE:
             return None
-        if changes == 1 and self.world.initial.active.get(newest):
+        if changes == 1 and self.world.initial.count_active(newest):
             return None  # without a change of the template there is no rollout, and no deadline
         times = sorted(self._progress_times(newest))
         ends: list[Seconds | None] = [*times[1:], times[-1] if complete else None]

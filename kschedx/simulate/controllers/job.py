@@ -20,4 +20,4 @@ class JobController(ReplicaController[Job]):
     def desired_pods(self) -> int:
         if self.owner in self.world.new_workloads:
             return self.item.replicas
-        return self.world.initial.active.get(self.owner, 0)
+        return self.world.initial.count_active(self.owner)

@@ -194,7 +194,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
 
     @property
     def _max_groups(self) -> int:
-        return max(MAX_PODS_PER_CONTROLLER, self.world.initial.active.get(self.owner, 0))
+        return max(MAX_PODS_PER_CONTROLLER, self.world.initial.count_active(self.owner))
 
     def _record_revision(self, item: LeaderWorkerSet) -> bool:
         """Make the present templates the revision of updated pods; return whether that changes it."""

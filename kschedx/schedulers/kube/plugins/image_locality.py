@@ -62,12 +62,7 @@ class ImageLocality(KubePlugin, ScorePlugin):
         count = len(names) + (len(volumes) if self.release.minor >= 37 else 0)
         if self.release.minor >= 36:
             names += volumes
-        found = _holders(frozenset(names), cluster)
-        total = float(len(cluster.nodes))
-        weighed = {
-            name: (int(float(size) * (float(len(holders)) / total)), frozenset(holders))
-            for name, (size, holders) in found.items()
-        }
+        weighed = cluster.cached_for_nodes(_weighed, frozenset(names))
         return Images(tuple(weighed[n] for n in names if n in weighed), MAX_BYTES_PER_IMAGE * count)
 
     def score(self, state: Images, node: NodeView) -> int:
@@ -80,8 +75,8 @@ class ImageLocality(KubePlugin, ScorePlugin):
         return MAX_NODE_SCORE * (clamped - MIN_BYTES) // span
 
 
-def _holders(names: frozenset[str], cluster: ClusterView) -> dict[str, tuple[int, set[str]]]:
-    """Return the size in bytes of each image and the nodes that have it, by image name."""
+def _weighed(cluster: ClusterView, names: frozenset[str]) -> dict[str, tuple[int, frozenset[str]]]:
+    """Return the weighted size of each image and the nodes that have it, by image name."""
     found: dict[str, tuple[int, set[str]]] = {}
     meant = {short_name(name): name for name in sorted(names)} | {name: name for name in names}
     sought = frozenset(meant)
@@ -90,4 +85,8 @@ def _holders(names: frozenset[str], cluster: ClusterView) -> dict[str, tuple[int
         for image in cluster.nodes[node_name].node.status.images:
             for name in sought.intersection(image.names):
                 found.setdefault(meant[name], (image.size_bytes, set()))[1].add(node_name)
-    return found
+    total = float(len(cluster.nodes))
+    return {
+        name: (int(float(size) * (float(len(nodes)) / total)), frozenset(nodes))
+        for name, (size, nodes) in found.items()
+    }

@@ -20,9 +20,10 @@ from kschedx.cluster.ownership import Owner
 from kschedx.cluster.placement import ZONE
 from kschedx.simulate import nodes
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
-from kschedx.simulate.control_plane import SIMULATED_UID_PREFIX, ControlPlane
+from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.events import CLIENT
 from kschedx.simulate.eviction import EvictionApi
+from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.scenarios.drain.kubectl import (

@@ -85,7 +85,7 @@ def displaced_pods(rollout: SimulatedRollout) -> tuple[str, ...]:
         recreated = live.owner in evicted and (before is None or before.uid != live.uid)
         return recreated or rollout.world.store.workload_of(live) in changed
 
-    waiting = [live for live in rollout.world.store.pods.values() if not live.node]
+    waiting = filter(None, map(rollout.world.store.pods.get, rollout.world.cluster.waiting))
     return tuple(sorted(live.key for live in waiting if displaced(live)))
 
 

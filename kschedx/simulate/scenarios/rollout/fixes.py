@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cache
 from itertools import combinations
 from typing import Final
 
@@ -136,6 +137,7 @@ class _RolloutProblem(FixProblem[Trial]):
 
     def __init__(self, stuck: StuckRollout) -> None:
         self.stuck = stuck
+        self._simulate = cache(stuck.replay)
         self.runs: dict[Edits, RolloutRun] = {}
         """The simulated rollout for each set of edits that works and does no harm."""
         self.failed: dict[tuple[str, ...], FailedEdits] = {}
@@ -149,7 +151,7 @@ class _RolloutProblem(FixProblem[Trial]):
 
     def replay(self, trial: Trial) -> Fix | Trial | None:
         stuck, edits = self.stuck, trial.edits
-        run = stuck.replay(edits)
+        run = self._simulate(edits)
         if run.outcome.stops:
             failure = Fix(edits)
             self.failed[failure.codes] = FailedEdits(failure.codes, failure.message, _reason(run))
@@ -505,7 +507,7 @@ class _RolloutProblem(FixProblem[Trial]):
             return tuple(replace(node, number=number + 1) for number in range(count))
 
         def is_enough(count: int) -> bool:
-            return not self.stuck.replay(copies(count)).outcome.stops
+            return not self._simulate(copies(count)).outcome.stops
 
         # If a node for each new pod does not help, no number does.
         most = min(self.stuck.run.wanted + self.stuck.item.surge_pods, _MAX_NEW_NODES)

@@ -22,7 +22,8 @@ from kschedx.cluster.ownership import ONE_PER_NODE, Owner, owner_of
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.rules import Rules
-from kschedx.simulate.control_plane import ControlPlane, InitialState
+from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import MAX_NODE_EVALUATIONS
 from kschedx.simulate.scenarios.rollout.description import format_requests

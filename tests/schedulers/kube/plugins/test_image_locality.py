@@ -48,6 +48,18 @@ def test_an_image_that_few_nodes_have_counts_less() -> None:
     assert scores(rule(), using("a"), view) == {"n1": 23, "n2": 23, "n3": 0, "n4": 0}
 
 
+def test_scores_follow_the_nodes_of_a_changed_cluster() -> None:
+    one = cluster(holding("n1", a=1000 * MB))
+    assert scores(rule(), using("a"), one) == {"n1": 100}
+
+    two = one.with_objects([holding("n2")])
+    assert scores(rule(), using("a"), two) == {"n1": 48, "n2": 0}
+
+    pulled = two.with_objects([holding("n2", a=1000 * MB)])
+    assert scores(rule(), using("a"), pulled) == {"n1": 100, "n2": 100}
+    assert scores(rule(), using("a"), two.without_node("n2")) == {"n1": 100}
+
+
 def test_the_size_on_the_first_node_by_name_counts() -> None:
     view = cluster(holding("n2", a=1000 * MB), holding("n1", a=500 * MB))
 

@@ -42,8 +42,7 @@ def affinity_scores(
     namespace_labels = cluster.namespace_labels(pod.namespace)
     known: dict[AffinityTerms, tuple[tuple[str, int], ...]] = {}
     for node in cluster.affinity_nodes:
-        for other in node.pods_with_affinity:
-            theirs = other.affinity
+        for theirs in node.scored_affinities:
             if theirs not in known:
                 known[theirs] = tuple(_weights(theirs, pod, namespace_labels, hard_weight))
             for key, weight in known[theirs]:

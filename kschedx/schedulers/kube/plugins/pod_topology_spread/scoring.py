@@ -56,15 +56,18 @@ class SpreadScores(Record):
         sizes = _add_domains(constraints, scored, counts)
         required = RequiredNodeAffinity.of(pod.pod)
         pods = cluster.pods_in_namespace(pod.namespace)
-        for name, pods_there in pods.items():
-            node = cluster.nodes[name]
-            if all_keys and not has_all_keys(node, constraints):
-                continue
-            for constraint in constraints:
-                domains = counts[constraint.slot]
+        for constraint in constraints:
+            domains = counts[constraint.slot]
+            for name, pods_there in pods.items() if domains else ():
+                node = cluster.nodes[name]
                 domain = node.labels.get(constraint.topology_key, "")
-                if domain in domains and constraint.counts(node, pod, required):
-                    domains[domain] += constraint.count_matching(node, pods_there)
+                if (
+                    domain in domains
+                    and (matching := constraint.count_matching(node, pods_there))
+                    and constraint.counts(node, pod, required)
+                    and (not all_keys or has_all_keys(node, constraints))
+                ):
+                    domains[domain] += matching
         return cls(
             constraints,
             tuple(counts),

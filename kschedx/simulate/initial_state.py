@@ -1,0 +1,175 @@
+"""InitialState: the cluster at second 0, which all simulations of one snapshot share."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from functools import cache, cached_property
+from typing import Final
+
+from kschedx.api.node import Node
+from kschedx.api.numbers import parse_integer
+from kschedx.api.pod import Pod
+from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.record import Record, replace
+from kschedx.cluster.attachments import Attached, find_attachments
+from kschedx.cluster.budgets import BudgetIndex
+from kschedx.cluster.clock import Calendar, Seconds
+from kschedx.cluster.ownership import Owner, labelled_owner, labelled_owners, owner_of
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.named_pods import may_own_named_pods, named_pods
+from kschedx.simulate.store import ObjectStore
+from kschedx.snapshot.kinds import WORKLOADS
+from kschedx.snapshot.snapshot import Snapshot
+
+SIMULATED_UID_PREFIX: Final = "simulated-"
+"""The prefix of the uid of every object that a simulation creates."""
+_LONG_AGO: Final = -(10**9)
+
+
+class InitialState(Record, dict=True):
+    """The cluster at second 0, which all simulations of one snapshot share."""
+
+    snapshot: Snapshot
+    cluster: ClusterView
+    calendar: Calendar
+    store: ObjectStore
+    """The pods and workloads at the start. Each simulation changes its own copy."""
+    dead_nodes: frozenset[str]
+    """Names of the nodes that are missing, unreachable or not Ready.
+
+    Their kubelets do nothing in the simulation.
+    """
+    last_serial: int
+    """The highest number in the uids that an earlier simulation invented for pods, or 0."""
+
+    @cached_property
+    def count_active(self) -> Callable[[Owner], int]:
+        """The function that returns the number of active pods of a controller."""
+        store = self.store
+        return cache(lambda owner: len(store.active_pods_of(owner)))
+
+    @cached_property
+    def starting_or_stopping(self) -> tuple[LivePod, ...]:
+        """Pods that a kubelet may be starting or stopping."""
+        return tuple(
+            live
+            for live in self.store.pods.values()
+            if (live.ready_since is None or live.view.terminating) and live.node and not live.stuck
+        )
+
+    @cached_property
+    def attached(self) -> Mapping[str, Attached]:
+        """Where volumes are attached at the start of the simulation.
+
+        Only volumes that are limited to one node at a time are included.
+        """
+        return find_attachments(self.snapshot, self.snapshot.all(Pod).values())
+
+    @cached_property
+    def budgets(self) -> BudgetIndex:
+        """The disruption budgets and the pods that they cover."""
+        return BudgetIndex(self.snapshot.all(PodDisruptionBudget), self.snapshot.all(Pod).values())
+
+    @classmethod
+    def of(cls, cluster: ClusterView) -> InitialState:
+        """Build the initial state of a cluster in O(pods + nodes)."""
+        snapshot = cluster.snapshot
+        pods, calendar = snapshot.all(Pod), Calendar.of(snapshot)
+        dead = _dead_nodes({*cluster.nodes, *_hosts(pods)}, cluster)
+        store = _add_workloads(ObjectStore(_live_pods(pods, cluster, calendar, dead)), snapshot)
+        return cls(snapshot, cluster, calendar, store, dead, _last_serial(pods.values()))
+
+    def updated_to(self, snapshot: Snapshot) -> InitialState:
+        """Return the initial state of a similar snapshot, such as one with a fix applied.
+
+        Unchanged pods and nodes are reused, so the decisions that were cached for them stay usable.
+        """
+        before, cluster = self.snapshot, self.cluster.updated_to(snapshot)
+        keys = before.changed_keys(Pod, snapshot)
+        changed = {key: pod for key in keys if (pod := snapshot.get(Pod, key)) is not None}
+        nodes = before.changed_keys(Node, snapshot)
+        dead = _dead_nodes({*self.dead_nodes, *nodes, *_hosts(changed)}, cluster)
+        same_time = not keys and before.taken_at == snapshot.taken_at
+        if (
+            dead != self.dead_nodes
+            or labelled_owners(before) != labelled_owners(snapshot)
+            or not (same_time or Calendar.of(snapshot) == self.calendar)
+        ):
+            return InitialState.of(cluster)  # the LivePods of unchanged pods may differ too
+        live_pods = _live_pods(changed, cluster, self.calendar, dead)
+        store = _add_workloads(self.store.with_pods(live_pods, keys - changed.keys()), snapshot)
+        serial = max(self.last_serial, _last_serial(changed.values()))
+        return replace(self, snapshot=snapshot, cluster=cluster, store=store, last_serial=serial)
+
+
+def _add_workloads(store: ObjectStore, snapshot: Snapshot) -> ObjectStore:
+    """Put the snapshot's workloads into a store that holds its pods, and return the store."""
+    labelled = labelled_owners(snapshot)
+    for kind in WORKLOADS:
+        for item in snapshot.all(kind).values():
+            if not labelled or labelled_owner(item, snapshot) is None:
+                store.put_workload(item)
+    owners = (owner for owner in store.owned if owner in labelled or may_own_named_pods(owner.kind))
+    pods = [store.pods[key].pod for owner in owners for key in store.owned[owner]]
+    for named in named_pods(snapshot, pods):
+        store.put_workload(named)
+    return store
+
+
+def _last_serial(pods: Iterable[Pod]) -> int:
+    uids = [uid for pod in pods if (uid := pod.metadata.uid).startswith(SIMULATED_UID_PREFIX)]
+    return max(
+        (parse_integer(uid.removeprefix(SIMULATED_UID_PREFIX)) or 0 for uid in uids), default=0
+    )
+
+
+def _hosts(pods: Mapping[str, Pod]) -> set[str]:
+    """Return the names of the nodes to which the pods are bound."""
+    return {pod.spec.node_name for pod in pods.values()} - {""}
+
+
+def _dead_nodes(names: set[str], cluster: ClusterView) -> frozenset[str]:
+    """Return those of the names whose node is missing, unreachable or not Ready."""
+    nodes = cluster.nodes
+    return frozenset(name for name in names if name not in nodes or _is_dead(nodes[name].node))
+
+
+def _is_dead(node: Node) -> bool:
+    return any(t.key == "node.kubernetes.io/unreachable" for t in node.spec.taints) or any(
+        c.type == "Ready" and c.status != "True" for c in node.status.conditions
+    )
+
+
+def _live_pods(
+    pods: Mapping[str, Pod], cluster: ClusterView, calendar: Calendar, dead: frozenset[str]
+) -> dict[str, LivePod]:
+    """Convert pods of the cluster into LivePods, which hold the cluster's own views of them."""
+    nodes = filter(None, map(cluster.nodes.get, _hosts(pods)))
+    views = {view.key: view for node in nodes for view in node.pods} | cluster.waiting
+    by_label = labelled_owners(cluster.snapshot)
+    found = {}
+    for key, pod in pods.items():
+        named = labelled_owner(pod, cluster.snapshot) if by_label else None
+        owner = owner_of(pod.metadata) if named is None else Owner.of(named)
+        view = views.get(key) or cluster.view(pod)
+        found[key] = _live_pod(view, owner, calendar, stuck=pod.spec.node_name in dead)
+    return found
+
+
+def _live_pod(view: PodView, owner: Owner | None, calendar: Calendar, *, stuck: bool) -> LivePod:
+    """Convert a pod of the snapshot into a LivePod.
+
+    Its times are in seconds, counted from the moment at which the snapshot was taken.
+    """
+    pod = view.pod
+    condition = pod.condition("Ready")
+    ready = condition is not None and condition.status == "True"
+    unreported = not pod.status.conditions and pod.status.phase in ("", "Running")
+    since: Seconds | None = None
+    if pod.spec.node_name and not pod.terminal and (ready or unreported) and not stuck:
+        stated = calendar.seconds(condition.last_transition_time) if condition else None
+        since = min(stated, 0) if stated is not None else _LONG_AGO
+    created = calendar.seconds(pod.metadata.creation_timestamp) or 0
+    return LivePod(view, owner, min(created, 0), since, stuck)
