@@ -83,6 +83,8 @@ _PUBLISHERS: Final = (
     Publisher("intel.com/", "the SR-IOV device plugin", r"sriov.*plugin", check=_SR_IOV),
     Publisher("openshift.io/", "the SR-IOV device plugin", r"sriov.*plugin", check=_SR_IOV),
 )
+HARDWARE_LABELS: Final = frozenset(key for own in _PUBLISHERS for key in own.hardware_labels)
+"""The keys of all labels that show hardware. Redaction keeps them."""
 
 
 def publisher_of(resource: str) -> Publisher:

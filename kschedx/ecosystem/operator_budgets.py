@@ -49,7 +49,7 @@ class DomainSwap(Record):
     budget: str
     """The name of the budget over all pods. Those of the blocking budgets begin with it."""
     app: str
-    """The value of the pods' label `app`. Redaction keeps the value, but not the key."""
+    """The value of the pods' label `app`."""
     prefix: str
     """The start of the keys of the pod labels that name failure domains."""
     domains: tuple[str, ...]

@@ -84,6 +84,16 @@ LABELS = {
 }
 
 
+def crowded(moved: str) -> list[Raw]:
+    """A cluster in which the pod p fits only if this pod of LABELS is moved."""
+    pods = [
+        pod(name, "3", on="n1" if name == moved else "n2", owner=("ReplicaSet", name), labels=own)
+        for name, own in LABELS.items()
+    ]
+    nodes = node("n1", labels={"a": "b"}), node("n2", "400")
+    return [*pods, pod("p", "3", nodeSelector={"a": "b"}), *nodes]
+
+
 @pytest.mark.parametrize(
     ("moved", "expected"),
     [
@@ -98,13 +108,7 @@ LABELS = {
     ],
 )
 def test_why_warns_of_the_pods_that_stop_with_a_moved_one(tmp_path, moved, expected) -> None:
-    pods = [
-        pod(name, "3", on="n1" if name == moved else "n2", owner=("ReplicaSet", name), labels=own)
-        for name, own in LABELS.items()
-    ]
-    nodes = node("n1", labels={"a": "b"}), node("n2", "400")
-
-    screen = why(tmp_path, [*pods, pod("p", "3", nodeSelector={"a": "b"}), *nodes], "--all-fixes")
+    screen = why(tmp_path, crowded(moved), "--all-fixes")
 
     avoided = f"Avoid deleting a pod of ReplicaSet {moved}: that {expected} of the same group."
     assert (avoided if expected else f"Move a pod of ReplicaSet {moved} from n1") in screen

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api import kueue
@@ -13,20 +14,23 @@ from kschedx.api.quantity import is_quantity
 from kschedx.api.volcano import CONFIG_MAP
 from kschedx.api.workloads import leaderworkerset, lifecycle
 from kschedx.ecosystem.deploy_tools import MARK_LABELS, MARK_WORDS
+from kschedx.ecosystem.device_plugins import HARDWARE_LABELS
 from kschedx.ecosystem.event_phrases import EVENT_WORDS
 from kschedx.ecosystem.gates import GATES
 from kschedx.ecosystem.karpenter_labels import CAPACITY_TYPES, INITIALIZED, REGISTERED, well_known
 from kschedx.ecosystem.karpenter_providers import PROVIDERS
-from kschedx.ecosystem.node_groups import CREATOR_LABEL, GROUP_LABELS, OWN_LABEL
-from kschedx.ecosystem.node_kinds import KIND_LABELS, MADE_BY_PROVIDER
-from kschedx.ecosystem.node_selectors import OPENSHIFT_NODE_LABEL
+from kschedx.ecosystem.node_groups import CREATOR_LABEL, OWN_LABEL
+from kschedx.ecosystem.node_kinds import KIND_LABELS, MACHINE_LABELS, MADE_BY_PROVIDER, POOL_LABELS
+from kschedx.ecosystem.node_selectors import OPENSHIFT_NODE_LABEL, PARTNER_REMEDIES, RENAMED_LABELS
 from kschedx.ecosystem.operator_budgets import BUDGET_LABELS, COMPONENT_NAMES
-from kschedx.ecosystem.operator_pods import OPERATOR_LABELS
-from kschedx.ecosystem.operator_roles import NODE_ROLES, ROLES
-from kschedx.ecosystem.operators import PAUSE_ANNOTATIONS
+from kschedx.ecosystem.operator_pods import DATA_ON_NODE, OPERATOR_LABELS, POD_RULES
+from kschedx.ecosystem.operator_roles import ECK_ROLES, NODE_ROLES, ROLES, STRIMZI_ROLES
+from kschedx.ecosystem.operators import OWNER_KINDS, PAUSE_ANNOTATIONS
 from kschedx.ecosystem.pod_replacement import GUARD_WORDS, ROLE_LABELS
 from kschedx.ecosystem.replica_scalers import SCALERS_BY_LABEL
-from kschedx.ecosystem.schedulers import SCHEDULERS, UNLISTED
+from kschedx.ecosystem.resource_node_rules import COMPARED_PODS
+from kschedx.ecosystem.restart_groups import RESTART_GROUPS
+from kschedx.ecosystem.schedulers import GANG_KEYS, QUEUE_KEYS, SCHEDULERS, UNLISTED, Independent
 from kschedx.ecosystem.service_pods import SERVICE_LABELS
 from kschedx.ecosystem.taints import AGENTS, FARGATE_OPT_OUT, LEAVING, PURPOSE_TAINTS, UNHEALTHY
 from kschedx.ecosystem.top_owners import PUBLIC_OWNERS, TOPS_BY_LABEL
@@ -40,6 +44,34 @@ _PRODUCT_MARKS: Final = (
     *(rule.witness for rule in TOPS_BY_LABEL if rule.witness),
 )
 """Labels and taints, as (key, value), by which kschedx recognizes a public product."""
+
+
+def _labels_of_fixed_sets() -> Iterator[tuple[str, str]]:
+    """Yield the label of each set of pods whose name no user chooses, such as Spark's driver."""
+    for kind, rules in POD_RULES.items():
+        for part in OWNER_KINDS[kind].parts:
+            own = rules.of_part.get(part, rules)
+            if own.part_label and "[" not in part and part != own.shared_part:
+                name = own.part_names.get(part, part)
+                yield own.part_label, own.labels[own.part_label].format(part=name)
+
+
+LABELS: Final = frozenset(
+    {
+        *(group.leader for group in RESTART_GROUPS if group.leader),
+        *_labels_of_fixed_sets(),
+        *(label.partition("=")[::2] for labels in COMPARED_PODS.values() for label in labels),
+        *DATA_ON_NODE,
+        *PARTNER_REMEDIES,
+    }
+)
+"""Labels, as (key, value), that show a pod's role in a product.
+
+The value is kept only under this key. A node or a namespace called "head" gets a pseudonym.
+"""
+INDEX_LABELS: Final = (leaderworkerset.GROUP_INDEX_LABEL, leaderworkerset.WORKER_INDEX_LABEL)
+"""Keys of the labels whose values are ordinals, which the names of the pods keep too."""
+_INDEX: Final = re.compile(r"\d{1,5}", re.ASCII)
 
 NAMES: Final = frozenset(
     {
@@ -76,6 +108,7 @@ KEYS: Final = frozenset(
         "batch.kubernetes.io/controller-uid",
         "batch.kubernetes.io/job-completion-index",
         "batch.kubernetes.io/job-name",
+        "batch.kubernetes.io/job-tracking",
         "beta.kubernetes.io/arch",
         "beta.kubernetes.io/instance-type",
         "beta.kubernetes.io/os",
@@ -128,15 +161,23 @@ KEYS: Final = frozenset(
         lifecycle.STATE_LABEL,
         *leaderworkerset.LABELS,
         *BUDGET_LABELS,
-        *GROUP_LABELS,
+        *POOL_LABELS,
+        *MACHINE_LABELS,
+        *HARDWARE_LABELS,
+        *RENAMED_LABELS,
+        *GANG_KEYS,
+        *QUEUE_KEYS,
+        *(s.queue_label for s in SCHEDULERS.values() if isinstance(s, Independent)),
+        *(key for group in RESTART_GROUPS for key in group.labels),
         *MARK_LABELS,
         *KIND_LABELS,
         *SERVICE_LABELS,
         OPENSHIFT_NODE_LABEL,
         *GATES,
         *OPERATOR_LABELS,
+        *(key for roles in (ECK_ROLES, STRIMZI_ROLES) for key in roles.labels(())),
         *SCALERS_BY_LABEL,
-        *(key for key, _ in _PRODUCT_MARKS),
+        *(key for key, _ in (*_PRODUCT_MARKS, *LABELS)),
         *(rule.label for rule in TOPS_BY_LABEL),
         *AGENTS,
         *LEAVING,
@@ -333,6 +374,11 @@ DURATION: Final = re.compile(r"(\d+(\.\d+)?(ns|us|ms|s|m|h))+|\d{1,6}", re.ASCII
 """A duration as Go writes it, or a number of seconds."""
 NUMBER: Final = re.compile(r"[+-]?\d+%?", re.ASCII)
 """Pattern for a whole number or a percentage."""
+
+
+def is_public_label(key: str, value: str) -> bool:
+    """Return whether the value is safe to keep under this key."""
+    return (key, value) in LABELS or (key in INDEX_LABELS and bool(_INDEX.fullmatch(value)))
 
 
 def is_public(text: str) -> bool:

@@ -28,7 +28,7 @@ from kschedx.ecosystem.node_kinds import kind_labels
 from kschedx.ecosystem.raised_requests import vpa_name_in, vpa_updates_by
 from kschedx.snapshot import custom_resources, kinds
 from kschedx.snapshot.admission.field_owners import deploy_tool_annotations, with_deploy_tool
-from kschedx.snapshot.allow_list import ANNOTATIONS, Rewriter, Text, fields_of_types
+from kschedx.snapshot.allow_list import ANNOTATIONS, Rewriter, T, Text, fields_of_types
 from kschedx.snapshot.autoscaler_status import read_status, rename_node_groups
 from kschedx.snapshot.files.save import trim_snapshot
 from kschedx.snapshot.group_members import group_creator, group_members, with_group_label
@@ -96,6 +96,12 @@ def _value(names: Names, text: str) -> str:
     return "__".join(names.text(part, VALUE) for part in text.split("__"))
 
 
+def _label(names: Names, key: str, value: str) -> tuple[str, str]:
+    """Redact the key and the value of a label."""
+    kept = public_words.is_public_label(key, value)
+    return names.key(key), value if kept else _value(names, value)
+
+
 def _group(names: Names, text: str) -> str:
     """Redact an API group, which may be followed by a version.
 
@@ -143,7 +149,7 @@ def _attribute(names: Names, text: str) -> str:
 def _selector(names: Names, text: str) -> str:
     """Redact a list of labels such as "a=b,c=d", so that it still matches the redacted nodes."""
     labels = (label.partition("=") for label in text.split(",") if label.strip())
-    return ",".join(f"{names.key(k.strip())}={_value(names, v.strip())}" for k, _, v in labels)
+    return ",".join("=".join(_label(names, k.strip(), v.strip())) for k, _, v in labels)
 
 
 _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
@@ -181,9 +187,7 @@ _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
     Text.GROUP: _group,
     Text.IMAGE: lambda names, image: names.image(image) if image else "",
     Text.KEY: lambda names, key: names.key(key),
-    Text.LABELS: lambda names, labels: {
-        names.key(key): _value(names, value) for key, value in labels.items()
-    },
+    Text.LABELS: lambda names, labels: dict(_label(names, *label) for label in labels.items()),
     Text.MESSAGE: lambda names, message: "",
     Text.NAMES_AND_TIMES: lambda names, times: {
         names.text(name, "name"): _time(names, time) for name, time in times.items()
@@ -219,8 +223,21 @@ def _redact_value(names: Names, text: Text, value: Any) -> Any:
     return names.text(value, text.value) if change is None else change(names, value)
 
 
+class _Redactor(Rewriter):
+    """A rewriter that keeps public labels in a selector's expressions, so that they still match."""
+
+    def __call__(self, item: T) -> T:
+        redacted = super().__call__(item)
+        key, values = getattr(item, "key", ""), getattr(item, "values", None) or ()
+        kept = [public_words.is_public_label(key, value) for value in values]
+        if not any(kept):
+            return redacted
+        both = zip(kept, values, getattr(redacted, "values", ()), strict=True)
+        return replace(redacted, values=tuple(old if keep else new for keep, old, new in both))
+
+
 def _rewriter(names: Names) -> Rewriter:
-    return Rewriter(
+    return _Redactor(
         {
             text: partial(_redact_value, names, text)
             for text in Text
@@ -303,7 +320,8 @@ class Redaction:
         Raises KschedxError for any string that is not a pseudonym, a public word or one of the
         scheduler's `messages`.
         """
-        allowed = chain(self._names.all(), messages, deploy_tool_annotations())
+        roles = (value for _, value in public_words.LABELS)
+        allowed = chain(self._names.all(), messages, deploy_tool_annotations(), roles)
         known = {msgspec.json.encode(text)[1:-1] for text in allowed}
         known |= _words_of_the_format()
         for item in self.snapshot.all(ConfigMap).values():  # its texts were checked before
