@@ -142,9 +142,11 @@ class Pseudonyms:
 
     def _compose(self, composed: Mapping[str, tuple[str, ...]]) -> None:
         used = set(self._texts.values())
-        for text in sorted(composed, key=lambda text: len(composed[text])):
+        for text in sorted(composed, key=len):  # a part, such as "db-0", may be composed itself
             whole = "-".join(
-                part if place and part.isdecimal() else self._texts.get(part, part)
+                part
+                if (place and part.isdecimal()) or self.keeps(part)
+                else self._texts.get(part, "name")
                 for place, part in enumerate(composed[text])  # the first is never an ordinal
             )
             while whole in used:  # each text needs a pseudonym of its own

@@ -93,7 +93,7 @@ def test_expression_still_selects_a_public_label(tmp_path) -> None:
     assert "acme" not in (tmp_path / "redacted.json").read_text()
 
 
-@pytest.mark.parametrize("order", [1], ids=["leaders first"])
+@pytest.mark.parametrize("order", [1, -1], ids=["leaders first", "workers first"])
 def test_groups_of_a_leader_keep_their_numbers_and_lose_their_name(tmp_path, order) -> None:
     items = redacted(tmp_path, [node("n1", "40"), *groups("")[::order]])
 
