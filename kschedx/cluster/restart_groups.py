@@ -40,5 +40,7 @@ def _restarts(group: RestartGroup, pod: Pod, members: list[Pod], snapshot: Snaps
     owner = labelled_owner(pod, snapshot)
     if not isinstance(owner, LeaderWorkerSet):
         return False
-    starting = any(each.status.phase == "Pending" for each in members)
-    return owner.restarts_group(starting=starting) or None
+    if not owner.restarts_group(starting=any(each.status.phase == "Pending" for each in members)):
+        return None
+    # A group that lacks a pod counts as starting, but the pod may only be missing in the snapshot.
+    return len(members) == owner.size or owner.restarts_group(starting=True)

@@ -20,7 +20,11 @@ from kschedx.api.meta import StringMap, Struct
 from kschedx.api.pod import PodCondition
 from kschedx.api.record import replace
 from kschedx.api.workloads.argo_rollout import SCALE_DOWN_DEADLINE
-from kschedx.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY, SUBGROUP_EXCLUSIVE_TOPOLOGY
+from kschedx.api.workloads.leaderworkerset import (
+    EXCLUSIVE_TOPOLOGY,
+    RECREATE_AFTER_START,
+    SUBGROUP_EXCLUSIVE_TOPOLOGY,
+)
 from kschedx.ecosystem.deploy_tools import (
     FLUX_RECONCILE,
     RELEASE_NAME,
@@ -359,6 +363,7 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     FARGATE_OPT_OUT[0]: Text.VALUE,
     EXCLUSIVE_TOPOLOGY: Text.KEY,
     SUBGROUP_EXCLUSIVE_TOPOLOGY: Text.KEY,
+    RECREATE_AFTER_START: Text.PRESENCE,
     FLUX_RECONCILE: Text.WORD,
     GUARDS_ANNOTATION: Text.WORDS,
     kueue.ELASTIC: Text.WORD,

@@ -1,5 +1,7 @@
 """Deleting a pod may stop others of its group, which fixes must respect."""
 
+import json
+
 import pytest
 
 from kschedx.api.pod import Pod
@@ -9,14 +11,17 @@ from kschedx.fixes.harm import harm
 from tests.builders import replay
 from tests.explain.test_foreign_rules_of_custom_kinds import explained, group, said
 from tests.fixes.test_resource_fields import why
+from tests.questions import ask
 from tests.simulate.clusters import Raw, cluster, node, pod
 from tests.simulate.custom_workloads import leader_worker_set
 
 AFTER_START = "RecreateGroupAfterStart"
+ANNOTATION = "leaderworkerset.sigs.k8s.io/experimental-recreate-group-after-start"
 
 
-def groups(policy: str, last: str = "n1") -> list[Raw]:
+def groups(policy: str, last: str = "n1", annotated: bool = False) -> list[Raw]:
     objects = leader_worker_set("1", ("n1", "n1", last), ("n1", "n1", "n1"))
+    objects[0]["metadata"]["annotations"] = {ANNOTATION: "true"} if annotated else {}
     objects[0]["spec"]["leaderWorkerTemplate"]["restartPolicy"] = policy
     return objects
 
@@ -34,9 +39,26 @@ def stopped(objects: list[Raw], name: str) -> dict[str, bool]:
         (groups(""), "web-0-1", {"web-0": True, "web-0-2": True}),
         (groups(AFTER_START), "web-0-1", {"web-0": True, "web-0-2": True}),
         (groups(AFTER_START, last=""), "web-0-1", {}),
+        (
+            [own for own in groups(AFTER_START) if own["metadata"]["name"] != "web-0-2"],
+            "web-0-1",
+            {"web-0": False},
+        ),
+        (groups("", annotated=True), "web-0-1", {"web-0": True, "web-0-2": True}),
+        (groups("None", annotated=True), "web-0-1", {}),
         (groups("None")[1:], "web-0-1", {"web-0": False, "web-0-2": False}),
     ],
-    ids=["leader", "worker", "default policy", "started", "starting", "policy not read"],
+    ids=[
+        "leader",
+        "worker",
+        "default policy",
+        "started",
+        "starting",
+        "incomplete",
+        "annotated and started",
+        "annotated without restarts",
+        "policy not read",
+    ],
 )
 def test_group_of_a_leader_follows_its_restart_policy(
     objects: list[Raw], deleted: str, expected: dict[str, bool]
@@ -112,6 +134,38 @@ def test_why_warns_of_the_pods_that_stop_with_a_moved_one(tmp_path, moved, expec
 
     avoided = f"Avoid deleting a pod of ReplicaSet {moved}: that {expected} of the same group."
     assert (avoided if expected else f"Move a pod of ReplicaSet {moved} from n1") in screen
+
+
+@pytest.mark.parametrize(
+    "saved", [(), ("--plain",), ("--redact",)], ids=["as it is", "saved", "redacted"]
+)
+@pytest.mark.parametrize(
+    ("policy", "annotation", "stops"),
+    [
+        ("RecreateGroupOnPodRestart", None, True),
+        ("RecreateGroupOnPodRestart", "true", False),
+        ("", "false", False),  # only its presence counts
+    ],
+)
+def test_annotation_spares_a_group_that_is_starting(
+    tmp_path, policy, annotation, stops, saved
+) -> None:
+    objects = group("UpdateInProgress")
+    objects[0]["spec"]["leaderWorkerTemplate"]["restartPolicy"] = policy
+    if annotation:
+        objects[0]["metadata"]["annotations"] = {ANNOTATION: annotation}
+    objects[-1]["spec"]["nodeSelector"] = {"a": "b"}
+    path, copy = tmp_path / "cluster.json", tmp_path / "copy.json"
+    path.write_text(json.dumps({"kind": "List", "items": [*objects, node("n1")]}))
+    if saved:
+        assert ask("snapshot", str(copy), "-f", str(path), "--complete", *saved).code == 0
+    pods = (own for own in json.loads((copy if saved else path).read_text())["items"])
+    name = [own["metadata"]["name"] for own in pods if own["kind"] == "Pod"][-1]
+
+    screen = ask("why", name, "-f", str(copy if saved else path), "--complete").out
+
+    assert f"kubectl delete pod -n default {name}" in screen
+    assert ("also stops" in " ".join(screen.replace("#", "").split())) is stops
 
 
 def test_own_leader_is_not_moved() -> None:

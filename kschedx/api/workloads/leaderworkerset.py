@@ -37,6 +37,8 @@ LABELS: Final = (
 EXCLUSIVE_TOPOLOGY: Final = f"{_PREFIX}exclusive-topology"
 """The annotation with a node label of which each group gets one value for itself."""
 SUBGROUP_EXCLUSIVE_TOPOLOGY: Final = f"{_PREFIX}subgroup-exclusive-topology"
+RECREATE_AFTER_START: Final = f"{_PREFIX}experimental-recreate-group-after-start"
+"""The annotation with which, whatever its value, a group that is starting does not restart."""
 _SIZE: Final = f"{_PREFIX}size"
 _LEADER: Final = ("leaderWorkerTemplate", "leaderTemplate")
 _WORKER: Final = ("leaderWorkerTemplate", "workerTemplate")
@@ -98,8 +100,9 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     def restarts_group(self, *, starting: bool) -> bool:
         """Return whether the loss of a worker restarts its group, which may have Pending pods."""
         policy = self.spec.leader_worker_template.restart_policy
-        after_start = policy == "RecreateGroupAfterStart" and not starting
-        return after_start or policy in ("", "RecreateGroupOnPodRestart")
+        if policy in ("", "RecreateGroupOnPodRestart"):
+            return not (starting and RECREATE_AFTER_START in self.metadata.annotations)
+        return policy == "RecreateGroupAfterStart" and not starting
 
     def template_at(self, position: int) -> PodTemplate:
         """Return the template of the pod at this position of a group, where 0 is the leader."""
