@@ -126,6 +126,4 @@ def part_of(operated: Operated, pod: Pod, field: str = "") -> str:
     rules = rules.of_part.get(field, rules)
     start, part, _ = rules.labels.get(rules.part_label, "").partition("{part}")
     start, value = start.replace("{name}", operated.name), pod.labels.get(rules.part_label, "")
-    if not (part and value.startswith(start)) or value in rules.part_names.values():
-        return ""
-    return value.removeprefix(start)
+    return value.removeprefix(start) if part and value.startswith(start) else ""

@@ -10,6 +10,8 @@ from tests.simulate.operators import owned, resource
 
 CEPH = "ceph.rook.io/v1", "CephCluster"
 KSERVE = "serving.kserve.io/v1beta1", "InferenceService"
+RAY = "ray.io/v1", "RayCluster"
+IN_TEMPLATE = "template.spec.containers[].resources"
 SPARK = "sparkoperator.k8s.io/v1beta2", "SparkApplication"
 LARGE = {"requests": {"cpu": "5"}}
 OSD = {"app": "rook-ceph-osd", "ceph.rook.io/DeviceSet": "b"}
@@ -37,6 +39,8 @@ def device_sets(**own):
         (CEPH, OSD, None, f"{SETS}[b].resources or spec.resources.osd"),
         (CEPH, {"app": "rook-ceph-mgr"}, None, "spec.resources.mgr"),
         (KSERVE, {"component": "explainer"}, None, "spec.explainer.containers[app].resources"),
+        (RAY, {"ray.io/group": "headgroup"}, None, f"spec.headGroupSpec.{IN_TEMPLATE}"),
+        (RAY, {"ray.io/group": "gpu"}, None, f"spec.workerGroupSpecs[gpu].{IN_TEMPLATE}"),
         (SPARK, {"spark-role": "driver"}, {"driver": {"cores": 5}}, "spec.driver.cores"),
     ],
 )

@@ -6,8 +6,9 @@ import pytest
 
 from tests.explain.test_foreign_rules import HOSTNAME, REQUIRED
 from tests.explain.test_foreign_rules_of_custom_kinds import explained, said
+from tests.fixes.test_resource_fields import why
 from tests.simulate import operators
-from tests.simulate.clusters import Raw, deployment
+from tests.simulate.clusters import Raw, deployment, node, pod
 from tests.simulate.operators import ECK, owned, resource
 
 GOLD = {"nodeSelector": {"tier": "gold"}}
@@ -81,6 +82,32 @@ def test_rule_of_another_node_set_does_not_count() -> None:
 
     assert "is not in Elasticsearch es, so its operator probably added it" in text
     assert "Set this in" not in text
+
+
+def ray_cluster(labels: Raw, head: Raw, workers: Raw) -> list[Raw]:
+    item = resource(
+        "ray.io/v1",
+        "RayCluster",
+        "r",
+        headGroupSpec={"template": {"spec": head}},
+        workerGroupSpecs=[{"groupName": "gpu", "template": {"spec": workers}}],
+    )
+    return [item, owned(pod("p", "1", labels=labels, **GOLD), "ray.io/v1", "RayCluster", "r")]
+
+
+@pytest.mark.parametrize(
+    ("group", "head", "workers", "lacks"),
+    [
+        ("headgroup", {}, GOLD, True),
+        ("headgroup", GOLD, {}, False),
+        ("gpu", GOLD, {}, True),
+        ("gpu", {}, GOLD, False),
+    ],
+)
+def test_ray_pod_is_compared_with_its_own_group(tmp_path, group, head, workers, lacks) -> None:
+    objects = ray_cluster({"ray.io/group": group}, head, workers)
+
+    assert ("is not in RayCluster r" in why(tmp_path, [*objects, node("n1")])) is lacks
 
 
 def test_rule_that_a_node_pool_inherits_is_changed_in_its_kafka() -> None:
