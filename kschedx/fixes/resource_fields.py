@@ -142,6 +142,6 @@ def _outline(operated: Operated, pod: Pod) -> CustomResource | None:
     for part in parts:
         field, item = part.partition("[")[0], key_of_items(part)
         name = part_of(operated, pod, field)
-        if not item or (name and name not in POD_RULES[key].part_names.values()):
+        if name or not item:
             spec = with_value(spec, field, [{item: name}] if item else {field: None})
     return TYPES[key](metadata=ObjectMeta(name=operated.name, namespace=pod.namespace), spec=spec)
