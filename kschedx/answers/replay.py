@@ -234,7 +234,8 @@ class Replay:
 
     @cached_property
     def _control_plane(self) -> ControlPlane:
-        made = control_plane(self.scheduler, self.server, self.snapshot, self._settings)
+        settings = replace(self._settings, ignored=self._autoscaler is None)  # no second search
+        made = control_plane(self.scheduler, self.server, self.snapshot, settings)
         made.known_cluster = self.cluster
         return made
 

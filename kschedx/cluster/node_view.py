@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from functools import cached_property
 
 from kschedx.api.node import Node
@@ -105,14 +105,14 @@ class NodeView:
         terms = [pod.affinity for pod in self.pods_with_affinity]
         return tuple([own for own in terms if own.required or own.preferred or own.preferred_anti])
 
-    def select(self, pods: Sequence[PodView], selector: Selector) -> list[PodView]:
-        """Return the pods that match the selector. All of `pods` must be on this node."""
-        if len(pods) > 1 and not self._pod_labels.issuperset(selector.exact):
-            return []
+    def select(self, selector: Selector) -> list[PodView]:
+        """Return the node's pods that match the selector, in any namespace."""
+        pods = self.pods if self.pod_labels.issuperset(selector.exact) else ()
         return [pod for pod in pods if selector.matches(pod.labels)]
 
     @cached_property
-    def _pod_labels(self) -> frozenset[tuple[str, str]]:
+    def pod_labels(self) -> frozenset[tuple[str, str]]:
+        """The labels of all pods on the node, as (key, value)."""
         return frozenset([label for pod in self.pods for label in pod.labels.items()])
 
     def with_pod(self, pod: PodView) -> NodeView:

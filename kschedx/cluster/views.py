@@ -11,6 +11,7 @@ from kschedx.api.meta import Object
 from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
+from kschedx.api.selectors import Selector
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms, required_anti_terms
 from kschedx.cluster.clock import Calendar, latest_time
@@ -188,6 +189,17 @@ class ClusterView:
     def pods_in_namespace(self, namespace: str) -> Mapping[str, Sequence[PodView]]:
         """Return the pods of this namespace that are bound to a node, by node name."""
         return self._by_namespace.get(namespace, {})
+
+    def select(self, namespace: str, selector: Selector) -> dict[str, list[PodView]]:
+        """Return the bound pods of this namespace that match the selector, by node name."""
+        nodes, exact = self.nodes, frozenset(selector.exact)
+        return {
+            name: found
+            for name, pods in self.pods_in_namespace(namespace).items()
+            # Most nodes have no pod with these labels.
+            if len(pods) == 1 or exact <= nodes[name].pod_labels
+            if (found := [pod for pod in pods if selector.matches(pod.labels)])
+        }
 
     @property
     def namespaces_with_pods(self) -> Iterable[str]:

@@ -89,5 +89,5 @@ def _in_other_namespace(evidence: Evidence) -> str:
     The result is its "namespace/name", or "" if there is none.
     """
     term, cluster = evidence.attempt.pod.affinity.required[0], evidence.cluster
-    pods = (pod for node in cluster.nodes.values() for pod in node.select(node.pods, term.selector))
+    pods = (pod for node in cluster.nodes.values() for pod in node.select(term.selector))
     return next((pod.key for pod in pods if not matches(term, pod, cluster)), "")

@@ -185,6 +185,6 @@ def _partners(pod: PodView, cluster: ClusterView) -> list[PodView]:
     return [
         other
         for node in (cluster.nodes.values() if terms else ())
-        for other in node.select(node.pods, terms[0].selector)
+        for other in node.select(terms[0].selector)
         if all(matches(term, other, cluster) for term in terms)
     ]

@@ -93,15 +93,10 @@ def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Rem
     if selector is None or not 0 < len(values) <= _MAX_DOMAINS:
         return
     domains = {value: Counter[str]() for value in sorted(values)}
-    matching = parse(selector)
-    for name, pods in cluster.pods_in_namespace(pod.namespace).items():
-        node = cluster.nodes.get(name)
-        if node is not None and key in node.labels:
-            for other in node.select(pods, matching):
-                if not other.terminating:
-                    domains[node.labels[key]][
-                        other.labels.get(revision_label_of(other.pod), "")
-                    ] += 1
+    for name, pods in cluster.select(pod.namespace, parse(selector)).items():
+        if (domain := cluster.nodes[name].labels.get(key)) is not None:
+            running = (other.pod for other in pods if not other.terminating)
+            domains[domain].update(own.labels.get(revision_label_of(own), "") for own in running)
     revisions = {
         domain: {revision: n for revision, n in sorted(pods.items()) if revision}
         for domain, pods in domains.items()

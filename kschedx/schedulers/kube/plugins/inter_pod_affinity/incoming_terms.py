@@ -49,10 +49,9 @@ class IncomingTerm(Record):
         """Yield the pods that match the term, each with its node, in a fixed order."""
         names = cluster.namespaces_with_pods if self.namespaces is None else sorted(self.namespaces)
         for namespace in names:
-            for name, pods in cluster.pods_in_namespace(namespace).items():
-                node = cluster.nodes[name]
-                for pod in node.select(pods, self.term.selector):
-                    yield pod, node
+            for name, pods in cluster.select(namespace, self.term.selector).items():
+                for pod in pods:
+                    yield pod, cluster.nodes[name]
 
     def where(self) -> str:
         """Describe in words which namespaces the term applies to.

@@ -25,6 +25,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of
+from kschedx.cluster.views import ClusterView
 from kschedx.snapshot.snapshot import Snapshot
 
 DO_NOT_SCHEDULE: Final = "DoNotSchedule"
@@ -87,16 +88,15 @@ class SpreadConstraint(Record):
             and untolerated_taints(node.node.spec.taints, pod.pod.spec.tolerations)
         )
 
-    def count_matching(self, node: NodeView, pods: Sequence[PodView]) -> int:
-        """Count the pods in `pods` that match the constraint's selector.
+    def count_matching(self, namespace: str, cluster: ClusterView) -> dict[str, int]:
+        """Count the namespace's pods that match the selector, by the name of their node.
 
-        `pods` are the node's pods in the namespace of the pod being scheduled. Upstream:
-        countPodsMatchSelector.
+        Upstream: countPodsMatchSelector.
         """
-        found = node.select(pods, self.selector) if pods else ()
-        if not found or (self.selector.empty and not self.empty_counts_all):
-            return 0
-        return sum(not pod.terminating for pod in found)
+        if self.selector.empty and not self.empty_counts_all:
+            return {}
+        found = cluster.select(namespace, self.selector)
+        return {name: sum([not pod.terminating for pod in pods]) for name, pods in found.items()}
 
 
 def has_all_keys(node: NodeView, constraints: Iterable[SpreadConstraint]) -> bool:

@@ -98,22 +98,22 @@ class SpreadState(Record, dict=True):
         topology keys, or if `nodeAffinityPolicy` or `nodeTaintsPolicy` excludes it.
         """
         counts: list[dict[str, int]] = [{} for _ in {each.slot for each in self.constraints}]
-        pods = cluster.pods_in_namespace(self.pod.namespace)
+        matching = [each.count_matching(self.pod.namespace, cluster) for each in self.constraints]
+        hosts = set[str]().union(*matching)
         for domains, nodes in cluster.index.by_labels(self.keys).items():
             if None in domains:
                 continue
             here: dict[int, tuple[str, int]] = {}
             for node in nodes:
-                there = pods.get(node.name, ())
-                if not there and len(here) == len(counts):
+                if node.name not in hosts and len(here) == len(counts):
                     continue  # an earlier node has added these domains already
                 here = {}
-                for constraint in self.constraints:
+                for constraint, by_node in zip(self.constraints, matching, strict=True):
                     if constraint.counts(node, self.pod, self.required):
-                        matching = constraint.count_matching(node, there)
-                        here[constraint.slot] = (node.labels[constraint.topology_key], matching)
-                for slot, (domain, matching) in here.items():
-                    counts[slot][domain] = counts[slot].get(domain, 0) + matching
+                        domain = node.labels[constraint.topology_key]
+                        here[constraint.slot] = domain, by_node.get(node.name, 0)
+                for slot, (domain, count) in here.items():
+                    counts[slot][domain] = counts[slot].get(domain, 0) + count
         return counts
 
     @property

@@ -34,8 +34,8 @@ class SpreadScores(Record):
     """The weight of each constraint. A topology key with more domains weighs more."""
     ignored: frozenset[str]
     """Names of the nodes that get no score because they lack a topology key."""
-    pods: Mapping[str, Sequence[PodView]]
-    """The pods in the namespace of the pod being scheduled, by node name."""
+    matching: tuple[Mapping[str, int], ...]
+    """For each spread constraint, the number of matching pods by node name."""
 
     @classmethod
     def of(
@@ -55,25 +55,22 @@ class SpreadScores(Record):
         scored = [node for node in nodes if not all_keys or has_all_keys(node, constraints)]
         sizes = _add_domains(constraints, scored, counts)
         required = RequiredNodeAffinity.of(pod.pod)
-        pods = cluster.pods_in_namespace(pod.namespace)
-        for constraint in constraints:
+        matching = tuple(each.count_matching(pod.namespace, cluster) for each in constraints)
+        for constraint, by_node in zip(constraints, matching, strict=True):
             domains = counts[constraint.slot]
-            for name, pods_there in pods.items() if domains else ():
+            for name, count in by_node.items():
                 node = cluster.nodes[name]
+                if all_keys and not has_all_keys(node, constraints):
+                    continue
                 domain = node.labels.get(constraint.topology_key, "")
-                if (
-                    domain in domains
-                    and (matching := constraint.count_matching(node, pods_there))
-                    and constraint.counts(node, pod, required)
-                    and (not all_keys or has_all_keys(node, constraints))
-                ):
-                    domains[domain] += matching
+                if domain in domains and constraint.counts(node, pod, required):
+                    domains[domain] += count
         return cls(
             constraints,
             tuple(counts),
             tuple(math.log(size + 2) for size in sizes),
             frozenset(node.name for node in nodes) - {node.name for node in scored},
-            pods,
+            matching,
         )
 
     def score(self, node: NodeView) -> int:
@@ -81,15 +78,15 @@ class SpreadScores(Record):
         if node.name in self.ignored:
             return 0
         score = 0.0
-        for constraint, weight in zip(self.constraints, self.weights, strict=True):
+        for index, constraint in enumerate(self.constraints):
             domain = node.labels.get(constraint.topology_key)
             if domain is None:
                 continue
             if constraint.topology_key == HOSTNAME:
-                count = constraint.count_matching(node, self.pods.get(node.name, ()))
+                count = self.matching[index].get(node.name, 0)
             else:
                 count = self.counts[constraint.slot][domain]
-            score += count * weight + float(constraint.max_skew - 1)
+            score += count * self.weights[index] + float(constraint.max_skew - 1)
         return _go_round(score)
 
     def normalize(self, scores: Mapping[str, int]) -> dict[str, int]:
