@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import datetime, timedelta
 from fractions import Fraction
 from typing import Final
@@ -88,7 +89,7 @@ class Calendar(Record):
 
         If that time is unknown, the latest timestamp of any pod is used.
         """
-        start = snapshot.taken_at or max(_timestamps(snapshot), default=_EPOCH)
+        start = snapshot.taken_at or max(timestamps_of(snapshot.all(Pod).values()), default=_EPOCH)
         try:
             return cls(datetime.fromisoformat(start), snapshot.taken_at is not None)
         except ValueError:
@@ -127,12 +128,17 @@ def latest_time(snapshot: Snapshot) -> Calendar:
         for condition in node.status.conditions
     )
     events = (event.seen_at for event in snapshot.all(Event).values())
-    latest = max(filter(None, (*_timestamps(snapshot), *beats, *events)), default=_EPOCH)
+    latest = max(
+        filter(None, (*timestamps_of(snapshot.all(Pod).values()), *beats, *events)), default=_EPOCH
+    )
     return replace(Calendar.of(replace(snapshot, taken_at=latest)), known=False)
 
 
-def _timestamps(snapshot: Snapshot) -> list[str]:
-    pods = snapshot.all(Pod).values()
-    created = [pod.metadata.creation_timestamp for pod in pods]
-    changed = [each.last_transition_time for pod in pods for each in pod.status.conditions]
-    return list(filter(None, created + changed))
+def timestamps_of(pods: Iterable[Pod]) -> set[str]:
+    """Return the times at which these pods were created and their conditions changed."""
+    found: set[str | None] = set()
+    for pod in pods:
+        found.add(pod.metadata.creation_timestamp)
+        for condition in pod.status.conditions:
+            found.add(condition.last_transition_time)
+    return set(filter(None, found))

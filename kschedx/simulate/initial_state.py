@@ -13,7 +13,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
 from kschedx.cluster.attachments import Attached, find_attachments
 from kschedx.cluster.budgets import BudgetIndex
-from kschedx.cluster.clock import Calendar, Seconds
+from kschedx.cluster.clock import Calendar, Seconds, timestamps_of
 from kschedx.cluster.ownership import Owner, labelled_owner, labelled_owners, owner_of
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
@@ -91,7 +91,10 @@ class InitialState(Record, dict=True):
         changed = {key: pod for key in keys if (pod := snapshot.get(Pod, key)) is not None}
         nodes = before.changed_keys(Node, snapshot)
         dead = _dead_nodes({*self.dead_nodes, *nodes, *_hosts(changed)}, cluster)
-        same_time = not keys and before.taken_at == snapshot.taken_at
+        times = timestamps_of(filter(None, map(before.all(Pod).get, keys)))
+        same_time = before.taken_at == snapshot.taken_at and times == timestamps_of(
+            changed.values()
+        )
         if (
             dead != self.dead_nodes
             or labelled_owners(before) != labelled_owners(snapshot)

@@ -62,7 +62,7 @@ class LivePod(Record, dict=True):
     @cached_property
     def active(self) -> bool:
         """Whether the pod is neither finished nor being deleted. Upstream: IsPodActive."""
-        return not self.terminal and not self.terminating
+        return not self.view.terminating and not self.view.pod.terminal
 
     def available(self, min_ready_seconds: int, now: Seconds) -> bool:
         """Whether the pod has been Ready for `min_ready_seconds`. Upstream: IsPodAvailable."""

@@ -84,12 +84,11 @@ class DeletionOrder:
         if self._other_pending is None:
             self._other_pending = _other_pending_shapes(self._world, live)
         node = self._world.cluster.nodes[live.node]
-        freed = {} if live.terminal else live.view.requests
+        after = _free_on(node, {} if live.terminal else live.view.requests)
         fits = self._replacement is None or self._replacement.fits(
-            node, {} if self._beside else freed
+            node, _free_on(node, {}) if self._beside else after
         )
-        others = tuple([shape.fits(node, freed) for shape in self._other_pending])
-        self._cache[live.key] = others, fits
+        self._cache[live.key] = tuple([s.fits(node, after) for s in self._other_pending]), fits
         return self._cache[live.key]
 
 
@@ -103,13 +102,17 @@ class _Shape(Record):
     def of(cls, pod: PodView) -> _Shape:
         return cls(pod, RequiredNodeAffinity.of(pod.pod))
 
-    def fits(self, node: NodeView, freed: Amounts) -> bool:
-        """Return whether the pod fits the node once these amounts are freed there."""
+    def fits(self, node: NodeView, free: Amounts) -> bool:
         for name, wanted in self.pod.requests.items():
-            used = node.requested.get(name, 0) - freed.get(name, 0)
-            if wanted > 0 and wanted > node.allocatable.get(name, 0) - used:
+            if wanted > 0 and wanted > free.get(name, 0):
                 return False
         return self.affinity.matches(node)
+
+
+def _free_on(node: NodeView, freed: Amounts) -> Amounts:
+    """Return the node's free resources after a pod with the requests `freed` has left."""
+    used = node.requested
+    return {n: total - used.get(n, 0) + freed.get(n, 0) for n, total in node.allocatable.items()}
 
 
 def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:

@@ -55,7 +55,9 @@ class SpreadScores(Record):
         scored = [node for node in nodes if not all_keys or has_all_keys(node, constraints)]
         sizes = _add_domains(constraints, scored, counts)
         required = RequiredNodeAffinity.of(pod.pod)
-        matching = tuple(each.count_matching(pod.namespace, cluster) for each in constraints)
+        distinct = {each.selector: each for each in constraints}  # the defaults share one selector
+        found = {key: each.count_matching(pod.namespace, cluster) for key, each in distinct.items()}
+        matching = tuple(found[each.selector] for each in constraints)
         for constraint, by_node in zip(constraints, matching, strict=True):
             domains = counts[constraint.slot]
             for name, count in by_node.items():
