@@ -118,7 +118,8 @@ class _Rejections:
     cache.
     """
 
-    def __init__(self, filters: Filters, prepare: _Prepare | None) -> None:
+    def __init__(self, filters: Filters, cluster: ClusterView, prepare: _Prepare | None) -> None:
+        """`filters` were prepared for `cluster`. Raises CycleError if the scheduling cycle fails."""
         self.filters = filters
         self._prepare = prepare
         """Prepares the filters again; set only if their state holds the nodes' pods."""
@@ -135,6 +136,10 @@ class _Rejections:
         """
         self._totals: Counter[_Rejection] = Counter()
         self._refusal: Decision | None = None
+        # The first time, all nodes are new, and it pays to check those that are alike together.
+        for group in () if filters.nominated else filters.traces(cluster, every=True).alike:
+            nodes = map(cluster.nodes.__getitem__, group.causes)
+            self._by_view.update(dict.fromkeys(nodes, _rejection_in(group.like)))
 
     def update(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView], changes: _Changes
@@ -161,11 +166,11 @@ class _Rejections:
         filters = self.filters_for(pod, cluster, unknown)
         for node in changed:
             if node.name in nominated:
-                rejection = _check(filters, node)
+                rejection = _rejection_in(filters.trace(node, every=False))
             elif node in known:
                 rejection = known[node]
             else:
-                rejection = known[node] = _check(filters, node)
+                rejection = known[node] = _rejection_in(filters.trace(node, every=False))
             if self._by_node.get(node.name) != rejection:
                 self._record(node.name, rejection)
         return len(changed)
@@ -211,8 +216,8 @@ class _Rejections:
         return {name: known[2] for name, known in self._by_node.items()}
 
 
-def _check(filters: Filters, node: NodeView) -> _Rejection:
-    first = filters.trace(node, every=False).first
+def _rejection_in(trace: NodeTrace) -> _Rejection:
+    first = trace.first
     if first is None:
         return _FITS
     return first.plugin, frozenset([cause.subject() for cause in first.causes]), first.outcome
@@ -385,7 +390,9 @@ class DecisionCache(Decisions):
                 more = filters.rejection or filters.narrowed_to is not None or filters.not_checked
                 named = any(p.reads(pod) is not Reads.SPEC for p in filters.profile.filter)
                 again = self._prepare if keys else None
-                self._rejections[spec] = None if more or named else _Rejections(filters, again)
+                self._rejections[spec] = (
+                    None if more or named else _Rejections(filters, cluster, again)
+                )
             known, nodes = self._rejections[spec], self._state.nodes
             if known is not None:
                 changes = self._differences.between(known.nodes, nodes)
