@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from typing import Final, NamedTuple
 
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
@@ -61,7 +62,11 @@ def owner_of(metadata: ObjectMeta) -> Owner | None:
     reference = metadata.controller
     if reference is None:
         return None
-    return Owner(reference.kind, metadata.namespace, reference.name)
+    return _shared_owner(reference.kind, metadata.namespace, reference.name)
+
+
+_shared_owner: Final = lru_cache(maxsize=4096)(Owner)
+"""Makes an Owner. Many pods have the same one, and a lookup is faster than a new tuple."""
 
 
 def workload_kind(kind_or_owner: OwnerReference | str | None) -> type[Workload]:

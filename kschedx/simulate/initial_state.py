@@ -152,16 +152,19 @@ def _live_pods(
     nodes = filter(None, map(cluster.nodes.get, _hosts(pods)))
     views = {view.key: view for node in nodes for view in node.pods} | cluster.waiting
     by_label = labelled_owners(cluster.snapshot)
+    seconds = cache(calendar.seconds)  # the pods of a workload are often created at once
     found = {}
     for key, pod in pods.items():
         named = labelled_owner(pod, cluster.snapshot) if by_label else None
         owner = owner_of(pod.metadata) if named is None else Owner.of(named)
         view = views.get(key) or cluster.view(pod)
-        found[key] = _live_pod(view, owner, calendar, stuck=pod.spec.node_name in dead)
+        found[key] = _live_pod(view, owner, seconds, stuck=pod.spec.node_name in dead)
     return found
 
 
-def _live_pod(view: PodView, owner: Owner | None, calendar: Calendar, *, stuck: bool) -> LivePod:
+def _live_pod(
+    view: PodView, owner: Owner | None, seconds: Callable[[str | None], int | None], *, stuck: bool
+) -> LivePod:
     """Convert a pod of the snapshot into a LivePod.
 
     Its times are in seconds, counted from the moment at which the snapshot was taken.
@@ -172,7 +175,7 @@ def _live_pod(view: PodView, owner: Owner | None, calendar: Calendar, *, stuck: 
     unreported = not pod.status.conditions and pod.status.phase in ("", "Running")
     since: Seconds | None = None
     if pod.spec.node_name and not pod.terminal and (ready or unreported) and not stuck:
-        stated = calendar.seconds(condition.last_transition_time) if condition else None
+        stated = seconds(condition.last_transition_time) if condition else None
         since = min(stated, 0) if stated is not None else _LONG_AGO
-    created = calendar.seconds(pod.metadata.creation_timestamp) or 0
+    created = seconds(pod.metadata.creation_timestamp) or 0
     return LivePod(view, owner, min(created, 0), since, stuck)
