@@ -99,6 +99,16 @@ def test_scale_down_fix_chooses_the_smallest_workload() -> None:
     assert fix.commands == ("kubectl scale deployment/small -n default --replicas=1",)
 
 
+def test_scale_down_fix_counts_a_pod_on_a_missing_node() -> None:
+    web, small = stateful_set("web", "3", "n1"), deployment("small", "500m", "n1", "n1", "gone")
+    snapshot = cluster(node("n1"), node("n2", "3"), web, small)
+    bigger = with_requests(workload(snapshot, "web"), "c", {"cpu": "3500m"})
+
+    fix = _fix(simulate_upgrade(snapshot, [bigger], choice(), options()), "scale-down")
+
+    assert fix.commands == ("kubectl scale deployment/small -n default --replicas=1",)
+
+
 def test_no_fix_scales_a_workload_to_zero() -> None:
     web, small = stateful_set("web", "3", "n1"), deployment("small", "500m", "n1")
     snapshot = cluster(node("n1", "3500m"), node("n2", "3"), web, small)

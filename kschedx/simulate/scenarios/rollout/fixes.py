@@ -372,7 +372,9 @@ class _RolloutProblem(FixProblem[Trial]):
 
     def _scale_down_edits(self) -> Iterator[Edits]:
         """Yield the smallest scale-downs of other workloads that let a stuck pod fit a node."""
-        world, views = self.stuck.worst.world, self.stuck.cluster.pod_views()
+        world = self.stuck.worst.world
+        # The cluster's own views lack the pods of missing nodes, which a scale-down deletes too.
+        views = {key: live.view for key, live in world.initial.store.pods.items()}
         stuck = [world.store.pods[key] for key in self.stuck.run.stuck if key in world.store.pods]
         waiting = next((live.view for live in stuck if not live.node), None)
         rules = world.scheduler.rules_if_tried(waiting, world.cluster) if waiting else None
