@@ -62,6 +62,7 @@ class LivePod(Record, dict=True):
     @cached_property
     def active(self) -> bool:
         """Whether the pod is neither finished nor being deleted. Upstream: IsPodActive."""
+        # Not the two cached properties: filling them for every pod of a cluster takes longer.
         return not self.view.terminating and not self.view.pod.terminal
 
     def available(self, min_ready_seconds: int, now: Seconds) -> bool:

@@ -11,7 +11,7 @@ from kschedx.api.namespace import Namespace
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.words import format_count, join_names
+from kschedx.api.words import agree, format_count, join_names
 from kschedx.ecosystem.karpenter_labels import NODE_POOL
 from kschedx.snapshot.kinds import DEVICE_KINDS
 from kschedx.snapshot.snapshot import Snapshot
@@ -31,7 +31,8 @@ def missing_nodes(snapshot: Snapshot) -> str:
     missing = sorted({pod.spec.node_name for pod in lost if not pod.terminal})
     if not missing:
         return ""
-    return f"pods run on {format_count(len(missing), 'node')} that were not read ({join_names(missing)})"
+    counted = f"{format_count(len(missing), 'node')} that {agree(len(missing), 'was', 'were')}"
+    return f"pods run on {counted} not read ({join_names(missing)})"
 
 
 def lacks_node_pools(snapshot: Snapshot) -> bool:
