@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Collection, Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from kschedx.api.record import Record
 from kschedx.cluster.node_view import NodeView
@@ -18,10 +18,12 @@ from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError, FilterPlugin, Prepared
 from kschedx.engine.verdict import Verdict
-from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, Profile
 from kschedx.schedulers.kube.wording import WITHOUT_PREFILTER
 from kschedx.schedulers.shared.plugin_rules import PluginRules
+
+if TYPE_CHECKING:
+    from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 
 
 class Preparation(Record):
@@ -123,7 +125,8 @@ class Filters(PluginRules):
                 rules.append((plugin, prepared.state))
         self.configured = tuple(plugin.name for plugin in profile.filter)
         self._use(rules, adjusting=[plugin.name for plugin in profile.pre_filter])
-        self.devices = next((s for s in self.states if isinstance(s, PodDevices)), None)
+        states = dict(zip(self.applicable, self.states, strict=True))
+        self.devices: PodDevices | None = states.get(DYNAMIC_RESOURCES)
         """The pod's DRA claims and the available devices; None if it needs no devices."""
         self._served = served
         self.nominated = self._nominated_pods(cluster)

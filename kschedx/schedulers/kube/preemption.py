@@ -27,7 +27,6 @@ from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import COMMON_CRITERIA, best_candidates, unchecked_rules, with_rank
 from kschedx.engine.causes.cause import UNSCHEDULABLE, FilterFailed, Outcome
 from kschedx.engine.verdict import NodeTrace
-from kschedx.schedulers.kube.devices.pod_devices import post_filter_text
 from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION, Profile
 from kschedx.schedulers.kube.wording import fit_error, texts_of
@@ -191,7 +190,8 @@ def dry_run(
             victims.append(other)
     if not victims:
         return NodeTrace(node.name)
-    victims = by_importance(victims, filters.profile.release)
+    if violated:  # else they are in order
+        victims = by_importance(victims, filters.profile.release)
     broken = {v.key: violated[v.key] for v in victims if v.key in violated}
     found = Candidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
     if not filters.profile.release.since(38):
@@ -229,7 +229,8 @@ def preempt(
 ) -> Preemption:
     """Run a preemption dry run on every node where eviction could help, and pick the best.
 
-    `outcomes` holds the filter outcome of each node. `make` is the function that does a dry run.
+    `outcomes` holds the filter outcome of each node; a missing one counts as UNRESOLVABLE. `make`
+    is the function that does a dry run.
     """
     pod = filters.pod
     profile = filters.profile
@@ -293,6 +294,22 @@ def candidates_sought(profile: Profile, potential: int) -> int:
     return min(max(by_share, args.min_candidate_nodes_absolute), potential)
 
 
+def _devices_text(filters: Filters, given_back: Sequence[str], release: Release) -> str:
+    """Return the message of the DynamicResources plugin in the PostFilter phase.
+
+    An example is "deallocation of ResourceClaim completed". `given_back` has the keys of the claims
+    that the scheduler may free.
+    """
+    devices = filters.devices
+    if devices is not None and given_back:
+        kept = {placed.key for placed in devices.placed}
+        what = "deallocation" if given_back[0] in kept else "deletion"
+        return f"{what} of ResourceClaim completed"
+    if release.since(37):
+        return ""
+    return "no new claims to deallocate" if devices is None else "still not schedulable"
+
+
 def _preemption_text(preemption: Preemption, node_count: int, release: Release) -> str:
     if not preemption.eligible:
         return f"preemption: {preemption.ineligible_reason}"
@@ -323,7 +340,7 @@ def post_filter_message(filters: Filters, preemption: Preemption, node_count: in
             # Without the state that its PreFilter leaves, its PostFilter fails with this text.
             if not filters.devices_prepared:
                 return "not found"
-            text = post_filter_text(filters.devices, preemption.claims_to_deallocate, release)
+            text = _devices_text(filters, preemption.claims_to_deallocate, release)
             reasons += [text] if text else []
         elif plugin == PREEMPTION:
             if preemption.error:

@@ -7,6 +7,7 @@ Differences: devices are ready at once.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from kschedx.api.devices import (
     EXTENDED_RESOURCE_CLAIM,
@@ -26,8 +27,10 @@ from kschedx.api.selectors import (
     NodeSelectorTerm,
 )
 from kschedx.cluster.node_view import NodeView
-from kschedx.schedulers.kube.devices.holdings import ChosenDevice
-from kschedx.schedulers.kube.devices.pod_devices import PodDevices
+
+if TYPE_CHECKING:
+    from kschedx.schedulers.kube.devices.holdings import ChosenDevice
+    from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 
 
 def claims_once_bound(pod: Pod, devices: PodDevices, node: NodeView) -> Iterator[ResourceClaim]:

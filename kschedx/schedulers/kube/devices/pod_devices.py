@@ -13,7 +13,6 @@ from kschedx.api.devices import ResourceClaim
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field
-from kschedx.api.release import Release
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.causes.cause import Cause
@@ -137,20 +136,3 @@ class PodDevices(Record, eq=False, dict=True):
         earlier = self.extended.earlier if self.extended is not None else None
         left_over = () if earlier is None else (f"{earlier.namespace}/{earlier.name}",)
         return tuple(sorted(unavailable & unused)) or left_over
-
-
-def post_filter_text(
-    devices: PodDevices | None, given_back: Sequence[str], release: Release
-) -> str:
-    """Return the message of the DynamicResources plugin in the PostFilter phase.
-
-    An example is "deallocation of ResourceClaim completed". `given_back` has the keys of the claims
-    that the scheduler may free.
-    """
-    if devices is not None and given_back:
-        kept = {placed.key for placed in devices.placed}
-        what = "deallocation" if given_back[0] in kept else "deletion"
-        return f"{what} of ResourceClaim completed"
-    if release.since(37):
-        return ""
-    return "no new claims to deallocate" if devices is None else "still not schedulable"
