@@ -3,18 +3,18 @@
 The folder is ~/.cache/kschedx, or a temporary one if that cannot be written.
 """
 
-import atexit
 import os
 import shutil
 import sys
 import tempfile
+from contextlib import ExitStack
 from pathlib import Path
 from zipfile import ZipFile
 
 _NEEDS = "this file of kschedx needs @PYTHONS@ on @PLATFORM@, with glibc on Linux"
 
 
-def unpacked(archive: Path) -> Path:
+def unpacked(archive: Path, at_end: ExitStack) -> Path:
     """The folder with the content of this file."""
     try:
         cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "kschedx"
@@ -27,7 +27,7 @@ def unpacked(archive: Path) -> Path:
         new = Path(tempfile.mkdtemp(dir=cache))
     except (OSError, RuntimeError):  # a read-only file system, or no home
         folder = new = Path(tempfile.mkdtemp(prefix="kschedx-"))
-        atexit.register(shutil.rmtree, new, ignore_errors=True)
+        at_end.callback(shutil.rmtree, new, ignore_errors=True)
     with ZipFile(archive) as content:
         content.extractall(new)
     if new != folder:
@@ -38,11 +38,11 @@ def unpacked(archive: Path) -> Path:
     return folder
 
 
-def start() -> None:
+def start(at_end: ExitStack) -> None:
     """Run kschedx."""
     if sys.version_info < (3, 11):  # noqa: UP036 - any python3 may start this file
         sys.exit(_NEEDS)  # noqa: TID251
-    sys.path[0] = str(unpacked(Path(__file__).parent))
+    sys.path[0] = str(unpacked(Path(__file__).parent, at_end))
     try:
         import msgspec  # noqa: F401
     except ImportError:  # its compiled part is for other machines or other Pythons
@@ -55,4 +55,5 @@ def start() -> None:
     main()
 
 
-start()
+with ExitStack() as stack:  # kschedx ends without running the functions of `atexit`
+    start(stack)

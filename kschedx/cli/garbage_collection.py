@@ -40,8 +40,3 @@ def free_old_snapshots() -> None:
     """Free the snapshots that were read earlier and are no longer in use."""
     gc.unfreeze()
     gc.collect()
-
-
-def skip_collection_at_exit() -> None:
-    """Keep Python from scanning all objects when the process ends."""
-    gc.freeze()

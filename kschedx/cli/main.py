@@ -4,12 +4,14 @@
 141 the output pipe was closed. A command returns its exit code, or None for 0.
 """
 
+import atexit
 import inspect
 import io
 import os
 import sys
 import traceback
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 from typing import Annotated, Any, Final, Literal, NoReturn
@@ -20,7 +22,6 @@ import typer.completion
 from kschedx import __version__
 from kschedx.api.errors import EXIT_INPUT_UNUSABLE, EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.words import printable
-from kschedx.cli import garbage_collection
 from kschedx.cli.command_line import ARGUMENTS
 from kschedx.cli.completion import completion_script
 from kschedx.cli.kubectl_options import normalize_arguments
@@ -131,8 +132,19 @@ def run_and_exit() -> NoReturn:
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # for terminals that only support ASCII
     code = run(sys.argv[1:], program=_program_name())
-    garbage_collection.skip_collection_at_exit()
+    atexit.register(_end_process, code)
     sys.exit(code)  # noqa: TID251 - the one place that exits
+
+
+def _end_process(code: int) -> None:
+    """End the process before Python frees all modules and objects one by one, which is slow.
+
+    No other function of `atexit` runs after it.
+    """
+    with suppress(OSError, ValueError):  # Python's own exit handles a failed or closed output
+        sys.stdout.flush()
+        sys.stderr.flush()
+        os._exit(code)
 
 
 def run(arguments: Sequence[str], program: str = "kschedx") -> int:

@@ -1,8 +1,10 @@
 """`kschedx --help` and completion start fast: they do not import heavy libraries."""
 
+import os
 import subprocess
 import sys
 from pathlib import Path
+from zipfile import ZipFile
 
 import pytest
 
@@ -73,6 +75,8 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
         "kschedx.answers.admission",
         "kschedx.autoscalers.karpenter.",
         "kschedx.cel.parser",
+        "kschedx.explain.diagnoses.devices",
+        "kschedx.schedulers.kube.devices.search",
         "kschedx.schedulers.legacy",
         "kschedx.schedulers.volcano",
     )
@@ -108,6 +112,20 @@ def test_closed_standard_input_is_empty() -> None:
     ended = subprocess.run(command, capture_output=True, text=True, check=False)
 
     assert ended.stderr.startswith("error[empty-file]")
+
+
+@pytest.mark.slow
+def test_the_single_file_removes_its_temporary_folder(tmp_path: Path) -> None:
+    archive, temporary = tmp_path / "kschedx.pyz", tmp_path / "temporary"
+    with ZipFile(archive, "w") as content:
+        content.write(Path(__file__).parents[2] / "release" / "start.py", "__main__.py")
+    temporary.mkdir()
+    without_cache = {**os.environ, "XDG_CACHE_HOME": str(archive), "TMPDIR": str(temporary)}
+
+    command = [sys.executable, archive, "--help"]
+    subprocess.run(command, capture_output=True, env=without_cache, check=True)
+
+    assert list(temporary.iterdir()) == []
 
 
 def loaded_by(arguments: list[str]) -> list[str]:
