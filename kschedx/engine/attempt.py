@@ -220,11 +220,6 @@ class Attempt(Record, dict=True):
         """The `traces`, with the nodes grouped that reject the pod in the same way."""
         return Traces.of(self.traces)
 
-    @property
-    def outcomes(self) -> Mapping[str, Outcome]:
-        """The filter outcome of each evaluated node, by node name."""
-        return self.grouped.outcomes
-
     @cached_property
     def feasible(self) -> tuple[str, ...]:
         """Names of the nodes that the pod fits, in the cluster's node order."""

@@ -33,7 +33,7 @@ T = TypeVar("T")
 C = TypeVar("C", bound=Cause)
 
 
-class AlikeNodes(Record, dict=True):
+class AlikeNodes(Record, dict=True, eq=False):
     """Nodes that have the same causes in the same order, except for the amounts in them."""
 
     like: NodeTrace
@@ -112,6 +112,7 @@ class Traces(Mapping[str, NodeTrace]):
         self._names = names
         self.alike = alike
         """The groups of nodes, in the order of their first nodes."""
+        self._nodes_in: dict[frozenset[AlikeNodes], tuple[str, ...]] = {}
 
     @classmethod
     def of(cls, traces: Mapping[str, NodeTrace]) -> Traces:
@@ -152,11 +153,6 @@ class Traces(Mapping[str, NodeTrace]):
     def causes(self) -> Mapping[str, tuple[Cause, ...]]:
         """The causes on each node, by node name."""
         return self.merge([(group, group.causes) for group in self.alike])
-
-    @cached_property
-    def outcomes(self) -> Mapping[str, Outcome]:
-        """The filter outcome of each node, by node name."""
-        return self.merge([(g, dict.fromkeys(g.causes, g.like.outcome)) for g in self.alike])
 
     def with_outcome(self, outcome: Outcome) -> tuple[str, ...]:
         """Return the nodes that have this filter outcome."""
@@ -199,10 +195,13 @@ class Traces(Mapping[str, NodeTrace]):
 
     def nodes_in(self, groups: Iterable[AlikeNodes]) -> tuple[str, ...]:
         """Return the nodes of these groups, in the cluster's node order."""
-        parts = {group.places[0]: group.places for group in groups}.values()
-        if sum(map(len, parts)) == len(self):
+        wanted = frozenset(groups)
+        if sum([len(group.places) for group in wanted]) == len(self):
             return self._ordered
-        return tuple(map(self._ordered.__getitem__, sorted(chain(*parts))))
+        if wanted not in self._nodes_in:  # an explanation asks for the same groups several times
+            places = sorted(chain.from_iterable(group.places for group in wanted))
+            self._nodes_in[wanted] = tuple(map(self._ordered.__getitem__, places))
+        return self._nodes_in[wanted]
 
     @cached_property
     def _ordered(self) -> tuple[str, ...]:

@@ -289,10 +289,11 @@ def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> 
         return traces.nodes_in(rejection.nodes for rejection in chosen)
 
     def rank(candidate: tuple[_Rejection, int, str, Cause]) -> tuple[object, ...]:
-        rejection, place, _, cause = candidate
-        return not rejection.alone, cause.short_by() or 0, _distance(cause), place
+        _, place, _, cause = candidate
+        return cause.short_by() or 0, _distance(cause), place
 
-    nearest, _, node, cause = min(((r, *r.closest()) for r in rejections), key=rank)
+    alone = [rejection for rejection in rejections if rejection.alone]
+    nearest, _, node, cause = min(((r, *r.closest()) for r in alone or rejections), key=rank)
     details: dict[tuple[tuple[int, ...], str], list[_Rejection]] = {}
     for rejection in rejections:
         if rejection.cause.short_by() is None:
@@ -302,7 +303,7 @@ def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> 
     return Blocker(
         subject=subject,
         nodes=nodes_of(rejections),
-        alone=nodes_of(r for r in rejections if r.alone),
+        alone=nodes_of(alone),
         evictable=nodes_of(r for r in rejections if r.evictable),
         checked=any(r.cause.outcome is not NOT_CHECKED for r in rejections),
         nearest=node,

@@ -17,7 +17,7 @@ from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMisma
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.agreement import Agreement, Replayed, compare
 from kschedx.explain.also_blocked import AlsoBlocked
-from kschedx.explain.funnel import Funnel, funnel_of
+from kschedx.explain.funnel import Funnel, changes_funnel, funnel_of
 from kschedx.explain.placement import Nomination, Placement
 from kschedx.explain.preemption_summary import PreemptionSummary, summarize
 from kschedx.explain.prerequisite import Prerequisite
@@ -108,6 +108,8 @@ class Evidence(Record, dict=True):
         funnel = funnel_of(self.attempt, self.cluster)
         shortage = Shortage.of(self.attempt, funnel, self.cluster)
         if shortage is None or not shortage.common or len(shortage.resources) == 1:
+            return funnel, shortage
+        if not changes_funnel(self.attempt, self.cluster, shortage.resource):
             return funnel, shortage
         refined = funnel_of(self.attempt, self.cluster, shortage.resource)
         return refined, Shortage.of(self.attempt, refined, self.cluster)

@@ -226,6 +226,11 @@ def funnel_of(attempt: Attempt, cluster: ClusterView, resource: str = "") -> Fun
     return Funnel(tuple(sorted(merged, key=lambda group: (group.stage, -len(group.causes)))))
 
 
+def changes_funnel(attempt: Attempt, cluster: ClusterView, resource: str) -> bool:
+    """Return whether `funnel_of` may count a node differently if it is given this resource."""
+    return _main_causes(attempt, cluster, resource) != _main_causes(attempt, cluster, "")
+
+
 def _main_causes(
     attempt: Attempt, cluster: ClusterView, resource: str
 ) -> list[tuple[AlikeNodes, Stage, Cause]]:

@@ -61,7 +61,10 @@ class Shortage(Record, dict=True):
             for node in group.causes
         }
         found = {**self.traces.insufficient, **({PODS: full} if full else {})}
-        own = {r: {n: found[r][n] for n in self.nodes if n in found[r]} for r in sorted(found)}
+        own = {
+            resource: {node: causes[node] for node in self.nodes if node in causes}
+            for resource, causes in sorted(found.items())
+        }
         return {resource: by_node for resource, by_node in own.items() if by_node}
 
     def lacks(self, node: str) -> dict[str, InsufficientResource]:

@@ -203,7 +203,8 @@ class KubeScheduler(PodByPodScheduler):
             return self._score(attempt, profile, cluster)
         if attempt.outcome is Outcome.NOT_CHECKED:
             return attempt
-        narrowed_by, outcomes = attempt.narrowed_by, attempt.outcomes
+        narrowed_by = attempt.narrowed_by
+        outcomes = dict.fromkeys(traces.with_outcome(Outcome.UNSCHEDULABLE), Outcome.UNSCHEDULABLE)
         if nominated_trace is not None:
             traces = Traces.of({nominated_trace.node: nominated_trace, **traces})
             outcomes = {nominated_trace.node: nominated_trace.outcome, **outcomes}

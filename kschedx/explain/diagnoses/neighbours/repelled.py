@@ -92,8 +92,8 @@ def _other_namespace(pod: PodView, cause: RepelledByPod, cluster: ClusterView) -
 
     The remark says which namespaces that anti-affinity applies to.
     """
-    other = cluster.find(cause.pod)
-    if other is None or other.namespace == pod.namespace:
+    other = None if cause.pod.startswith(f"{pod.namespace}/") else cluster.find(cause.pod)
+    if other is None:
         return
     for term in other.affinity.required_anti:
         if term.topology_key == cause.topology_key and matches(term, pod, cluster):

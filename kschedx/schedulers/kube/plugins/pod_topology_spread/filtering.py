@@ -130,8 +130,8 @@ class SpreadState(Record, dict=True):
         here. Also, an empty selector matches every pod here, even in releases where it initially
         matches none.
         """
-        changes = [(1, pod) for pod in added] + [(-1, pod) for pod in removed]
-        changes = [(sign, pod) for sign, pod in changes if pod.namespace == self.pod.namespace]
+        namespace, signed = self.pod.namespace, ((1, added), (-1, removed))
+        changes = [(sign, p) for sign, pods in signed for p in pods if p.namespace == namespace]
         if not changes or not has_all_keys(node, self.constraints):
             return self
         counts = list(self.counts)
