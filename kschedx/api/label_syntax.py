@@ -7,10 +7,11 @@ Differences: these are the messages of 1.35; `reword_for_version` returns those 
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Sequence
 from functools import lru_cache
 from typing import Final
+
+from kschedx.api.lazy_regex import lazy_compile
 
 _MAX_NAME: Final = 63
 _MAX_SUBDOMAIN: Final = 253
@@ -18,9 +19,9 @@ _NAME: Final = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"
 _VALUE: Final = f"({_NAME})?"
 _LABEL: Final = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 _SUBDOMAIN: Final = rf"{_LABEL}(\.{_LABEL})*"
-_NAME_SHAPE: Final = re.compile(_NAME)
-_VALUE_SHAPE: Final = re.compile(_VALUE)
-_SUBDOMAIN_SHAPE: Final = re.compile(_SUBDOMAIN)
+_NAME_SHAPE: Final = lazy_compile(_NAME)
+_VALUE_SHAPE: Final = lazy_compile(_VALUE)
+_SUBDOMAIN_SHAPE: Final = lazy_compile(_SUBDOMAIN)
 _ALPHANUMERIC: Final = (
     "consist of alphanumeric characters, '-', '_' or '.', "
     "and must start and end with an alphanumeric character"

@@ -4,8 +4,6 @@ Upstream: apimachinery pkg/apis/meta/v1/types.go (v0.35.4).
 Differences: only fields that affect scheduling; unknown fields are ignored.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import ClassVar, Final
 

@@ -1,13 +1,11 @@
 """Node, with the fields that affect scheduling. Upstream: api/core/v1/types.go (v1.35.4)."""
 
-from __future__ import annotations
-
-import re
-from typing import Final
+from typing import Final, Self
 
 import msgspec
 from msgspec.structs import force_setattr
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object, StringMap, Struct
 from kschedx.api.numbers import Int64
 from kschedx.api.quantity import Quantity
@@ -50,7 +48,7 @@ def reported_name(image: str) -> str:
     return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"
 
 
-_WITH_DIGEST: Final = re.compile(r"([^@]*@sha256:[0-9a-f]{12})[0-9a-f]{52}")
+_WITH_DIGEST: Final = lazy_compile(r"([^@]*@sha256:[0-9a-f]{12})[0-9a-f]{52}")
 
 
 def short_name(image: str) -> str:
@@ -105,7 +103,7 @@ class Node(Object, frozen=True, kw_only=True):
     def labels(self) -> StringMap:
         return self.metadata.labels
 
-    def with_cordon(self, *, unschedulable: bool) -> Node:
+    def with_cordon(self, *, unschedulable: bool) -> Self:
         """Return a cordoned or uncordoned copy of the node.
 
         The taint node.kubernetes.io/unschedulable is added or removed accordingly.
@@ -115,17 +113,17 @@ class Node(Object, frozen=True, kw_only=True):
             taints += (UNSCHEDULABLE,)
         return replace(self, spec=replace(self.spec, unschedulable=unschedulable, taints=taints))
 
-    def without_taint(self, taint: Taint) -> Node:
+    def without_taint(self, taint: Taint) -> Self:
         """Return a copy of the node without this taint."""
         left = tuple(own for own in self.spec.taints if own != taint)
         return replace(self, spec=replace(self.spec, taints=left))
 
-    def with_label(self, key: str, value: str) -> Node:
+    def with_label(self, key: str, value: str) -> Self:
         """Return a copy of the node with this label."""
         labels = {**self.metadata.labels, key: value}
         return replace(self, metadata=replace(self.metadata, labels=labels))
 
-    def with_capacity(self, resource: str, quantity: Quantity) -> Node:
+    def with_capacity(self, resource: str, quantity: Quantity) -> Self:
         """Return a copy of the node that has `quantity` of the resource.
 
         Both `status.capacity` and `status.allocatable` are set.
@@ -140,7 +138,7 @@ class Node(Object, frozen=True, kw_only=True):
             ),
         )
 
-    def with_allocatable(self, resource: str, quantity: Quantity) -> Node:
+    def with_allocatable(self, resource: str, quantity: Quantity) -> Self:
         """Return a copy of the node with this allocatable amount of a resource."""
         allocatable = {**self.status.allocatable, resource: quantity}
         return replace(self, status=replace(self.status, allocatable=allocatable))

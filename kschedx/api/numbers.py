@@ -11,12 +11,14 @@ from typing import Annotated, Final
 
 import msgspec
 
+from kschedx.api.lazy_regex import lazy_compile
+
 MAX_INT32: Final = 2**31 - 1
 MAX_INT64: Final = 2**63 - 1
 Int32 = Annotated[int, msgspec.Meta(ge=-(2**31), le=MAX_INT32)]
 Int64 = Annotated[int, msgspec.Meta(ge=-(2**63), le=MAX_INT64)]
 
-_INTEGER: Final = re.compile(r"([+-]?)0*(\d{1,19})", re.ASCII)
+_INTEGER: Final = lazy_compile(r"([+-]?)0*(\d{1,19})", re.ASCII)
 
 
 def parse_integer(text: str) -> int | None:

@@ -3,8 +3,6 @@
 Upstream: kube-scheduler config/v1/types_pluginargs.go (v0.35.4).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Annotated, Any, Final, TypeVar

@@ -1,10 +1,8 @@
 """Pod, with the fields that affect scheduling. Upstream: api/core/v1/types.go (v1.35.4)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Any, Final
+from typing import Any, Final, Self
 
 import msgspec
 from msgspec.structs import force_setattr
@@ -90,7 +88,7 @@ class Container(Struct, frozen=True):
     volume_mounts: tuple[VolumeMount, ...] = ()
     security_context: SecurityContext | None = None
 
-    def without_host_port(self, port: int, protocol: str) -> Container:
+    def without_host_port(self, port: int, protocol: str) -> Self:
         """Return a copy of the container without this host port."""
         kept = tuple(
             replace(own, host_port=0)
@@ -159,11 +157,11 @@ class Affinity(Struct, frozen=True):
     pod_affinity: PodAffinity | None = None
     pod_anti_affinity: PodAffinity | None = None
 
-    def without_required_nodes(self) -> Affinity:
+    def without_required_nodes(self) -> Self:
         """Return a copy without the required node affinity, keeping the preferred terms."""
         return replace(self, node_affinity=_only_preferred(self.node_affinity))
 
-    def with_accepted_value(self, key: str, value: str) -> Affinity:
+    def with_accepted_value(self, key: str, value: str) -> Self:
         """Return a copy whose required node affinity also accepts this value for `key`."""
         own = self.node_affinity
         if own is None or own.required is None:
@@ -172,7 +170,7 @@ class Affinity(Struct, frozen=True):
             self, node_affinity=replace(own, required=own.required.with_accepted_value(key, value))
         )
 
-    def without_required_pods(self, topology_key: str, *, anti: bool) -> Affinity:
+    def without_required_pods(self, topology_key: str, *, anti: bool) -> Self:
         """Return a copy without the required pod affinity terms that use `topology_key`.
 
         If `anti` is set, the terms are removed from the pod anti-affinity instead.
@@ -184,7 +182,7 @@ class Affinity(Struct, frozen=True):
         changed = replace(side, required=kept)
         return replace(self, **{"pod_anti_affinity" if anti else "pod_affinity": changed})
 
-    def with_wider_topology(self, topology_key: str, wider: str) -> Affinity:
+    def with_wider_topology(self, topology_key: str, wider: str) -> Self:
         """Return a copy whose required pod affinity uses another topology key.
 
         `topology_key` is replaced with `wider`, for example the hostname label with the zone label.
@@ -361,13 +359,13 @@ class PodCondition(Struct, frozen=True):
     last_transition_time: str | None = None
 
 
-class ContainerState(Struct, frozen=True):
-    waiting: Waiting | None = None
-
-
 class Waiting(Struct, frozen=True):
     reason: str = ""
     message: str = ""
+
+
+class ContainerState(Struct, frozen=True):
+    waiting: Waiting | None = None
 
 
 class ContainerStatus(Struct, frozen=True):
@@ -477,18 +475,18 @@ class Pod(Object, frozen=True, kw_only=True):
     def terminating(self) -> bool:
         return self.metadata.deletion_timestamp is not None
 
-    def with_spec(self, **changes: Any) -> Pod:
+    def with_spec(self, **changes: Any) -> Self:
         """Return a copy of the pod with these fields of the spec changed."""
         return replace(self, spec=replace(self.spec, **changes))
 
-    def with_containers(self, change: Callable[[Container], Container]) -> Pod:
+    def with_containers(self, change: Callable[[Container], Container]) -> Self:
         """Return a copy of the pod with `change` applied to all containers and init containers."""
         return self.with_spec(
             containers=tuple(map(change, self.spec.containers)),
             init_containers=tuple(map(change, self.spec.init_containers)),
         )
 
-    def as_replacement(self) -> Pod:
+    def as_replacement(self) -> Self:
         """Return the pod as its controller would recreate it: Pending, without a node."""
         return replace(
             self,

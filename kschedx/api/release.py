@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Mapping
 from difflib import get_close_matches
 from typing import Final
 
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.feature_gates import HISTORIES, NOT_REPLAYED, ON_FROM
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record, field
 
 OLDEST: Final = 30
@@ -20,7 +20,7 @@ _OLDEST_ACCEPTED: Final = 18
 
 Accepted versions before 1.30 are treated as 1.30.
 """
-_VERSION: Final = re.compile(r"v?1\.([0-9]{1,9})(?:\.([0-9]{1,9}))?")
+_VERSION: Final = lazy_compile(r"v?1\.([0-9]{1,9})(?:\.([0-9]{1,9}))?")
 
 
 class Release(Record):

@@ -6,11 +6,9 @@ Differences: error messages show an empty list of values as null. That is how an
 such a list.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
-from typing import Final
+from typing import Final, Self
 
 from kschedx.api.errors import UsageError
 from kschedx.api.label_syntax import (
@@ -20,6 +18,7 @@ from kschedx.api.label_syntax import (
     label_key_error,
     label_value_error,
 )
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement, Struct
 from kschedx.api.numbers import Int32, parse_integer
 from kschedx.api.record import replace
@@ -47,7 +46,7 @@ class NodeSelectorTerm(Struct, frozen=True):
 class NodeSelector(Struct, frozen=True):
     node_selector_terms: tuple[NodeSelectorTerm, ...] = ()
 
-    def with_accepted_value(self, key: str, value: str) -> NodeSelector:
+    def with_accepted_value(self, key: str, value: str) -> Self:
         """Return a copy with `value` added to every "key in (...)" requirement for `key`."""
         terms = tuple(
             replace(
@@ -180,7 +179,7 @@ class Selector:
                 return False
         return True
 
-    def combine(self, other: Selector) -> Selector:
+    def combine(self, other: "Selector") -> "Selector":
         """Return a selector that requires both this one and `other`. Upstream: Selector.Add."""
         if self.requirements is None or other.requirements is None:
             return NOTHING
@@ -310,7 +309,7 @@ def any_term(terms: tuple[NodeTerm, ...], name: str, labels: Mapping[str, str]) 
     return any(term.matches(name, labels) for term in terms)
 
 
-_PART: Final = re.compile(
+_PART: Final = lazy_compile(
     r"""\s*(?:
         (?P<absent>!)\s*(?P<missing>[^\s=!,()]+)
       | (?P<set_key>[^\s=!,()]+)\s+(?P<set>in|notin)\s*\((?P<values>[^()]*)\)

@@ -3,8 +3,6 @@
 Upstream: api/core/v1 and api/storage/v1 (v1.35.4).
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

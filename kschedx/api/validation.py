@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from kschedx.api.record import Record
 
 
-class InvalidField(NamedTuple):
+class InvalidField(Record):
     """A field that the API server rejects, and why.
 
     The two parts form a sentence, such as "spec.strategy.type" + "must be RollingUpdate or

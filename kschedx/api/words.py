@@ -7,6 +7,8 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
+
 Paragraph = tuple[str, str]
 """A paragraph of output, as (heading, text).
 
@@ -27,7 +29,7 @@ def no_progress(what: str, done: int, total: int) -> None:
 MAX_NAMES_LISTED: Final = 3
 """Number of names that a long list shows before it says "and N more"."""
 
-CI_COMMAND: Final = re.compile(
+CI_COMMAND: Final = lazy_compile(
     r":(?=:(error|warning|notice|debug|group|endgroup|echo|[a-z]+-[a-z-]+)\b)|#(?=#\w*\[)",
     re.IGNORECASE,
 )
@@ -85,7 +87,7 @@ def visible_json(text: str) -> str:
     return CI_COMMAND.sub(lambda start: f"\\u{ord(start[0]):04x}", text)
 
 
-_LONG_NAME: Final = re.compile(r"[a-z0-9.-]{25,}")
+_LONG_NAME: Final = lazy_compile(r"[a-z0-9.-]{25,}")
 
 
 def few_names(names: Sequence[str], last: str = "and") -> str:

@@ -12,12 +12,13 @@ from collections.abc import Callable
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_interface
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError
 from kschedx.cel.values import Format, Optional, Url, go_quote
 
 _Address = IPv4Address | IPv6Address
 _Network = IPv4Network | IPv6Network
-_URL: Final = re.compile(
+_URL: Final = lazy_compile(
     r"([a-zA-Z][a-zA-Z0-9+.-]*)://([a-zA-Z0-9.-]*)(?::([0-9]*))?((?:/[a-zA-Z0-9._~/-]*)?)"
 )
 _LABEL: Final = r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"

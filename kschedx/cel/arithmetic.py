@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.numbers import parse_integer
 from kschedx.cel import times
 from kschedx.cel.errors import EvaluationError
@@ -28,7 +29,7 @@ from kschedx.cel.values import (
     type_name,
 )
 
-_FLOAT: Final = re.compile(
+_FLOAT: Final = lazy_compile(
     r"[+-]?(?:(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?|inf(?:inity)?|nan)", re.ASCII | re.IGNORECASE
 )
 _TRUE: Final = ("1", "t", "T", "TRUE", "true", "True")

@@ -7,10 +7,10 @@ Differences: functions without an implementation are type-checked, but not evalu
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 from kschedx.cel import addresses, lists, strings, times
 from kschedx.cel.arithmetic import convert
@@ -50,7 +50,7 @@ class Overload(Record):
         )
 
 
-_SIGNATURE: Final = re.compile(r"(\S+?)\((.*)\) (\S.*)")
+_SIGNATURE: Final = lazy_compile(r"(\S+?)\((.*)\) (\S.*)")
 _ORDERED: Final = ["int", "uint", "double", "bool", "duration", "timestamp", "string", "bytes"]
 
 

@@ -12,13 +12,14 @@ import sys
 import unicodedata
 from typing import Final, NamedTuple
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.cel import tree
 from kschedx.cel.errors import NotEvaluatedError, SourceError
 from kschedx.cel.macros import expand_macro
 from kschedx.cel.tree import Call, Entry, Expr, ListOf, Literal, MapOf, Name, Select, SourcePosition
 from kschedx.cel.values import Uint
 
-_TOKEN: Final = re.compile(
+_TOKEN: Final = lazy_compile(
     r"""(?P<space>(?:[\t\ \r\n\f]|//[^\n]*)+)
     |(?P<double>\d+\.\d+(?:[eE][+-]?\d+)?|\d+[eE][+-]?\d+|\.\d+(?:[eE][+-]?\d+)?)
     |(?P<uint>(?:0x[0-9a-fA-F]+|\d+)[uU])
@@ -32,7 +33,7 @@ _TOKEN: Final = re.compile(
     |(?P<unknown>[=&|].?|['"][^\n\r]*|.)""",
     re.VERBOSE | re.DOTALL | re.ASCII,
 )
-_ESCAPE: Final = re.compile(
+_ESCAPE: Final = lazy_compile(
     r"\\(?:([abfnrtv\\'\"`?])|[xX]([0-9a-fA-F]{2})|([0-3][0-7]{2})"
     r"|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|)"
 )

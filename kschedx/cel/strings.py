@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.cel import regex, times
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError
 from kschedx.cel.values import (
@@ -33,7 +34,7 @@ _SPACE: Final = (
 _ASCII: Final = [chr(code) for code in range(128)]
 _LOWER: Final = str.maketrans({letter: letter.lower() for letter in _ASCII})
 _UPPER: Final = str.maketrans({letter: letter.upper() for letter in _ASCII})
-_CLAUSE: Final = re.compile(r"%(?:%|(?:\.([0-9]+))?(.?))", re.DOTALL)
+_CLAUSE: Final = lazy_compile(r"%(?:%|(?:\.([0-9]+))?(.?))", re.DOTALL)
 
 
 def _check_length(length: int) -> None:

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.cel.errors import EvaluationError
 from kschedx.cel.values import NO_OVERLOAD, Duration, Timestamp, fits_int64
 
@@ -26,8 +27,8 @@ _UNITS: Final = {
     "h": 3600 * _SECOND,
 }
 _PIECE: Final = r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)"
-_DURATION: Final = re.compile(rf"([+-]?)((?:{_PIECE})+|0)")
-_TIMESTAMP: Final = re.compile(
+_DURATION: Final = lazy_compile(rf"([+-]?)((?:{_PIECE})+|0)")
+_TIMESTAMP: Final = lazy_compile(
     r"([0-9]{4}-[0-9]{2}-[0-9]{2})T([0-9]{2}:[0-9]{2}:[0-9]{2})(?:[.,]([0-9]+))?"
     r"(?:Z|([+-])([0-9]{2}):([0-9]{2}))"
 )

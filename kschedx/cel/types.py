@@ -6,9 +6,9 @@ Differences: none.
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 
 
@@ -34,7 +34,7 @@ _SHORT: Final = {
     "null_type": "null",
 }
 _LONG: Final = {short: name for name, short in _SHORT.items()}
-_WORD: Final = re.compile(r"[\w.!]+|[(),]")
+_WORD: Final = lazy_compile(r"[\w.!]+|[(),]")
 
 
 def parse_type(text: str) -> Type:

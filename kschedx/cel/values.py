@@ -12,18 +12,18 @@ Differences: all quantities of more than 100 digits are treated as equal. In Kub
 from __future__ import annotations
 
 import math
-import re
 from decimal import Decimal
 from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.quantity import QuantityError, nano
 from kschedx.api.record import Record
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError
 
 NO_OVERLOAD: Final = "no such overload"
-_QUANTITY: Final = re.compile(r"([+-]?)([0-9]*)(?:\.([0-9]*))?([eEinumkKMGTP]*)([-+]?[0-9]*)")
+_QUANTITY: Final = lazy_compile(r"([+-]?)([0-9]*)(?:\.([0-9]*))?([eEinumkKMGTP]*)([-+]?[0-9]*)")
 _QUANTITY_SHAPE: Final = (
     "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
 )

@@ -3,17 +3,17 @@
 Reports use it to suggest the same command with another option.
 """
 
-import re
 from collections.abc import Sequence
 from contextvars import ContextVar
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.words import printable
 
 ARGUMENTS: Final[ContextVar[Sequence[str]]] = ContextVar("arguments", default=())
 """The arguments of the command that is running, beginning with the subcommand."""
 
-_MAY_HOLD_A_SECRET: Final = re.compile(
+_MAY_HOLD_A_SECRET: Final = lazy_compile(
     r"^(--(token|username|password|server|as-user)|-[Aqv]*s)|://"
 )
 """Matches a command-line argument that may contain a secret, such as --token or a URL.

@@ -3,7 +3,6 @@
 If reading fails or takes too long, no names are offered.
 """
 
-import re
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
@@ -12,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import typer
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.cli.kubectl_options import KubectlOptions, overrides_of
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from kschedx.snapshot.live.lister import Names
 
 TIMEOUT_SECONDS: Final = 2.0
-_PLAIN: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
+_PLAIN: Final = lazy_compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
 """Pattern for words that are safe to offer as shell completions.
 
 It matches every valid Kubernetes name. It does not match command-line options, or text that a shell

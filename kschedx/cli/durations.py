@@ -1,12 +1,12 @@
 """Parses the durations in options, which are written as for kubectl."""
 
-import re
 from typing import Final
 
 from kschedx.api.errors import UsageError
+from kschedx.api.lazy_regex import lazy_compile
 
 _SECONDS: Final = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
-_PART: Final = re.compile(rf"([0-9]{{1,9}}(?:\.[0-9]*)?|\.[0-9]+)({'|'.join(_SECONDS)})")
+_PART: Final = lazy_compile(rf"([0-9]{{1,9}}(?:\.[0-9]*)?|\.[0-9]+)({'|'.join(_SECONDS)})")
 
 
 def parse_duration(text: str) -> float | None:

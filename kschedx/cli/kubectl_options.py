@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Final, NamedTuple
 import typer
 
 from kschedx.api.errors import UsageError
+from kschedx.api.lazy_regex import lazy_compile
 
 if TYPE_CHECKING:
     from kschedx.snapshot.live.kubeconfig import Overrides
@@ -101,8 +102,8 @@ _UNUSED: Final = (
 )
 """Options that only concern kubectl itself. They are accepted and ignored."""
 _WITHOUT_VALUE: Final = (*_SWITCHES, "-A", "-v", "--verbose", "-q", "--quiet", "--no-color")
-_LEVEL: Final = re.compile(r"(?:-v=?|--v=)(\d+)")
-_SHORT_WITH_EQUALS: Final = re.compile(r"(-[nsofl])=(.*)", re.DOTALL)
+_LEVEL: Final = lazy_compile(r"(?:-v=?|--v=)(\d+)")
+_SHORT_WITH_EQUALS: Final = lazy_compile(r"(-[nsofl])=(.*)", re.DOTALL)
 _BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False}
 
 

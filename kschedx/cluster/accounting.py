@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Final
 
 from kschedx.api.label_syntax import label_key_error
 from kschedx.api.pod import Container, ContainerStatus, Pod, PodSpec, ResourceList
@@ -203,7 +203,7 @@ def resize_infeasible(pod: Pod) -> bool:
     return pending is not None and pending.reason == "Infeasible"
 
 
-class _ContainerWithStatus(NamedTuple):
+class _ContainerWithStatus(Record):
     """A container and the status that the kubelet reports for it."""
 
     container: Container

@@ -13,6 +13,7 @@ from typing import Final
 
 from kschedx.api.credentials import without_credentials
 from kschedx.api.event import Event
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.api.record import Record, replace
 from kschedx.ecosystem.event_phrases import Meaning, Phrase, only_phrases, phrases_in
@@ -20,13 +21,13 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_QUOTED_WORDS: Final = 16
 _MAX_QUOTED_CHARACTERS: Final = 160
-_WRAPPING: Final = re.compile(
+_WRAPPING: Final = lazy_compile(
     r"\(combined from similar events\): |rpc error: code = \w+ |desc = "
     r'|Failed to create pod sandbox: |failed to setup network for sandbox "\w*": '
     r"|[Pp]od didn't trigger scale-up[^:]*: |Failed to schedule pod, |daemonset overhead=\{[^}]*\}, "
 )
 """Matches boilerplate around the real error in an event, such as "rpc error: code = Unknown"."""
-_GO_VALUE: Final = re.compile(r"(?<![^\s:,({])[&*\w.\[\]]*[.\]]\w+\{[^{}]*\}")
+_GO_VALUE: Final = lazy_compile(r"(?<![^\s:,({])[&*\w.\[\]]*[.\]]\w+\{[^{}]*\}")
 """Matches a Go value dumped into an error message, such as `net.IP{0xa, 0x28}`.
 
 If values are nested, only the innermost one matches.

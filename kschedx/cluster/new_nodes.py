@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node, Taint
 from kschedx.api.record import replace
 from kschedx.api.storage import CSINode
@@ -15,7 +16,7 @@ from kschedx.ecosystem.taints import STARTING, TEMPORARY
 from kschedx.snapshot.snapshot import Snapshot
 
 _PLACES: Final = (ZONE, REGION, BETA_ZONE, BETA_REGION)
-_PLACE_KEY: Final = re.compile(r"zone|region|rack|location|datacenter", re.IGNORECASE)
+_PLACE_KEY: Final = lazy_compile(r"zone|region|rack|location|datacenter", re.IGNORECASE)
 _MIN_IDENTIFIER_LENGTH: Final = 8
 """Minimum length of a node name or machine ID to search for inside label values.
 

@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Taint
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, Toleration
@@ -58,7 +59,7 @@ class RequiredNodeAffinity(Record):
 
 HARD_EFFECTS: Final = (NO_SCHEDULE, NO_EXECUTE)
 COMPARISON_GATE: Final = "TaintTolerationComparisonOperators"
-_INTEGER: Final = re.compile(r"0|-?[1-9][0-9]*", re.ASCII)
+_INTEGER: Final = lazy_compile(r"0|-?[1-9][0-9]*", re.ASCII)
 
 
 def tolerates(toleration: Toleration, taint: Taint, *, comparing: bool = False) -> bool:

@@ -12,6 +12,7 @@ from enum import Enum, auto
 from functools import cache, lru_cache
 from typing import Final, NamedTuple
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS, REJECTIONS
 
 _REASONS: Final = """
@@ -335,7 +336,7 @@ If a message has several meanings, the one that comes first in `Meaning` is the 
 
 _NAME: Final = r"([\w./-]{1,253})"
 _ANY_NAME: Final = "..."
-_QUOTED_WORD: Final = re.compile(r'"[^"\s]*"')
+_QUOTED_WORD: Final = lazy_compile(r'"[^"\s]*"')
 _MAX_CHARACTERS: Final = 8192
 
 

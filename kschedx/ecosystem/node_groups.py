@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 
 OWN_LABEL: Final = "kschedx.io/node-group"
@@ -62,20 +63,20 @@ class NameForm(Record):
 _RANDOM: Final = "-[a-z0-9]{5,}"
 NAME_FORMS: Final = (
     NameForm(  # GKE: one instance group for each zone of a pool
-        re.compile(
+        lazy_compile(
             r".*/zones/(?P<zone>[^/]+)/instanceGroups/"
             r"(?P<prefix>(?P<shortened>gk[e3]-.+)-[0-9a-z]+)-grp"
         ),
         "-[a-z0-9]+",
     ),
     # Cluster API and OpenShift
-    NameForm(re.compile(r"MachineSet/[^/]+/(?P<prefix>.+)"), _RANDOM),
+    NameForm(lazy_compile(r"MachineSet/[^/]+/(?P<prefix>.+)"), _RANDOM),
     NameForm(
-        re.compile(r"Machine(?:Deployment|Pool)/[^/]+/(?P<prefix>.+)"), f"(?:{_RANDOM}){{1,2}}"
+        lazy_compile(r"Machine(?:Deployment|Pool)/[^/]+/(?P<prefix>.+)"), f"(?:{_RANDOM}){{1,2}}"
     ),
-    NameForm(re.compile(r"eks-(?P<label>.+)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")),
-    NameForm(re.compile(r"eksctl-.+?-nodegroup-(?P<label>.+)-NodeGroup-\w+")),
-    NameForm(re.compile(r"aks-(?P<label>[a-z0-9]+)-\d+-vmss")),
+    NameForm(lazy_compile(r"eks-(?P<label>.+)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")),
+    NameForm(lazy_compile(r"eksctl-.+?-nodegroup-(?P<label>.+)-NodeGroup-\w+")),
+    NameForm(lazy_compile(r"aks-(?P<label>[a-z0-9]+)-\d+-vmss")),
 )
 """Known formats of the node group names in Cluster Autoscaler's status.
 
@@ -114,7 +115,7 @@ AUTOSCALER_TAINTS: Final = (
     "ToBeDeletedByClusterAutoscaler",
     "DeletionCandidateOfClusterAutoscaler",
 )
-AUTOSCALER_IMAGE: Final = re.compile(r"(?:.*/)?cluster-autoscaler(?:-[a-z0-9]+)?(?:[:@].*)?")
+AUTOSCALER_IMAGE: Final = lazy_compile(r"(?:.*/)?cluster-autoscaler(?:-[a-z0-9]+)?(?:[:@].*)?")
 """Pattern that matches Cluster Autoscaler's container image.
 
 It is used to detect the autoscaler if the snapshot lacks its status ConfigMap.

@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod, PodCondition
 from kschedx.api.published import Hidden
 from kschedx.api.record import Record
@@ -103,8 +104,8 @@ class FitErrorText(Record):
     """The end of the message, which is about preemption."""
 
 
-_ENVELOPE: Final = re.compile(r"0/(\d{1,9}) nodes are available:(.*)", re.DOTALL)
-_TAIL: Final = re.compile(
+_ENVELOPE: Final = lazy_compile(r"0/(\d{1,9}) nodes are available:(.*)", re.DOTALL)
+_TAIL: Final = lazy_compile(
     r"\. ?(preemption: |no new claims to deallocate|not found$|still not schedulable)"
 )
 _REWORDED: Final = (
@@ -118,7 +119,7 @@ _REWORDED: Final = (
 
 Each pattern matches all wordings of one reason, such as "Insufficient pods|Too many pods".
 """
-_COUNTED: Final = re.compile(r"(\d{1,9}) (.*)", re.DOTALL)
+_COUNTED: Final = lazy_compile(r"(\d{1,9}) (.*)", re.DOTALL)
 
 
 def parse_fit_error(message: str) -> FitErrorText | None:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import agree, few_names, join_names
@@ -38,7 +38,7 @@ _MISMATCHES: Final = {
     Meaning.TAINT_MISMATCH: "tolerations",
     Meaning.SIZE_MISMATCH: "requests",
 }
-_TAINT: Final = re.compile(
+_TAINT: Final = lazy_compile(
     r"taint \{([\w./-]+): ?([\w.-]*)\}|did not tolerate (?:taint \(taint=)?([\w./-]+)=?([\w.-]*):No"
 )
 """A taint's key and value, as Cluster Autoscaler or Karpenter writes them."""

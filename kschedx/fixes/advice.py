@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.api.json_patch import as_document, patched
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import as_sentence, best_names, few_names
@@ -35,7 +35,7 @@ _MAX_WORDS: Final = 25
 
 An example is "It then completes, but web is down while its only pod restarts."
 """
-_ONE_NODE: Final = re.compile(r"^Add a ((?:worker )?node) (?!pool)")
+_ONE_NODE: Final = lazy_compile(r"^Add a ((?:worker )?node) (?!pool)")
 
 
 def advise(

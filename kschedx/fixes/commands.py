@@ -10,19 +10,20 @@ from itertools import pairwise
 from typing import Any, Final
 
 from kschedx.api.json_patch import Operation
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 
 _WITH_VALUE: Final = frozenset(("-c", "-f", "-l", "-n", "-o", "-p"))
 _SOURCES: Final = ("-f", "--filename", "--context", "--kubeconfig")
-_OPTION: Final = re.compile(
+_OPTION: Final = lazy_compile(
     r"--(all-containers|all-namespaces|delete-emptydir-data|disable-eviction|force|grace-period=\d+"
     r"|skip-wait-for-delete-timeout=\d+|field-selector=.*|ignore-daemonsets|local|overwrite|previous"
     r"|type=(json|merge)|wait=false|(for|limits|pod-selector|replicas|requests|timeout|value)=.*)",
     re.DOTALL,
 )
 """Pattern of the long kubectl options that these commands may contain."""
-_KUBECTL: Final = re.compile(r"""'[^']*'|"[^"]*"|(?:^|(?<=[&|;] ))kubectl(?= )""")
+_KUBECTL: Final = lazy_compile(r"""'[^']*'|"[^"]*"|(?:^|(?<=[&|;] ))kubectl(?= )""")
 """Pattern that finds each call of kubectl in a command line.
 
 It also matches quoted arguments, so that the word "kubectl" inside them can be skipped.

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Iterator, Mapping
 from difflib import SequenceMatcher
 from typing import Any, Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 
 _MAX_LINE: Final = 88
 """Number of characters up to which a value is written on one line."""
 _ITEM_KEYS: Final = ("name", "topologyKey", "key", "containerPort")
 """Fields by which a reader recognizes an item of a list."""
-_PLAIN: Final = re.compile(
+_PLAIN: Final = lazy_compile(
     r"(?!(?i:true|false|null|yes|no|on|off|y|n)$)[A-Za-z][\w./-]*|\d+[A-DF-Zmk]i?"
 )
 """Pattern of the strings that YAML reads as strings without quotes."""

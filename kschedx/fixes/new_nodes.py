@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.devices import ResourceClaim, ResourceSlice
 from kschedx.api.label_syntax import is_label
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node, Taint
 from kschedx.api.pod import Pod, Toleration
 from kschedx.api.quantity import CPU, MEMORY
@@ -34,7 +34,7 @@ from kschedx.fixes.edits.placement import AddToleration
 _MAX_SIZES: Final = 4
 _LARGEST_MACHINE: Final = {CPU: 512_000, MEMORY: 24 << 40}
 """The largest plausible machine, by resource. A request above that is taken to be a mistake."""
-_SERIAL_NUMBER: Final = re.compile(r"(?i)(uuid|serial(number)?)\W*(==| in )")
+_SERIAL_NUMBER: Final = lazy_compile(r"(?i)(uuid|serial(number)?)\W*(==| in )")
 """Matches a device selector that compares an attribute which no two devices share."""
 
 

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
-
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.api.record import Record, replace
 from kschedx.cluster.operated.places import places_of
 from kschedx.cluster.operated.pod_sets import pod_set, with_value
 from kschedx.cluster.ownership import controllers
@@ -24,7 +22,7 @@ from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.snapshot import Snapshot
 
 
-class StatedRules(NamedTuple):
+class StatedRules(Record):
     """The node rules that a custom resource states for one of its pods."""
 
     source: Operated

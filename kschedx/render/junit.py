@@ -5,17 +5,17 @@ Upstream: the schema of Jenkins' xUnit plugin, junit-10.xsd.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Final
 from xml.etree import ElementTree
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.findings import Finding
 from kschedx.reports.check import CheckReport
 from kschedx.snapshot.snapshot import Source
 
-_NOT_XML: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_NOT_XML: Final = lazy_compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that XML does not allow."""
 
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.reports.check import CheckReport, Problem
 
-_SPECIAL: Final = re.compile(r"([\\`*_{}\[\]#!|~])")
+_SPECIAL: Final = lazy_compile(r"([\\`*_{}\[\]#!|~])")
 MAX_PROBLEMS: Final = 100
 """Maximum number of problems shown, because GitHub limits a comment to 65,536 characters."""
 

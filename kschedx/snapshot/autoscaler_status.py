@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -10,13 +9,14 @@ import msgspec
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP, AutoscalerStatus
 from kschedx.api.errors import KschedxError
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import StringMap
 from kschedx.api.record import replace
 from kschedx.snapshot.files.convert import WrongTypeError, convert
 
 _KEY: Final = "status"
 _MARK: Final = ("autoscalerStatus", "nodeGroups")
-_TIME: Final = re.compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)")
+_TIME: Final = lazy_compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)")
 
 
 def read_status(data: StringMap) -> AutoscalerStatus | None:

@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import ClassVar, Final, Self
 
 from kschedx.api.json_patch import Operation
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import IntOrString, LabelSelector, ObjectMeta, OwnerReference, Struct
 from kschedx.api.numbers import Int32, parse_integer, scaled_value
 from kschedx.api.pod import Pod, PodTemplate
@@ -27,7 +28,7 @@ from kschedx.api.workloads.workload import (
 
 SCALE_DOWN_DEADLINE: Final = "scale-down-deadline"
 """The annotation with the time at which a Rollout's old ReplicaSet is scaled down."""
-_DURATION_PART: Final = re.compile(r"(\d{1,12}(?:\.\d*)?|\.\d+)(h|ms|m|s|us|µs|ns)", re.ASCII)
+_DURATION_PART: Final = lazy_compile(r"(\d{1,12}(?:\.\d*)?|\.\d+)(h|ms|m|s|us|µs|ns)", re.ASCII)
 _SECONDS: Final = {"h": 3600, "m": 60, "s": 1, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"

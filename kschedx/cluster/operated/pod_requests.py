@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from math import prod
 from typing import Any, Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.quantity import CPU, MEMORY, is_quantity, nano
 from kschedx.cluster.operated.places import Place, ResourceField
 from kschedx.ecosystem.operators import (
@@ -25,7 +26,7 @@ from kschedx.ecosystem.operators import (
 Resources = dict[str, Any]
 
 _SIDES: Final = ("requests", "limits")
-_JVM_SIZE: Final = re.compile(r"(\d{1,9})([kmgtp]?)b?")
+_JVM_SIZE: Final = lazy_compile(r"(\d{1,9})([kmgtp]?)b?")
 _MILLI_PER_VIRTUAL_CPU: Final = 100
 """The request for each CPU of a machine with KubeVirt's default cpuAllocationRatio of 10."""
 

@@ -6,16 +6,16 @@ train/old-0; 1 free; 2 needed".
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.published import published
 from kschedx.api.quantity import is_quantity, nano
 from kschedx.api.record import Record
 from kschedx.api.words import format_count, join_names
 
-_QUANTITY: Final = re.compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
+_QUANTITY: Final = lazy_compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
 _MAX_TEXT_LENGTH: Final = 120
 """The length at which a device selector's CEL expression is cut off in messages."""
 

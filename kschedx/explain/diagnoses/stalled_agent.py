@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import NamedTuple
 
 from kschedx.api.pod import Pod
+from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.words import as_sentence
 from kschedx.api.workloads.daemonset import DaemonSet
@@ -21,7 +21,7 @@ from kschedx.fixes.commands import kschedx, kubectl
 from kschedx.fixes.edits.manual import ManualStep
 
 
-class StalledAgent(NamedTuple):
+class StalledAgent(Record):
     """Why a system agent, such as a CSI driver, does not run, and what the user should do next."""
 
     sentences: tuple[str, ...]

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from typing import ClassVar, Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import LabelSelector
 from kschedx.api.node import Taint
 from kschedx.api.pod import (
@@ -29,7 +29,7 @@ NODE_AFFINITY: Final = "nodeAffinity"
 POD_AFFINITY: Final = "podAffinity"
 POD_ANTI_AFFINITY: Final = "podAntiAffinity"
 _ANYWAY: Final = "ScheduleAnyway"
-_SPOT: Final = re.compile(r"(?i)(?<![a-z])(spot|preemptible)(?![a-z])")
+_SPOT: Final = lazy_compile(r"(?ai)(?<![a-z])(spot|preemptible)(?![a-z])")
 """Pattern of the words by which a taint marks nodes that the cloud may take back."""
 
 

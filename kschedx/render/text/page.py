@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import re
 import textwrap
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -15,6 +14,7 @@ from rich.table import Column, Table
 from rich.text import Text
 from rich.theme import Theme
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 from kschedx.api.words import Paragraph
 from kschedx.reports.report import PodReport, Report
@@ -47,9 +47,9 @@ On a narrow terminal, each row of a wide table is written as several lines of te
 """
 _UNLIMITED_WIDTH: Final = 10_000
 """A page width at which no line is wrapped."""
-_CONTROL: Final = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
+_CONTROL: Final = lazy_compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
 """A pattern for control characters. Object names and messages may contain them."""
-_CONTROL_IN_COLOUR: Final = re.compile(rf"\x1b(?!\[[0-9;]*m)|(?!\x1b){_CONTROL.pattern}")
+_CONTROL_IN_COLOUR: Final = lazy_compile(rf"\x1b(?!\[[0-9;]*m)|(?!\x1b){_CONTROL.pattern}")
 """Control characters, except for the escape sequences that set colours."""
 _ASCII: Final = str.maketrans({"·": "|", "…": "~", "→": ">", "█": "#", "░": "."})
 

@@ -7,10 +7,10 @@ Differences: characters escaped with % in the URL of an EBS volume are not decod
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Volume
 from kschedx.api.record import Record
 from kschedx.api.release import Release
@@ -21,7 +21,7 @@ from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE, ZONE
 MIGRATED_PLUGINS: Final = "storage.alpha.kubernetes.io/migrated-plugins"
 """The CSINode annotation that lists the in-tree plugins migrated on the node."""
 _UNSPECIFIED: Final = "UNSPECIFIED"
-_EBS_VOLUME: Final = re.compile(r"vol-[^/]*")
+_EBS_VOLUME: Final = lazy_compile(r"vol-[^/]*")
 
 
 class TranslationError(ValueError):

@@ -10,7 +10,7 @@ devices are reported as not checked.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
 from kschedx.api.plugin_args import (
     ResourceSpec,
@@ -65,7 +65,7 @@ def scored_resources(
     return scored
 
 
-class ResourceUsage(NamedTuple):
+class ResourceUsage(Record):
     """The usage of one resource on one node."""
 
     weight: int

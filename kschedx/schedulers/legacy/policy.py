@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.numbers import MAX_INT64
 from kschedx.api.record import Record
 from kschedx.api.scheduler_policy import (
@@ -54,7 +55,7 @@ _WITH_ARGUMENT: Final = frozenset({NodeLabelPresence.name, ServiceAffinity.name}
 """Predicates that a Policy can enable only through an entry with an `argument` field."""
 _NEVER_RUN: Final = "PodFitsPorts"
 """An old predicate name that the scheduler accepts in a policy but never runs."""
-_NAME: Final = re.compile("[a-zA-Z0-9][-a-zA-Z0-9]*[a-zA-Z0-9]", re.ASCII)
+_NAME: Final = lazy_compile("[a-zA-Z0-9][-a-zA-Z0-9]*[a-zA-Z0-9]", re.ASCII)
 _MAX_HARD_WEIGHT: Final = 100
 _DEFAULT_PREDICATES: Final = tuple(p for p in PREDICATES if p.name in DEFAULT)
 

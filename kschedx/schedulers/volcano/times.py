@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from datetime import datetime
 from typing import Final
+
+from kschedx.api.lazy_regex import lazy_compile
 
 _UNITS: Final = {
     "ns": 1e-9,
@@ -15,7 +16,7 @@ _UNITS: Final = {
     "m": 60.0,
     "h": 3600.0,
 }
-_PART: Final = re.compile(r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(ns|us|µs|ms|s|m|h)")
+_PART: Final = lazy_compile(r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(ns|us|µs|ms|s|m|h)")
 
 
 def go_duration(text: str) -> float | None:

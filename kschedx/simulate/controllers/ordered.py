@@ -6,12 +6,12 @@ StatefulSet is recreated by that StatefulSet's controller, from the template tha
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import ClassVar, Final, TypeVar, cast
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import kind_name
 from kschedx.api.pod import Pod, PodSpec, PodStatus, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY, milli
@@ -28,7 +28,7 @@ from kschedx.simulate.named_pods import MAX_SET_SIZE, replacement_for
 from kschedx.simulate.world import World
 
 T = TypeVar("T")
-_VERSION_TAG: Final = re.compile(r":v?([0-9]{1,9}(?:\.[0-9]{1,9}){1,2})[^/]*$")
+_VERSION_TAG: Final = lazy_compile(r":v?([0-9]{1,9}(?:\.[0-9]{1,9}){1,2})[^/]*$")
 
 
 class Slot(Record):

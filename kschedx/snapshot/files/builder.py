@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
@@ -14,6 +13,7 @@ from msgspec import Raw, ValidationError
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.kueue import KueueWorkload
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.record import replace
@@ -39,13 +39,13 @@ from kschedx.snapshot.snapshot import (
 DEFAULT_NAMESPACE: Final = "default"
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
 """Kinds that are skipped without a note, because every cluster dump contains them."""
-_OWN: Final = re.compile(r"kschedx\.io/")
+_OWN: Final = lazy_compile(r"kschedx\.io/")
 """Pattern for the keys of kschedx's own annotations.
 
 If a List has such an annotation, kschedx saved it. The objects in that List then lack some of their
 fields.
 """
-_VERSION: Final = re.compile(r"v?(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?")
+_VERSION: Final = lazy_compile(r"v?(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?")
 
 
 class SnapshotBuilder:

@@ -10,8 +10,9 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import PurePosixPath
-from typing import Final, NamedTuple
+from typing import Final
 
+from kschedx.api.record import Record
 from kschedx.snapshot import kinds
 from kschedx.snapshot.kinds import Kind
 from kschedx.snapshot.snapshot import VERSION
@@ -41,7 +42,7 @@ _OTHER_WORDS: Final[Mapping[str, str]] = {
 """Non-standard resource names that some bundle tools use, with the standard plural of each."""
 
 
-class BundleEntry(NamedTuple):
+class BundleEntry(Record):
     """The kind and namespace of the objects in a bundle's file, according to its path."""
 
     kind: Kind

@@ -24,6 +24,7 @@ from typing import Any, Final, Literal
 import msgspec
 
 from kschedx.api.errors import KschedxError
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.snapshot.files.archives import GZIP_MAGIC
 from kschedx.snapshot.files.builder import SnapshotBuilder
@@ -38,7 +39,7 @@ from kschedx.snapshot.snapshot import Source
 
 MAX_NESTED_LISTS: Final = 5
 _LIST: Final = "List"
-_ITEM_HEAD: Final = re.compile(
+_ITEM_HEAD: Final = lazy_compile(
     rb'\s*\{\s*"apiVersion"\s*:\s*"([^"\\]*)"\s*,\s*"kind"\s*:\s*"([^"\\]*)"\s*,'
 )
 """Pattern for the start of a JSON List item: its `apiVersion`, followed by its `kind`.
@@ -53,24 +54,26 @@ _LONG_LIST_BYTES: Final = PART_BYTES
 The line numbers of its objects are then not recorded.
 """
 _LONG_YAML_BYTES: Final = 256 << 10
-_OTHER_LIST: Final = re.compile(rb'"kind"\s*:\s*"(?!List")')
+_OTHER_LIST: Final = lazy_compile(rb'"kind"\s*:\s*"(?!List")')
 _POD_TABLE: Final = b'"PodTable"'
 """Bytes to search for to detect a PodTable, the compact format for large snapshots.
 
 A file with a PodTable cannot be streamed item by item, because the table is one huge item.
 """
-_BETWEEN_ITEMS: Final = re.compile(rb"[\s,]*")
-_LOGS: Final = re.compile(r"(?:\s+|==== START logs for .*?\n==== END logs for [^\n]*)*", re.DOTALL)
-_ERROR_PLACE: Final = re.compile(r"(.*?)(?: - at `.*`)?(?: \(byte (\d+)\))?", re.DOTALL)
+_BETWEEN_ITEMS: Final = lazy_compile(rb"[\s,]*")
+_LOGS: Final = lazy_compile(
+    r"(?:\s+|==== START logs for .*?\n==== END logs for [^\n]*)*", re.DOTALL
+)
+_ERROR_PLACE: Final = lazy_compile(r"(.*?)(?: - at `.*`)?(?: \(byte (\d+)\))?", re.DOTALL)
 
-_TABLE: Final = re.compile(r"(NAMESPACE +)?NAME +[A-Z(][A-Z() -]*$")
-_KUBECTL_ERROR: Final = re.compile(
+_TABLE: Final = lazy_compile(r"(NAMESPACE +)?NAME +[A-Z(][A-Z() -]*$")
+_KUBECTL_ERROR: Final = lazy_compile(
     r"(Error from server|error:|Unable to connect|The connection to the server)"
 )
 _MISTAKES: Final = (
     (_TABLE, "kubectl-table", "this is a table, which lacks most fields", "add -o json to kubectl"),
     (
-        re.compile(r"No resources found"),
+        lazy_compile(r"No resources found"),
         "no-resources",
         "kubectl found no resources",
         "add -A for all namespaces",
@@ -82,7 +85,7 @@ _MISTAKES: Final = (
         "run the kubectl command again",
     ),
     (
-        re.compile(r"Name: +\S+$"),
+        lazy_compile(r"Name: +\S+$"),
         "kubectl-describe",
         "this is the output of kubectl describe",
         "use kubectl get -o json",

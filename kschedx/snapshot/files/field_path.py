@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
-
 from kschedx.api.published import Hidden
 from kschedx.api.record import Record
 from kschedx.snapshot.snapshot import Source
 
 
-class Where(NamedTuple):
+class Where(Record):
     """A condition within a field path, like the filter in `containers[name=web].image`.
 
     The path continues only where the field at `path` equals `value`.

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 
 import yaml
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 from kschedx.snapshot.files.field_path import FieldPath, ManifestField, Where
 from kschedx.snapshot.files.yaml_values import LOADER
@@ -22,11 +23,11 @@ from kschedx.snapshot.snapshot import Source
 
 _MAX_PART: Final = 60
 """Number of characters up to which a field, or the text before or after it, is shown."""
-_YAML_BREAK: Final = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
-_MARKER: Final = re.compile(r"(---|\.\.\.)(\s|$)")
-_HELM_SOURCE: Final = re.compile(r"# Source: ([\w./-]{1,200})\s*")
-_JSON_GAP: Final = re.compile(r"[\s,:]*")
-_CLOSING: Final = re.compile(rf"([ {{}}\[\],]{{0,{_MAX_PART}}}?)(\s+#.*)?")
+_YAML_BREAK: Final = lazy_compile("\r\n|[\n\r\x85\u2028\u2029]")
+_MARKER: Final = lazy_compile(r"(---|\.\.\.)(\s|$)")
+_HELM_SOURCE: Final = lazy_compile(r"# Source: ([\w./-]{1,200})\s*")
+_JSON_GAP: Final = lazy_compile(r"[\s,:]*")
+_CLOSING: Final = lazy_compile(rf"([ {{}}\[\],]{{0,{_MAX_PART}}}?)(\s+#.*)?")
 """Pattern of the rest of a line that has only punctuation, and perhaps a comment."""
 _DECODER: Final = json.JSONDecoder(parse_int=str, parse_float=str)
 

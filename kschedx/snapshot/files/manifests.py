@@ -6,7 +6,6 @@ resources are read, which snapshots do not need.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final
@@ -14,6 +13,7 @@ from typing import Final
 from kschedx.api.errors import KschedxError
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.kueue import QUEUE_LABEL
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
@@ -41,7 +41,7 @@ from kschedx.snapshot.snapshot import Snapshot, Source, key_of
 _KINDS_WITH_PODS: Final = "|".join(
     (*WORKLOADS_BY_NAME, r"\w+Set", "CronJob", "Kustomization", "Pod")
 )
-_WITH_PODS: Final = re.compile(rf"""kind["']?: *["']?({_KINDS_WITH_PODS})\b""".encode())
+_WITH_PODS: Final = lazy_compile(rf"""kind["']?: *["']?({_KINDS_WITH_PODS})\b""".encode())
 
 
 class Manifests(Record, dict=True):

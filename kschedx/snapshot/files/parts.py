@@ -7,11 +7,12 @@ streamed. Other input has to be read in one piece.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, Generic, TypeVar
 
 import msgspec
+
+from kschedx.api.lazy_regex import lazy_compile
 
 PART_BYTES: Final = 4 << 20
 _MAX_ITEM_BYTES: Final = 4 * PART_BYTES
@@ -20,9 +21,9 @@ _MAX_ITEM_BYTES: Final = 4 * PART_BYTES
 With larger items, the repeated search for the item's end would be slow.
 """
 _MAX_SPLIT_ATTEMPTS: Final = 3
-_HEAD: Final = re.compile(rb'\s*\{[^\\\[]*?"items"\s*:\s*(?=\[)')
-_FIRST_ITEM: Final = re.compile(rb'\[\s*(\{\s*"[^"\\]+")')
-_SECOND_KEY: Final = re.compile(rb'\s*:\s*"[^"\\]*"\s*,\s*("[^"\\]+")')
+_HEAD: Final = lazy_compile(rb'\s*\{[^\\\[]*?"items"\s*:\s*(?=\[)')
+_FIRST_ITEM: Final = lazy_compile(rb'\[\s*(\{\s*"[^"\\]+")')
+_SECOND_KEY: Final = lazy_compile(rb'\s*:\s*"[^"\\]*"\s*,\s*("[^"\\]+")')
 """Pattern for the second key of a JSON object whose first value is a string.
 
 This key distinguishes a List item from a managedFields entry. Both start with `apiVersion`, but

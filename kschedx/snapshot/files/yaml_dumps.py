@@ -15,6 +15,7 @@ from functools import cache, lru_cache
 from typing import Any, Final
 
 from kschedx.api.errors import KschedxError
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.snapshot.files.yaml_values import MAX_DEPTH, YamlDocument, parse_fragment, resolve
 
 _HEAD: Final = b"apiVersion: v1\nitems:\n"
@@ -28,8 +29,8 @@ _MAX_SHARED_CHARACTERS: Final = 4096
 _MAX_SHARED_ENTRIES: Final = 32768
 
 _KEY: Final = r"[A-Za-z][A-Za-z0-9_./-]{0,400}+"
-_ITEM: Final = re.compile(rf"- {_KEY}:[ \n]")
-_ENTRY: Final = re.compile(
+_ITEM: Final = lazy_compile(rf"- {_KEY}:[ \n]")
+_ENTRY: Final = lazy_compile(
     rf"""(?P<item>-[ ](?={_KEY}:[ \n])) |
     (?:-(?=[ ]) | (?!(?i:null|true|false):)(?P<key>{_KEY}):)
     (?: \n(?P<spaces>[ ]*+)(?=-[ ]|{_KEY}:[ \n])
@@ -40,7 +41,7 @@ _ENTRY: Final = re.compile(
     re.VERBOSE,
 )
 """Pattern for an entry that holds a block, or one line of ASCII without escapes."""
-_NOT_SPLIT_SAFELY: Final = re.compile(r"[\r\x85\u2028\u2029\ufeff]|\n(?:---|\.\.\.|%)")
+_NOT_SPLIT_SAFELY: Final = lazy_compile(r"[\r\x85\u2028\u2029\ufeff]|\n(?:---|\.\.\.|%)")
 """Pattern for unusual line breaks and the bounds of documents."""
 
 

@@ -12,7 +12,6 @@ from __future__ import annotations
 import base64
 import binascii
 import math
-import re
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from functools import lru_cache
@@ -21,6 +20,7 @@ from typing import Any, Final
 import yaml
 
 from kschedx.api.errors import KschedxError
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 from kschedx.snapshot.files.convert import BOOLEAN_WORDS
 from kschedx.snapshot.files.sources import documents as source_documents
@@ -44,9 +44,9 @@ _NAMED: Final[dict[str, Scalar]] = {
     **dict.fromkeys((".nan", ".NaN", ".NAN"), float("nan")),
 }
 _NUMERIC_START: Final = frozenset("+-.0123456789")
-_BETWEEN_DIGITS: Final = re.compile(r"(?<=[0-9])_(?=[0-9])")
-_FLOAT: Final = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
-_INTEGER: Final = re.compile(
+_BETWEEN_DIGITS: Final = lazy_compile(r"(?<=[0-9])_(?=[0-9])")
+_FLOAT: Final = lazy_compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
+_INTEGER: Final = lazy_compile(
     r"([-+]?)(?:0[xX]([0-9a-fA-F]+)|0[bB]([01]+)|0[oO]?([0-7]+)|(0|[1-9][0-9]*))"
 )
 _BASES: Final = (16, 2, 8, 10)

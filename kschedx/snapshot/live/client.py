@@ -9,7 +9,6 @@ from __future__ import annotations
 import base64
 import math
 import os
-import re
 import ssl
 import tempfile
 from collections.abc import Collection, Generator, Iterable, Iterator, Mapping
@@ -21,6 +20,7 @@ from urllib.parse import SplitResult, unquote, urljoin, urlsplit
 
 from kschedx import __version__
 from kschedx.api.errors import KschedxError
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 from kschedx.snapshot.files.parts import PART_BYTES
 from kschedx.snapshot.live.credentials import Login
@@ -43,7 +43,7 @@ _PIECE_BYTES: Final = 64 << 10
 _CONNECT_SECONDS: Final = 10.0
 _READ_SECONDS: Final = 60.0
 _MAX_REDIRECTS: Final = 10
-_CERTIFICATE_PROBLEM: Final = re.compile(r"certificate verify failed: ([^(]*)")
+_CERTIFICATE_PROBLEM: Final = lazy_compile(r"certificate verify failed: ([^(]*)")
 _OK: Final = 200
 _UNAUTHORIZED: Final = 401
 

@@ -11,6 +11,7 @@ import re
 from itertools import groupby, pairwise
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.snapshot.live.kubeconfig import ExecConfig
 
 HIDDEN: Final = "..."
@@ -18,14 +19,14 @@ _MAX_LINES: Final = 20
 _MAX_CHARACTERS: Final = 800
 _MAX_WORD: Final = 40
 _PUNCTUATION: Final = "\"'`()[]{}<>.,:;!?"
-_PART: Final = re.compile(
+_PART: Final = lazy_compile(
     r"[^\W\d_][^\W\dA-Z_]{0,15}"  # a word
     r"|[A-Z]{2,11}"  # SSO, ERROR
     r"|(?:[A-Z]{1,4}[a-z]{1,14}){2,6}"  # ExpiredTokenException
     r"|\d{1,3}|AADSTS\d+|"  # a status code
 )
-_NAMES_A_SECRET: Final = re.compile(r"pass|secret|token|key|credential", re.IGNORECASE)
-_BEFORE_A_SECRET: Final = re.compile(
+_NAMES_A_SECRET: Final = lazy_compile(r"pass|secret|token|key|credential", re.IGNORECASE)
+_BEFORE_A_SECRET: Final = lazy_compile(
     r"(?:.* )?(?:bearer|basic|=|-\S*(?:pass|secret|token|key|pin)\S*|-p"
     r"|\S*(?:password|passphrase|secret|pin)(?:[\"']?[:=]| is| was)?)",
     re.IGNORECASE,

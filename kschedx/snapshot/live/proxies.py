@@ -6,16 +6,17 @@ case, read ALL_PROXY, and know neither "*.domain" nor default ports.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from typing import Final
 from urllib.parse import SplitResult
 
+from kschedx.api.lazy_regex import lazy_compile
+
 PORTS: Final = {"http": 80, "https": 443, "socks5": 1080, "socks5h": 1080}
 """The schemes that a proxy can have, with their default ports."""
-_HOST_AND_PORT: Final = re.compile(r"\[([^\[\]]*)\]:([^:]*)|([^:\[\]]*):([^:]*)")
+_HOST_AND_PORT: Final = lazy_compile(r"\[([^\[\]]*)\]:([^:]*)|([^:\[\]]*):([^:]*)")
 
 
 def proxy_for(server: SplitResult, environment: Mapping[str, str]) -> str:

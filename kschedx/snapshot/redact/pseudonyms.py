@@ -6,11 +6,11 @@ other integers in the same order, because selectors compare them (Gt, Lt).
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, Protocol
 
 from kschedx.api.label_syntax import label_key_error, label_value_error
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import short_name
 from kschedx.api.numbers import parse_integer
 from kschedx.snapshot.redact import public_words
@@ -18,7 +18,7 @@ from kschedx.snapshot.redact import public_words
 VALUE: Final = "value"
 """The `role` that marks a string as a label value, and the prefix of its pseudonym."""
 
-_GCE_ZONE: Final = re.compile(r"([a-z]+-[a-z]+\d+)-([a-z])")
+_GCE_ZONE: Final = lazy_compile(r"([a-z]+-[a-z]+\d+)-([a-z])")
 """Pattern that splits a GCE zone name, such as "us-central1-a", into region and letter.
 
 The scheduler derives a volume's region from the zone name.

@@ -10,6 +10,7 @@ from kschedx.api import kueue
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.feature_gates import HISTORIES
 from kschedx.api.karpenter import READY_CONDITIONS, REGISTRATION_FAILED, REGISTRATION_HEALTHY
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.quantity import is_quantity
 from kschedx.api.volcano import CONFIG_MAP
 from kschedx.api.workloads import leaderworkerset, lifecycle
@@ -71,7 +72,7 @@ The value is kept only under this key. A node or a namespace called "head" gets 
 """
 INDEX_LABELS: Final = (leaderworkerset.GROUP_INDEX_LABEL, leaderworkerset.WORKER_INDEX_LABEL)
 """Keys of the labels whose values are ordinals, which the names of the pods keep too."""
-_INDEX: Final = re.compile(r"\d{1,5}", re.ASCII)
+_INDEX: Final = lazy_compile(r"\d{1,5}", re.ASCII)
 
 NAMES: Final = frozenset(
     {
@@ -367,12 +368,12 @@ TEXTS: Final = NAMES | DRIVERS | KINDS | GROUPS | PUBLIC_OWNERS | ADDRESSES | WO
 They are kept in every field, so that two fields with the same value still match.
 """
 
-TIME: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII)
-VERSION: Final = re.compile(r"v?\d{1,9}\.\d{1,9}(\.\d{1,9})?", re.ASCII)
-API_VERSION: Final = re.compile(r"v\d{1,3}((alpha|beta)\d{1,3})?", re.ASCII)
-DURATION: Final = re.compile(r"(\d+(\.\d+)?(ns|us|ms|s|m|h))+|\d{1,6}", re.ASCII)
+TIME: Final = lazy_compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)", re.ASCII)
+VERSION: Final = lazy_compile(r"v?\d{1,9}\.\d{1,9}(\.\d{1,9})?", re.ASCII)
+API_VERSION: Final = lazy_compile(r"v\d{1,3}((alpha|beta)\d{1,3})?", re.ASCII)
+DURATION: Final = lazy_compile(r"(\d+(\.\d+)?(ns|us|ms|s|m|h))+|\d{1,6}", re.ASCII)
 """A duration as Go writes it, or a number of seconds."""
-NUMBER: Final = re.compile(r"[+-]?\d+%?", re.ASCII)
+NUMBER: Final = lazy_compile(r"[+-]?\d+%?", re.ASCII)
 """Pattern for a whole number or a percentage."""
 
 

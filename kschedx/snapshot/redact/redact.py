@@ -13,6 +13,7 @@ import msgspec
 from kschedx.api.config_map import ConfigMap
 from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.label_syntax import label_key_error
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod, PodSpec
@@ -45,7 +46,7 @@ from kschedx.snapshot.snapshot import (
     key_of,
 )
 
-_STRING: Final = re.compile(rb'"((?:[^"\\]|\\.)*)"')
+_STRING: Final = lazy_compile(rb'"((?:[^"\\]|\\.)*)"')
 _STORAGE_QUOTA: Final = ".storageclass.storage.k8s.io/"
 _DEVICE_CLASS: Final = "deviceclass.resource.kubernetes.io/"
 _NATIVE: Final = "kubernetes.io/"
@@ -59,7 +60,7 @@ It is added if the original name is invalid.
 _KUBERNETES: Final = ".k8s.io"
 _OTHER_DOMAIN: Final = ".example"
 _JOINTS: Final = (_STORAGE_QUOTA, _DEVICE_CLASS, *_PREFIXES, _INVALID, "__", "/", ",")
-_BETWEEN: Final = re.compile("|".join(map(re.escape, _JOINTS)) + "|-$")
+_BETWEEN: Final = lazy_compile("|".join(map(re.escape, _JOINTS)) + "|-$")
 """Pattern that splits a redacted string into its pseudonyms, for example at "/" or ","."""
 
 

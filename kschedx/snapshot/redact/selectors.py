@@ -22,6 +22,7 @@ from kschedx.api.devices import (
     ResourceClaimTemplate,
     ResourceSlice,
 )
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import replace
 from kschedx.api.release import DEFAULT, parse_release
 from kschedx.cel.errors import CelError
@@ -35,11 +36,11 @@ INVALID: Final = "invalid"
 """Replacement for a CEL expression that does not compile."""
 ANSWERS: Final = "selector.kschedx.io"
 """Domain of the device attributes that hold the precomputed results of selectors."""
-_TOKEN: Final = re.compile(
+_TOKEN: Final = lazy_compile(
     r"""(?P<text>'[^'\\\n]*'|"[^"\\\n]*")|(?P<name>[A-Za-z_][A-Za-z_0-9]*)(?![A-Za-z_0-9'"])"""
     r"""|(?P<other>[0-9][0-9A-Za-z_.]*|[^A-Za-z_'"\\`+])"""
 )
-_CALL: Final = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
+_CALL: Final = lazy_compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
 
 
 def redact_expression(

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from typing import ClassVar, Final, Self
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.ecosystem.node_groups import GROUP_LABELS
 from kschedx.explain.diagnoses.capacity.lacks_room import LacksRoom, shortage_of
 from kschedx.explain.diagnoses.capacity.sentences import (
@@ -32,7 +33,7 @@ _STEPS: Final = {
     ),
     Obstacle.FAULT: "Find out why {autoscaler} gets no working node, and repair that.",
 }
-_CLUSTER_LIMIT: Final = re.compile("max (cluster|total)")
+_CLUSTER_LIMIT: Final = lazy_compile("max (cluster|total)")
 """The words of an event about a limit of the whole cluster, which no node group's size lifts."""
 
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
 from kschedx.api.pod import Pod
+from kschedx.api.record import Record
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.explain.evidence import Evidence
 
@@ -15,7 +16,7 @@ _MAX_NODES: Final = 20
 """The number of nodes whose pods are counted, which keeps large clusters fast."""
 
 
-class SlotHolders(NamedTuple):
+class SlotHolders(Record):
     """Pods of one namespace that have an owner, a name prefix or a label in common."""
 
     words: str

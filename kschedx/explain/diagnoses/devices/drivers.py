@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.api.devices import DeviceClass
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.quantity import amount
 from kschedx.api.record import Record
 from kschedx.api.words import join_names
@@ -20,7 +21,7 @@ from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.remark import Remark, remark
 
-_DRIVER: Final = re.compile(r"""device\.driver\s*==\s*['"]([^'"]+)['"]""")
+_DRIVER: Final = lazy_compile(r"""device\.driver\s*==\s*['"]([^'"]+)['"]""")
 _DRA_WORD: Final = "dra"
 """The word that marks a DaemonSet as a DRA driver, as in the name "nvidia-dra-driver-gpu"."""
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from typing import ClassVar, Final, Self
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import MEMORY, amount
 from kschedx.cluster.events import Reported
@@ -23,7 +23,7 @@ from kschedx.fixes.edits.manual import ManualStep
 
 _VAGUE: Final = {Meaning.UNREACHABLE, Meaning.TIMED_OUT}
 """What the runtime's errors also seem to say when its first process is killed."""
-_WRONG_UNIT: Final = re.compile(r"(\d{2,4})(m?)")
+_WRONG_UNIT: Final = lazy_compile(r"(\d{2,4})(m?)")
 
 
 class MemoryLimitTooLow(PlacedDiagnosis):

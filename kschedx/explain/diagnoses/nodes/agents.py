@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
 
 from kschedx.api.pod import Pod
+from kschedx.api.record import Record
 from kschedx.api.words import as_sentence
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.workload import Workload
@@ -39,7 +39,7 @@ class AgentState(enum.StrEnum):
     UNKNOWN = "unknown"
 
 
-class AgentFinding(NamedTuple):
+class AgentFinding(Record):
     """The state of a node agent, such as Cilium, and the "namespace/name" of the pod that was checked."""
 
     state: AgentState

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from difflib import get_close_matches
-from typing import NamedTuple
 
 from kschedx.api.pod import PodSpec
+from kschedx.api.record import Record
 from kschedx.api.selectors import NodeSelectorRequirement
 from kschedx.api.words import few_names
 from kschedx.cluster.views import ClusterView
@@ -84,7 +84,7 @@ def what_nodes_have(key: str, evidence: Evidence) -> str:
     return f"{nodes} have {key}={few_names(values, 'or')}."
 
 
-class Correction(NamedTuple):
+class Correction(Record):
     """A suggested replacement for a misspelled or outdated label in a nodeSelector or node affinity."""
 
     key: str

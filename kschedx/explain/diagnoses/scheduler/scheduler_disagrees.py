@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from typing import ClassVar, Final, Self
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import few_names, format_count
@@ -29,10 +29,10 @@ from kschedx.explain.remark import Remark, remark
 from kschedx.explain.situation import Situation
 from kschedx.fixes.edits.manual import ManualStep
 
-_ERROR: Final = re.compile(r'Binding rejected|running \w+ plugin "|(Get|Post|Put|Patch) "http')
+_ERROR: Final = lazy_compile(r'Binding rejected|running \w+ plugin "|(Get|Post|Put|Patch) "http')
 """Matches the start of an error. An event has the same reason for an error as for a lack of nodes."""
-_REQUEST: Final = re.compile(r'(Get|Post|Put|Patch) "http[^"]*": ')
-_NO_API_SERVER: Final = re.compile(
+_REQUEST: Final = lazy_compile(r'(Get|Post|Put|Patch) "http[^"]*": ')
+_NO_API_SERVER: Final = lazy_compile(
     r'(Get|Post|Put|Patch) "https://[^/"]+/api/v1/[^"]*": '
     r".*(dial tcp|connection re|connection lost|timeout|deadline exceeded|EOF)"
 )

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from textwrap import shorten
 from typing import Final
 
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import MIRROR, Pod
 from kschedx.api.words import as_sentence, few_names
 from kschedx.cluster.events import events_of
@@ -25,7 +25,7 @@ _RECENT_SECONDS: Final = 600
 
 They may be about an earlier problem.
 """
-_NODE_COUNTS: Final = re.compile(r"0/\d+ nodes are ")
+_NODE_COUNTS: Final = lazy_compile(r"0/\d+ nodes are ")
 
 
 def early_causes(evidence: Evidence) -> tuple[Cause, ...]:
