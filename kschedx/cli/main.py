@@ -129,6 +129,8 @@ def run_and_exit() -> NoReturn:
         sys.stdin = Path(os.devnull).open()  # noqa: SIM115 - stays open like the real one
     if sys.stdout is None:
         sys.stdout = Path(os.devnull).open("w")  # noqa: SIM115 - stays open like the real one
+    if sys.stderr is None:
+        sys.stderr = Path(os.devnull).open("w")  # noqa: SIM115 - stays open like the real one
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # for terminals that only support ASCII
     code = run(sys.argv[1:], program=_program_name())
@@ -141,10 +143,10 @@ def _end_process(code: int) -> None:
 
     No other function of `atexit` runs after it.
     """
-    with suppress(OSError, ValueError):  # Python's own exit handles a failed or closed output
-        sys.stdout.flush()
-        sys.stderr.flush()
-        os._exit(code)
+    for stream in (sys.stdout, sys.stderr):
+        with suppress(OSError, ValueError):  # `run` has reported an output that fails
+            stream.flush()
+    os._exit(code)
 
 
 def run(arguments: Sequence[str], program: str = "kschedx") -> int:
@@ -160,10 +162,10 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
     except KeyboardInterrupt:
         return EXIT_INTERRUPTED
     except BrokenPipeError:
-        return _pipe_closed()
+        return EXIT_PIPE_CLOSED
     except SystemExit as end:
         if isinstance(end.__context__, BrokenPipeError):  # rich raises SystemExit instead
-            return _pipe_closed()
+            return EXIT_PIPE_CLOSED
         raise
     except OSError as error:
         place = "" if error.filename is None else f"{error.filename}: "
@@ -187,18 +189,12 @@ def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, An
     try:
         with command.make_context(program, words, obj=context_object, **SETTINGS) as context:
             result = command.invoke(context)
-        sys.stdout.flush()
     except typer.Exit as end:
-        return end.exit_code
+        result = end.exit_code
     finally:
         ARGUMENTS.reset(before)
+    sys.stdout.flush()
     return result if isinstance(result, int) else 0
-
-
-def _pipe_closed() -> int:
-    # The interpreter flushes the buffer again at exit, which must not fail.
-    os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
-    return EXIT_PIPE_CLOSED
 
 
 def _usage_error(error: typer.TyperException) -> int:

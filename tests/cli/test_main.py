@@ -188,6 +188,7 @@ def run_process(*arguments: str, close_stdout: Callable[[], int] | None = None) 
         [sys.executable, "-m", "kschedx", *arguments],
         stdout=subprocess.PIPE if close_stdout is None else close_stdout(),
         stderr=subprocess.PIPE,
+        env={**os.environ, "PYTHONUNBUFFERED": ""},  # buffered, as for a user
         text=True,
         check=False,
     )
@@ -214,8 +215,22 @@ def test_closed_standard_output_is_not_an_error() -> None:
     assert (process.returncode, process.stderr) == (0, "")
 
 
-def test_a_full_disk_is_not_an_internal_error() -> None:
+@pytest.mark.slow
+@pytest.mark.parametrize(("file", "code"), [("example:pending", 0), ("no-such-file", 3)])
+def test_closed_standard_error_changes_no_answer(file: str, code: int) -> None:
+    command = f'exec "$0" -m kschedx why prod/api-7 -f {file} --no-fixes 2>&-'
+    process = subprocess.run(
+        ["/bin/sh", "-c", command, sys.executable], stdout=subprocess.PIPE, text=True, check=False
+    )
+
+    assert (process.returncode, "is Pending" in process.stdout) == (code, code == 0)
+
+
+@pytest.mark.parametrize(
+    "arguments", [["--version"], ["--help"], ["why", "prod/api-7", "-f", "example:pending", "-q"]]
+)
+def test_a_full_disk_is_not_an_internal_error(arguments: list[str]) -> None:
     with open("/dev/full", "w") as full:  # noqa: PTH123
-        ended = run_process("--version", close_stdout=full.fileno)
+        ended = run_process(*arguments, close_stdout=full.fileno)
 
     assert ended == (3, "error[system]: No space left on device\n")
