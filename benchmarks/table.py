@@ -56,6 +56,7 @@ smallest clusters is *linear*. `|` marks the target, 1.3 times that line; a bar 
 
 Shared virtual machines differ by a factor of two or more, also from one minute to the next. Use the time of `oracle` to compare two
 runs of this page. [Decision 9](decisions/0009-nothing-is-compiled.md) says where the time goes.
+The ratio of the live row varies most, because the API server runs on the same cores. Judge it by several runs of the page.
 
 ## Measure it yourself
 
