@@ -162,10 +162,10 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
     except KeyboardInterrupt:
         return EXIT_INTERRUPTED
     except BrokenPipeError:
-        return EXIT_PIPE_CLOSED
+        return _pipe_closed()
     except SystemExit as end:
         if isinstance(end.__context__, BrokenPipeError):  # rich raises SystemExit instead
-            return EXIT_PIPE_CLOSED
+            return _pipe_closed()
         raise
     except OSError as error:
         place = "" if error.filename is None else f"{error.filename}: "
@@ -195,6 +195,12 @@ def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, An
         ARGUMENTS.reset(before)
     sys.stdout.flush()
     return result if isinstance(result, int) else 0
+
+
+def _pipe_closed() -> int:
+    # The caller may write or flush once more, as kubectl's completion does. That must not fail.
+    os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
+    return EXIT_PIPE_CLOSED
 
 
 def _usage_error(error: typer.TyperException) -> int:

@@ -205,6 +205,18 @@ def test_a_closed_pipe_ends_quietly(arguments: list[str]) -> None:
     assert run_process(*arguments, close_stdout=pipe_without_reader) == (141, "")
 
 
+def test_completion_for_kubectl_ends_quietly_in_a_closed_pipe() -> None:
+    script = "from kschedx.cli.kubectl_plugin import kubectl_complete; kubectl_complete()"
+    reader, writer = os.pipe()
+    os.close(reader)
+    process = subprocess.run(
+        [sys.executable, "-c", script, "wh"], stdout=writer, stderr=subprocess.PIPE, check=False
+    )
+    os.close(writer)
+
+    assert (process.returncode, process.stderr) == (0, b"")
+
+
 @pytest.mark.slow
 def test_closed_standard_output_is_not_an_error() -> None:
     command = 'exec "$0" -m kschedx why prod/api-7 -f example:pending --no-fixes >&-'
