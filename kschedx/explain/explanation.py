@@ -339,7 +339,7 @@ def explain(
 
     If `with_nodes` is set, the result for each node is included. Runs in O(nodes).
     """
-    # Not at the top: every report imports this module, and the diagnoses load slowly.
+    # Not at the top: every report imports this module, and few of them need the table.
     from kschedx.explain.diagnoses.table import all_remarks
 
     attempt, cluster, pod = evidence.attempt, evidence.cluster, evidence.pod

@@ -159,8 +159,10 @@ def _is_past_scheduling(evidence: Evidence) -> bool:
 
 
 def _may_lack_storage(evidence: Evidence) -> bool:
-    spec = evidence.pod.spec  # nearly every pod has a projected volume, for its token
-    return bool(spec.node_name) or any(volume.projected is None for volume in spec.volumes)
+    spec = evidence.pod.spec
+    if spec.node_name:  # `ClaimNeedsScheduler` has a remark even if such a pod has no volumes
+        return True
+    return any(volume.projected is None for volume in spec.volumes)  # most pods project a token
 
 
 def _asks_for_devices(evidence: Evidence) -> bool:
@@ -202,8 +204,8 @@ def _possible(evidence: Evidence) -> tuple[type[Diagnosis], ...]:
 @cache
 def load_diagnoses(skipped_folders: tuple[str, ...] = ()) -> tuple[type[Diagnosis], ...]:
     """Import the diagnoses that are not in `skipped_folders`, and return their classes in order."""
-    wanted = (name for name in DIAGNOSES if name.partition(".")[0] not in skipped_folders)
+    paths = (path for path in DIAGNOSES if path.partition(".")[0] not in skipped_folders)
     return tuple(
         getattr(import_module(f"kschedx.explain.diagnoses.{module}"), name)
-        for module, _, name in (name.rpartition(".") for name in wanted)
+        for module, _, name in (path.rpartition(".") for path in paths)
     )

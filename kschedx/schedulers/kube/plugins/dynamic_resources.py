@@ -90,7 +90,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
             return Prepared(rejects=(error.cause,))
         classes = cluster.snapshot.all(DeviceClass)
         if not claims and not (classes and any(map(is_served, pod.spec_requests))):
-            return SKIP
+            return SKIP  # as the allocator would, but without loading it
         return self._allocator.prepare(pod, cluster, claims)
 
     @cached_property
