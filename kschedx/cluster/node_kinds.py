@@ -14,7 +14,7 @@ from kschedx.ecosystem.taints import CONTROL_PLANE
 
 def is_control_plane(node: Node) -> bool:
     """Return whether the node has the label or the taint of the control plane."""
-    return any(key in node.labels for key in CONTROL_PLANE) or any(
+    return not node.labels.keys().isdisjoint(CONTROL_PLANE) or any(
         taint.key in CONTROL_PLANE for taint in node.spec.taints
     )
 

@@ -5,8 +5,9 @@ The sets are only candidates. The caller must verify them in a simulation.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from difflib import get_close_matches
+from heapq import nsmallest
 from itertools import islice, product
 from typing import Final
 
@@ -29,6 +30,7 @@ from kschedx.engine.causes.devices import DeviceClassNotFound, SelectorFailed
 from kschedx.engine.causes.neighbours import NoPodToBeNear, PodToBeApartFrom
 from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
 from kschedx.engine.causes.room import ClaimInUse, HostPortTaken, InsufficientResource, TooManyPods
+from kschedx.engine.traces import AlikeNodes
 from kschedx.engine.verdict import NodeTrace
 from kschedx.fixes.by_cause import (
     PodAndRejectingNode,
@@ -163,9 +165,7 @@ def _per_node(
     propose: Callable[[Cause, PodAndRejectingNode], Iterator[Edit]],
 ) -> Iterator[Edits]:
     for group in _groups(attempt)[:_MAX_GROUPS]:
-        for trace in sorted(group, key=lambda trace: _shortfall(trace, cluster))[
-            :_MAX_NODES_PER_GROUP
-        ]:
+        for trace in _closest(group, cluster):
             on = PodAndRejectingNode(attempt.pod, cluster.nodes[trace.node], cluster)
             options = [list(propose(cause, on)) for cause in _causes(trace)]
             if all(options):
@@ -208,24 +208,30 @@ def only_cordoned(trace: NodeTrace) -> bool:
     )
 
 
-def _groups(attempt: Attempt) -> list[list[NodeTrace]]:
+def _groups(attempt: Attempt) -> list[dict[str, AlikeNodes]]:
     """Group the nodes by the reasons why they reject the pod.
 
     Groups with fewer reasons come first. If that ties, the larger group comes first.
     """
-    groups: dict[tuple[tuple[str, str], ...], list[NodeTrace]] = {}
+    groups: dict[tuple[tuple[str, str], ...], dict[str, AlikeNodes]] = {}
     for alike in attempt.grouped.alike:
         causes = tuple((cause.code, cause.subject()) for cause in _causes(alike.example))
         if 0 < len(causes) <= _MAX_CAUSES:
-            groups.setdefault(causes, []).extend(map(alike.trace_of, alike.causes))
+            groups.setdefault(causes, {}).update(dict.fromkeys(alike.causes, alike))
     ordered = sorted(groups.items(), key=lambda item: (len(item[0]), -len(item[1])))
     return [members for _, members in ordered]
 
 
-def _shortfall(trace: NodeTrace, cluster: ClusterView) -> tuple[int, bool, str]:
-    """Return a key that sorts nodes by the total amount that they lack, then workers first."""
-    lacks = sum(cause.short_by() or 0 for cause in _causes(trace))
-    return lacks, is_control_plane(cluster.nodes[trace.node].node), trace.node
+def _closest(group: Mapping[str, AlikeNodes], cluster: ClusterView) -> list[NodeTrace]:
+    """Return the few nodes of a group that lack the smallest total amount, and workers first."""
+
+    def shortfall(name: str) -> tuple[int, bool, str]:
+        lacks = sum([cause.short_by() or 0 for cause in group[name].causes[name]])
+        return lacks, is_control_plane(cluster.nodes[name].node), name
+
+    return [
+        group[name].trace_of(name) for name in nsmallest(_MAX_NODES_PER_GROUP, group, shortfall)
+    ]
 
 
 # Replicas

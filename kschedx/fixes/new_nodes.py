@@ -183,9 +183,11 @@ def _volume_affinities(pod: Pod, cluster: ClusterView) -> Iterator[NodeSelector 
 
 def _new_domains(attempt: Attempt, cluster: ClusterView) -> Iterator[AddNode]:
     """Yield the edit that adds a node in a new topology domain, if minDomains is not reached."""
+    skews = attempt.grouped.examples(SkewTooLarge)
+    if all(cause.domains >= cause.min_domains for cause in skews):
+        return
     for node in models(cluster):
-        trace = attempt.traces.get(node.name)
-        for cause in trace.causes if trace is not None else ():
+        for cause in attempt.grouped.causes.get(node.name, ()):
             if not isinstance(cause, SkewTooLarge) or cause.domains >= cause.min_domains:
                 continue
             edit = node_like(node, attempt.pod.pod.spec.tolerations)

@@ -94,10 +94,11 @@ class Order(Record):
         """Create the Order for a pod from the reasons why the nodes reject it."""
         allowed = full = False
         closed = closed_control_plane(attempt.pod.pod, cluster)
-        for name, trace in sorted(attempt.traces.items(), key=lambda item: item[0] in closed):
+        by_node = attempt.grouped.causes
+        for name in sorted(by_node, key=closed.__contains__):
             if name in closed and allowed:
                 break
-            causes = [c for c in trace.causes if c.outcome > NOT_CHECKED and not _passes(c)]
+            causes = [c for c in by_node[name] if c.outcome > NOT_CHECKED and not _passes(c)]
             if all(isinstance(cause, (*_ROOM, *_CONFLICTS)) for cause in causes):
                 allowed = True
                 if name in closed:

@@ -18,7 +18,7 @@ from kschedx.cluster.restart_groups import stopped_with
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
-from kschedx.engine.scheduler import Scheduler
+from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.fixes.candidates import candidates, deletion_candidates, is_fixable, only_cordoned
 from kschedx.fixes.edits.claims import MovePodsWithoutClaims, pinning_claims
 from kschedx.fixes.edits.deletions import DeletePods, EndDeletion, MovePods
@@ -276,6 +276,9 @@ class _PodProblem(FixProblem[Trial]):
         pod, cluster = self.pod, self.cluster
         for edit in edits:
             pod, cluster = edit.apply(pod, cluster)
+        if self._adds_useless_node(edits, cluster):
+            self.work += 1
+            return None
         preempts = any(isinstance(edit, RaisePriority) for edit in edits)
         attempt = self._attempt(cluster.view(pod), cluster, dry_runs=preempts)
         if attempt.winners and attempt.outcome is Outcome.FITS:
@@ -317,6 +320,25 @@ class _PodProblem(FixProblem[Trial]):
             elif not self.hints.adds_node_for(pod):
                 return False
         return True
+
+    def _adds_useless_node(self, edits: Edits, after: ClusterView) -> bool:
+        """Return whether the edits only add a node, and the pod certainly still fits none.
+
+        The old nodes need not be filtered again. Only the DaemonSet pods of the new node could
+        open one of them, by satisfying an affinity or by evening out a topology spread.
+        """
+        pod, (edit, *more) = self.attempt.pod, edits
+        if (
+            more
+            or not isinstance(edit, AddNode)
+            or Ability.FILTER_NODE not in self.scheduler.abilities
+        ):
+            return False
+        node = after.nodes[edit.name]
+        if pod.affinity.required or any(other.namespace == pod.namespace for other in node.pods):
+            return False
+        rules = self.scheduler.rules_if_tried(pod, after)
+        return rules is not None and not rules.fits(node)
 
     def _attempt(self, pod: PodView, cluster: ClusterView, *, dry_runs: bool = False) -> Attempt:
         self.work += 1

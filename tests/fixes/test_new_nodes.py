@@ -11,7 +11,8 @@ from kschedx.api.node import Node
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.cluster.new_nodes import per_node_labels
 from kschedx.fixes.new_nodes import node_like
-from tests.builders import cluster, node, pod, snapshot
+from kschedx.fixes.pods import fixes_for_pod
+from tests.builders import cluster, node, pod, setup, snapshot
 from tests.fixes.found import fixes_for
 
 ZONE = "topology.kubernetes.io/zone"
@@ -184,3 +185,43 @@ def test_max_pods_is_not_raised_where_addresses_are_the_limit(
     found = fixes_for(host, pod("other", node="a"), pod("wanted"))
 
     assert (("raise-max-pods",) in [fix.codes for fix in found.items]) is expected
+
+
+WEB = {"app": "web"}
+SPREAD = {
+    "maxSkew": 1,
+    "topologyKey": ZONE,
+    "whenUnsatisfiable": "DoNotSchedule",
+    "labelSelector": {"matchLabels": WEB},
+}
+TWO_ZONES = node("a", labels={ZONE: "a"}), node("b", labels={ZONE: "b"})
+
+
+def test_new_node_is_in_the_zone_that_the_spread_allows() -> None:
+    spec = {"topologySpreadConstraints": [SPREAD]}
+
+    found = new_nodes(
+        *TWO_ZONES,
+        pod("web", labels=WEB, node="a"),
+        pod("other", requests={"cpu": "4"}, node="b"),
+        pod("wanted", labels=WEB, requests={"cpu": "4"}, spec=spec),
+    )
+
+    assert found == ["add one node like b (4 cpu, 8Gi)"]
+
+
+def test_new_node_helps_if_its_daemon_pod_evens_out_the_spread() -> None:
+    port = {"containers": [{"name": "main", "ports": [{"containerPort": 80, "hostPort": 80}]}]}
+    owner = {"ownerReferences": [{"kind": "DaemonSet", "name": "agent", "controller": True}]}
+    view = cluster(
+        *TWO_ZONES,
+        *(pod(f"web-{n}", labels=WEB, node="a") for n in (1, 2)),
+        pod("agent-b", labels=WEB, node="b", metadata=owner, spec=port),
+        pod("wanted", labels=WEB, spec={**port, "topologySpreadConstraints": [SPREAD]}),
+    )
+    scheduler = setup().scheduler
+    attempt = scheduler.attempt(view.waiting["default/wanted"], view)
+
+    fixes = fixes_for_pod(attempt, view, scheduler, thorough=True).items
+
+    assert [fix.nodes for fix in fixes if fix.codes == ("add-node",)] == [("a",)]
