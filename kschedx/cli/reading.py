@@ -110,8 +110,7 @@ def read(
     if need is Need.REPLAY:
         require_nodes(what_if, sources)
     snapshot = apply_server_defaults(what_if, lambda stated: release_of(request, stated))
-    never_created = [pod for pod in snapshot.all(Pod).values() if not pod.metadata.uid]
-    snapshot = create_device_claims(never_created, snapshot)
+    snapshot = create_device_claims(snapshot.never_created(Pod).values(), snapshot)
     maps = snapshot.all(ConfigMap).values()
     settings = next((own for own in maps if own.name == CONFIG_MAP), None)
     request = replace(request, volcano_settings=settings, other_names=tuple(other_names(snapshot)))

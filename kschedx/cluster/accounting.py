@@ -299,12 +299,12 @@ class _Sum(Record):
         return total
 
 
-def _reports_resources(pod: Pod) -> bool:
+def _reports_resources(pod: Pod, accounting: Accounting) -> bool:
     """Return whether the pod's status may report resources that differ from its spec."""
     status = pod.status
     if status.resources is not None or (status.allocated_resources and pod.spec.resources):
         return True
-    if status.conditions and resize_infeasible(pod):
+    if accounting.resize_by_pod_sums and resize_infeasible(pod):  # it then counts even alone
         return True
     for report in status.container_statuses:
         if _differs(report, pod.spec.containers):
@@ -410,7 +410,7 @@ def pod_requests(
     status. `default_requests` gives the amounts, in thousandths, to assume for missing container
     requests. `pod_level` overrides `accounting.pod_level`.
     """
-    use_status = use_status and accounting.resize_status and _reports_resources(pod)
+    use_status = use_status and accounting.resize_status and _reports_resources(pod, accounting)
     if use_status:
         total = _with_statuses(pod, accounting, default_requests or {})
     else:
@@ -461,7 +461,11 @@ def counted_requests(
     if accounting.like_1_11:
         return _count_requests_1_11(pod, with_init_containers=not use_status)
     spec = pod.spec
-    if spec.overhead or spec.resources is not None or (use_status and _reports_resources(pod)):
+    if (
+        spec.overhead
+        or spec.resources is not None
+        or (use_status and _reports_resources(pod, accounting))
+    ):
         return _count_requests(
             pod, accounting, use_status=use_status, scoring_defaults=scoring_defaults
         )

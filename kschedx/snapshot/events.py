@@ -55,6 +55,8 @@ def short_workloads(
     """
     kinds = (kind for kind in WORKLOADS if not kind.uses_replica_sets)
     items = [item for kind in kinds for item in snapshot.all(kind).values() if wanted(item)]
+    if not items:
+        return []
     namespaces = {item.namespace for item in items}
     living = Counter(
         (owner.kind, pod.namespace, owner.name)

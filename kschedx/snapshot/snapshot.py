@@ -96,6 +96,8 @@ class Snapshot(Record):
 
     If so, the scheduler messages recorded in the snapshot may no longer apply.
     """
+    as_stored: bool = False
+    """Whether all objects come straight from an API server, which has defaulted and admitted them."""
     notes: tuple[str, ...] = ()
     """Notes for the user from loading, such as about duplicate objects and skipped kinds."""
     sources: Mapping[tuple[type[Object], str], Source] = field(default_factory=dict)
@@ -124,6 +126,11 @@ class Snapshot(Record):
 
     def get(self, kind: type[T], key: str) -> T | None:
         return self.all(kind).get(key)
+
+    def never_created(self, kind: type[T]) -> dict[str, T]:
+        """Return the objects of a kind that no API server has stored, such as those of manifests."""
+        items = {} if self.as_stored else self.all(kind)
+        return {key: item for key, item in items.items() if not item.metadata.uid}
 
     def custom_resource(
         self, group: str, kind: str, namespace: str, name: str
@@ -164,7 +171,7 @@ class Snapshot(Record):
             if kind not in changed:
                 changed[kind] = dict(self.objects.get(kind, {}))
             changed[kind][key_of(item)] = item
-        return replace(self, objects={**self.objects, **changed})
+        return replace(self, objects={**self.objects, **changed}, as_stored=False)
 
     def without_object(self, kind: type[Object], key: str) -> Snapshot:
         """Return a snapshot without this object. Raises KeyError if it does not exist."""

@@ -64,10 +64,8 @@ def with_admission(snapshot: Snapshot, server: Release) -> Snapshot:
         return admission.claim(item) if isinstance(item, PersistentVolumeClaim) else item
 
     for kind in (Pod, Node, PersistentVolumeClaim):
-        items = snapshot.all(kind)
-        new = {key: admit(item) for key, item in items.items() if not item.metadata.uid}
-        if new:
-            objects[kind] = {**items, **new}
+        if new := {key: admit(item) for key, item in snapshot.never_created(kind).items()}:
+            objects[kind] = {**snapshot.all(kind), **new}
     return replace(snapshot, objects=objects, notes=tuple(notes))
 
 

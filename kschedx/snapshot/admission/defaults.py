@@ -73,7 +73,7 @@ def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
     objects: dict[type[Object], Mapping[str, Object]] = dict(snapshot.objects)
     for kind, items in snapshot.objects.items():
         rule = _RULES.get(kind)
-        if rule is None:
+        if rule is None or (kind is Pod and snapshot.as_stored):
             continue
         changed = {k: new for k, item in items.items() if (new := rule(item, server)) is not item}
         if changed:

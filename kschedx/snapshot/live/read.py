@@ -75,7 +75,8 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     snapshot = _add_lists(snapshot, listed)
     snapshot = replace(snapshot, not_asked=frozenset(kind.name for kind in skipped))
     snapshot = _mark_partial(snapshot, partly) if partly else snapshot
-    return snapshot if events is None else with_events(snapshot, lister, events)
+    snapshot = snapshot if events is None else with_events(snapshot, lister, events)
+    return replace(snapshot, as_stored=True)
 
 
 def _read_all(lister: Lister, wanted: Iterable[kinds.Kind], namespace: str = "") -> _ByType:
@@ -162,7 +163,6 @@ def _add_lists(snapshot: Snapshot, listed: Sequence[ListResult]) -> Snapshot:
         snapshot,
         objects=objects,
         complete=True,
-        read_in=None,
         unread=frozenset(one.kind.name for one in listed if one.objects is None),
         notes=tuple(f"{why}: {', '.join(sorted(missing[why]))}" for why in sorted(missing)),
     )
@@ -175,7 +175,7 @@ def _mark_partial(snapshot: Snapshot, partly: Sequence[ListResult]) -> Snapshot:
     dropped from the snapshot. Without the pods of other namespaces, the nodes would seem emptier
     than they are.
     """
-    known = snapshot.read_in or {}
+    known = replace(snapshot, read_in=None).read_in or {}  # the namespaces that have objects
     asked = {one.namespace for one in partly}
     read_in = {
         kind: known.get(kind, frozenset())

@@ -264,3 +264,15 @@ def test_defaults_keep_everything_else() -> None:
     assert after.all(Pod)["a/b"] is before.all(Pod)["a/b"]
     assert after.all(Pod)["a/m"].spec.scheduler_name == "default-scheduler"
     assert (after.version, after.notes) == ("v1.35.4", ("x",))
+
+
+def test_a_pod_that_is_added_to_a_live_cluster_gets_defaults() -> None:
+    raw = {
+        "metadata": {"name": "p", "namespace": "default", "uid": "copied"},
+        "spec": {"containers": [{"resources": {"limits": {"cpu": "2"}}}]},
+    }
+    held = Snapshot(as_stored=True).with_objects([msgspec.convert(raw, Pod)])
+
+    (container,) = with_defaults(held, Release(35)).all(Pod)["default/p"].spec.containers
+
+    assert container.resources.requests == {"cpu": "2"}
