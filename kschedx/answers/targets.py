@@ -134,14 +134,12 @@ def completions(host: str, names: Iterable[str]) -> str:
 
 
 def _find_pod(snapshot: Snapshot, name: str, namespace: str | None) -> Pod:
-    ending = f"/{name}"  # the keys are faster to read than the pods
-    named = [pod for key, pod in snapshot.all(Pod).items() if key.endswith(ending)]
+    pods = list(snapshot.all(Pod).values())
     pod = _only_match(
-        "ambiguous-pod", "pods", matches_by_name(snapshot, named, name, namespace), name
+        "ambiguous-pod", "pods", matches_by_name(snapshot, pods, name, namespace), name
     )
     if pod is not None:
         return pod
-    pods = snapshot.all(Pod).values()
     keys = {pod.name: pod.key for pod in pods if namespace in (None, pod.namespace)}
     elsewhere = [pod.key for pod in pods if pod.name == name]
     similar = elsewhere or _similar_pods(name, keys or {pod.name: pod.key for pod in pods})

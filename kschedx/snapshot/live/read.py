@@ -163,6 +163,7 @@ def _add_lists(snapshot: Snapshot, listed: Sequence[ListResult]) -> Snapshot:
         snapshot,
         objects=objects,
         complete=True,
+        read_in=None,
         unread=frozenset(one.kind.name for one in listed if one.objects is None),
         notes=tuple(f"{why}: {', '.join(sorted(missing[why]))}" for why in sorted(missing)),
     )
@@ -175,7 +176,7 @@ def _mark_partial(snapshot: Snapshot, partly: Sequence[ListResult]) -> Snapshot:
     dropped from the snapshot. Without the pods of other namespaces, the nodes would seem emptier
     than they are.
     """
-    known = replace(snapshot, read_in=None).read_in or {}  # the namespaces that have objects
+    known = snapshot.read_in or {}
     asked = {one.namespace for one in partly}
     read_in = {
         kind: known.get(kind, frozenset())
