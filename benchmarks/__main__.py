@@ -18,6 +18,8 @@ from benchmarks.table import Measured, page, table
 PAGE = Path(__file__).parents[1] / "docs" / "benchmarks.md"
 ENOUGH_SECONDS = 90
 """A command whose runs have taken so long is not run again."""
+COMPARED_RUNS = 4
+"""A row whose target is a comparison gets so many times the runs: the noise of both sides adds up."""
 
 
 def chosen(names: list[str]) -> list[Row]:
@@ -36,9 +38,11 @@ def measure(bench: Bench, rows: list[Row], runs: int) -> dict[Row, Measured | st
     """Commands that are compared take turns: the speed of a machine changes over time."""
     own: dict[Row, list[Used]] = {row: [] for row in rows}
     beside: dict[Row, list[Used | str]] = {row: [] for row in rows}
+    compared = any(row.beside or row.nodes for row in rows)
     try:
-        for row in rows * runs:
-            if sum(used.seconds for used in own[row]) < ENOUGH_SECONDS:
+        for row in rows * runs * (COMPARED_RUNS if compared else 1):
+            sides = own[row], [used for used in beside[row] if isinstance(used, Used)]
+            if all(sum(used.seconds for used in side) < ENOUGH_SECONDS for side in sides):
                 own[row].append(bench.run(row.command))
                 beside[row].append(run_beside(bench, row))
     except NotMeasuredError as error:
@@ -81,7 +85,7 @@ def main() -> None:
                     results |= measure(bench, list(together), options.runs)
     print(table(results))
     if len(results) == len(ROWS):
-        PAGE.write_text(page(results, options.runs, load))
+        PAGE.write_text(page(results, options.runs, options.runs * COMPARED_RUNS, load))
 
 
 if __name__ == "__main__":

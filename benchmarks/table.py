@@ -37,7 +37,7 @@ Measured on {today}: {machine}.
 Each row is one command as a user runs it, from start to exit.
 
 - *seconds*: how long the user waits. *processor s*: how long the processor works, which depends less on what else runs. Both are the
-  median of up to {runs} runs, fewer if they take long.
+  median of {runs} runs, or of {compared_runs} if the row is compared with another command. Fewer are made if they take long.
 - *compared*: 0.5 means half of what the other program needs for the same cluster. `oracle` is the code of kube-scheduler {version}, and
   judges the same pod. `kubectl` only lists the pods, with `get --raw`.
 - *target*: the most that the row may take. For *linear*, see below.
@@ -56,7 +56,7 @@ smallest clusters is *linear*. `|` marks the target, 1.3 times that line; a bar 
 
 Shared virtual machines differ by a factor of two or more, also from one minute to the next. Use the time of `oracle` to compare two
 runs of this page. [Decision 9](decisions/0009-nothing-is-compiled.md) says where the time goes.
-The ratio of the live row varies most, because the API server runs on the same cores. Judge it by several runs of the page.
+The ratio of the live row varies most, because the API server runs on the same cores: single runs of either command differ by a second.
 
 ## Measure it yourself
 
@@ -168,7 +168,7 @@ def machine() -> str:
     return f"{os.cpu_count()} cores of {model}, {memory:.0f} GB of memory, Python {platform.python_version()}"
 
 
-def page(results: Results, runs: int, load: float) -> str:
+def page(results: Results, runs: int, compared_runs: int, load: float) -> str:
     """`load`: how many other programs were running before the first row."""
     busy = f"Other programs kept it busy (load {load:.1f}): seconds are too high, and ratios are rough.\n"
     return PAGE.format(
@@ -178,5 +178,6 @@ def page(results: Results, runs: int, load: float) -> str:
         table=table(results),
         plot=plot(results),
         runs=runs,
+        compared_runs=compared_runs,
         version=VERSION,
     )
