@@ -152,7 +152,8 @@ def setup(release: Release = RELEASE, configuration: KubeConfiguration | None = 
 
 def replay(held: Snapshot, release: Release = RELEASE) -> Replay:
     """The snapshot with that release's kube-scheduler."""
-    return Replay(held, KubeScheduler(release), release)
+    scheduler = KubeScheduler(release)
+    return Replay(ClusterView.of(held, scheduler.accounting), scheduler, release)
 
 
 def control_plane(scheduler: KubeScheduler) -> ControlPlane:

@@ -57,6 +57,8 @@ def why_group_or_queue(
         key = (last, inner) if slash else (name, question.namespace)
         item = find_named(snapshot, kind, *key)
         return _why_named(item, question, _Session.of(snapshot, setup, on_progress))
+    if not snapshot.all(PodGroup):
+        return None
     try:
         pod = find_target(snapshot, question.target, question.namespace)
     except KschedxError:
@@ -84,7 +86,7 @@ class _Session(Record):
     def of(cls, snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> _Session:
         scheduler = setup.batch_scheduler
         require_batch_kinds(snapshot)
-        cluster = ClusterView.of(snapshot, scheduler.accounting)
+        cluster = setup.view_of(snapshot, scheduler)
         return cls(setup, scheduler, cluster, scheduler.batch(cluster, on_progress))
 
 

@@ -35,7 +35,8 @@ def preempt(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup
     pod = find_pod_named(snapshot, target, namespace)
     scheduler = setup.scheduler_for(pod)
     scheduler.require(Ability.PREEMPT)
-    view, cluster = Replay(snapshot, scheduler, setup.server).as_new_pod(pod)
+    replay = Replay(setup.view_of(snapshot, scheduler), scheduler, setup.server)
+    view, cluster = replay.as_new_pod(pod)
     attempt = scheduler.attempt(view, cluster)
     report = preempt_report(
         attempt,

@@ -14,7 +14,6 @@ from kschedx.api.kueue import ClusterQueue, LocalQueue
 from kschedx.api.record import replace
 from kschedx.api.volcano import Queue
 from kschedx.api.words import OnProgress, format_count, no_progress
-from kschedx.cluster.views import ClusterView
 from kschedx.reports.queues import ClusterQueueRow, FlavorQuota, QueueRow, QueuesReport
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -49,7 +48,7 @@ def queues(
 def _of_volcano(snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> QueuesReport:
     scheduler = setup.batch_scheduler
     require_batch_kinds(snapshot)
-    batch = scheduler.batch(ClusterView.of(snapshot, scheduler.accounting), on_progress)
+    batch = scheduler.batch(setup.view_of(snapshot, scheduler), on_progress)
     return QueuesReport(
         scheduler=scheduler.name,
         queues=tuple(QueueRow.of(queue) for _, queue in sorted(batch.queues.items())),

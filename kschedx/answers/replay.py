@@ -73,18 +73,18 @@ class Replay:
 
     def __init__(
         self,
-        snapshot: Snapshot,
+        cluster: ClusterView,
         scheduler: Scheduler,
         server: Release,
         autoscaler: AutoscalerSettings | None = None,
         on_progress: OnProgress = no_progress,
     ) -> None:
-        self.snapshot = snapshot
+        self.cluster = cluster
+        self.snapshot = cluster.snapshot
         self.scheduler = scheduler
         self.server = server
         self._settings = autoscaler or AutoscalerSettings()
         self._on_progress = on_progress
-        self.cluster = ClusterView.of(snapshot, scheduler.accounting)
         self._reasons: dict[str, str] = {}
         self.is_batch = Ability.BATCH in scheduler.abilities
         """Whether the scheduler is a batch scheduler, such as Volcano.
@@ -419,9 +419,8 @@ class AllReplays:
         replay = self._cache.get(id(scheduler))
         if replay is None:
             setup = self.setup
-            replay = Replay(
-                self.snapshot, scheduler, setup.server, setup.autoscaler, self.on_progress
-            )
+            cluster = setup.view_of(self.snapshot, scheduler)
+            replay = Replay(cluster, scheduler, setup.server, setup.autoscaler, self.on_progress)
             self._cache[id(scheduler)] = replay
         return replay
 

@@ -11,8 +11,10 @@ from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.autoscalers.factory import autoscaler_of
+from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.schedulers.factory import SchedulerChoice, engine_of, make_schedulers, release_of
+from kschedx.schedulers.choice import SchedulerChoice
+from kschedx.schedulers.factory import engine_of, make_schedulers, release_of
 from kschedx.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:  # few answers need the simulation: it is loaded for them alone
@@ -38,6 +40,15 @@ class Setup(Record):
     """
     autoscaler: AutoscalerSettings = AutoscalerSettings()
     request: SchedulerChoice = SchedulerChoice()
+    known_cluster: ClusterView | None = None
+    """The view of the cluster, if it was built while the cluster was read."""
+
+    def view_of(self, snapshot: Snapshot, scheduler: Scheduler) -> ClusterView:
+        """Return the view of the snapshot, with requests counted as this scheduler counts them."""
+        known = self.known_cluster
+        if known and known.snapshot is snapshot and known.accounting == scheduler.accounting:
+            return known
+        return ClusterView.of(snapshot, scheduler.accounting)
 
     def with_pseudonyms(self, name_of: Callable[[str], str]) -> Setup:
         """Return a copy for use with a redacted snapshot.

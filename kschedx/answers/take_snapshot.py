@@ -119,8 +119,8 @@ def _check_redaction(
 
     Raises KschedxError if redaction changes a result.
     """
-    before = ClusterView.of(snapshot, setup.scheduler.accounting)
-    after = ClusterView.of(redaction.snapshot, setup.scheduler.accounting)
+    before = setup.view_of(snapshot, setup.scheduler)
+    after = setup.view_of(redaction.snapshot, setup.scheduler)
     renamed = setup.with_pseudonyms(redaction.name)
     old_sessions, new_sessions = _run_session(before, setup), _run_session(after, renamed)
     if old_sessions.groups != new_sessions.groups:

@@ -13,7 +13,6 @@ from kschedx.api.words import OnProgress
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import PodReference
-from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import Rules
@@ -53,7 +52,7 @@ class _Verifier:
     def __init__(self, snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> None:
         self._setup = setup
         self._scheduler = setup.scheduler
-        self.cluster = ClusterView.of(snapshot, self._scheduler.accounting)
+        self.cluster = setup.view_of(snapshot, self._scheduler)
         self._no_nodes = not self.cluster.nodes and not snapshot.read(Node)
         self._on_progress = on_progress
         self._pending: Counter[AgreementStatus] = Counter()

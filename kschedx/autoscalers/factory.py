@@ -15,7 +15,7 @@ from kschedx.api.words import OnProgress, no_progress
 from kschedx.autoscalers.autoscaler import Autoscaler, AutoscalerSettings
 from kschedx.cluster.clock import Calendar
 from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.node_groups import AUTOSCALER_IMAGE, AUTOSCALER_TAINTS
+from kschedx.ecosystem.node_groups import AUTOSCALER_IMAGE, AUTOSCALER_NAME, AUTOSCALER_TAINTS
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.snapshot.autoscaler_status import read_status
 from kschedx.snapshot.files.coverage import lacks_node_pools
@@ -115,7 +115,6 @@ def _has_cluster_autoscaler_signs(snapshot: Snapshot) -> bool:
         for config_map in snapshot.all(ConfigMap).values()
         if config_map.name == STATUS_MAP
     )
-    pods = (pod for pod in snapshot.all(Pod).values() if pod.status.phase == "Running")
     return (
         any(
             read_status(config_map.data) is None for config_map in maps
@@ -123,7 +122,10 @@ def _has_cluster_autoscaler_signs(snapshot: Snapshot) -> bool:
         or any(taint.key in AUTOSCALER_TAINTS for node in nodes for taint in node.spec.taints)
         or bool(group_creator(nodes))
         or any(
-            map(AUTOSCALER_IMAGE.fullmatch, {c.image for pod in pods for c in pod.spec.containers})
+            AUTOSCALER_IMAGE.fullmatch(container.image) and pod.status.phase == "Running"
+            for pod in snapshot.all(Pod).values()
+            for container in pod.spec.containers
+            if AUTOSCALER_NAME in container.image  # much faster than the pattern
         )
     )
 

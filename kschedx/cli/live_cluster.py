@@ -17,6 +17,7 @@ from kschedx.cli.progress import progress_bar
 if TYPE_CHECKING:
     from kschedx.api.meta import Object
     from kschedx.snapshot.live.access import Access
+    from kschedx.snapshot.live.lister import PodListener
     from kschedx.snapshot.snapshot import Snapshot
 
 Report = TypeVar("Report")
@@ -57,6 +58,7 @@ class LiveCluster:
         events: tuple[str | None, str | None] | None = None,
         *,
         with_operators: bool = True,
+        listener: "PodListener | None" = None,
     ) -> "Snapshot":
         """Read the cluster into a snapshot, with a progress bar on stderr.
 
@@ -78,6 +80,7 @@ class LiveCluster:
                     progress=progress,
                     events=None if events is None else EventScope(*events),
                     with_operators=with_operators,
+                    listener=listener,
                 )
         finally:
             cluster.close()

@@ -4,7 +4,7 @@ import enum
 import math
 import stat
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from fractions import Fraction
 from pathlib import Path
@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from kschedx.api.errors import EXIT_USAGE, KschedxError, UsageError
 from kschedx.api.words import printable
 from kschedx.cli import garbage_collection
+from kschedx.cli.head_start import HeadStart
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.progress import progress_bar
@@ -20,8 +21,9 @@ from kschedx.cli.progress import progress_bar
 if TYPE_CHECKING:
     from kschedx.answers.setup import Setup
     from kschedx.api.meta import Object
+    from kschedx.api.pod import Pod
     from kschedx.autoscalers.autoscaler import AutoscalerSettings
-    from kschedx.schedulers.factory import SchedulerChoice
+    from kschedx.schedulers.choice import SchedulerChoice
     from kschedx.snapshot.files.sources import OnRead
     from kschedx.snapshot.snapshot import Snapshot
 
@@ -62,23 +64,18 @@ def read(
     events: Events = Events.NONE,
     live: LiveCluster | None = None,
     with_operators: bool = True,
+    with_head_start: bool = False,
 ) -> "tuple[Snapshot, Setup]":
     """Read the cluster and set up its schedulers. Print the snapshot's notes to stderr.
 
     `namespace` and `target` say what the user asks about, such as "prod" and "deploy/web". Pass
     `live` to reuse a live cluster that is already selected. Operators' resources are read from it
-    `with_operators`; for `Need.PODS`, only if the target is one. Raises KschedxError if an option or the
-    input cannot be used.
+    `with_operators`; for `Need.PODS`, only if the target is one. For `with_head_start`, see
+    `HeadStart`. Raises KschedxError if an option or the input cannot be used.
     """
-    from kschedx.answers.scheduler_names import other_names
-    from kschedx.answers.setup import set_up
-    from kschedx.api.config_map import ConfigMap
     from kschedx.api.pod import Pod
     from kschedx.api.record import replace
-    from kschedx.api.volcano import CONFIG_MAP
-    from kschedx.cluster.device_claims import create_device_claims, release_devices
-    from kschedx.schedulers.factory import release_of
-    from kschedx.snapshot.files.load import apply_server_defaults, apply_what_if, read_files
+    from kschedx.snapshot.files.load import apply_what_if, read_files
     from kschedx.snapshot.kinds import OPERATED, find_kind, parse_object_name
 
     live = live or LiveCluster(sources)
@@ -88,6 +85,7 @@ def read(
     default = namespace or live.namespace or "default"
     without = [parse_object_name(text, default) for text in sources.without or ()]
     limit = max_bytes(sources)
+    head_start = HeadStart(request)
     if sources.filenames:
         _refuse_cluster_options(sources)
         with reading_bar(sources.filenames, display, later=added) as on_read:
@@ -100,21 +98,21 @@ def read(
         if need is Need.PODS:
             with_operators = find_kind((target or "").partition("/")[0]) in OPERATED
         base = live.read(
-            display, _required_kinds(need), tried, scopes.get(events), with_operators=with_operators
+            display,
+            _required_kinds(need),
+            tried,
+            scopes.get(events),
+            with_operators=with_operators,
+            listener=head_start if with_head_start else None,
         )
     _require_kinds(base, need)
     with reading_bar(added, display) as on_read:
         what_if = apply_what_if(base, added, without, limit, on_read, namespace=default)
-    removed = [base.get(Pod, key) for kind, key in without if kind is Pod]
-    what_if = release_devices(filter(None, removed), what_if)
     if need is Need.REPLAY:
         require_nodes(what_if, sources)
-    snapshot = apply_server_defaults(what_if, lambda stated: release_of(request, stated))
-    snapshot = create_device_claims(snapshot.never_created(Pod).values(), snapshot)
-    maps = snapshot.all(ConfigMap).values()
-    settings = next((own for own in maps if own.name == CONFIG_MAP), None)
-    request = replace(request, volcano_settings=settings, other_names=tuple(other_names(snapshot)))
-    setup = set_up(request, snapshot.version)
+    removed = [base.get(Pod, key) for kind, key in without if kind is Pod]
+    snapshot, setup = _prepare(what_if, filter(None, removed), request)
+    setup = replace(setup, known_cluster=head_start.view_of(snapshot))
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
     garbage_collection.resume_after_reading(snapshot)
@@ -124,6 +122,29 @@ def read(
     if display.verbose:
         _print_details(snapshot, setup)
     return snapshot, setup
+
+
+def _prepare(
+    snapshot: "Snapshot", removed: "Iterable[Pod]", request: "SchedulerChoice"
+) -> "tuple[Snapshot, Setup]":
+    """Apply the API server's defaults and the pods' device claims, and set up the schedulers."""
+    from kschedx.answers.scheduler_names import other_names
+    from kschedx.answers.setup import set_up
+    from kschedx.api.config_map import ConfigMap
+    from kschedx.api.pod import Pod
+    from kschedx.api.record import replace
+    from kschedx.api.volcano import CONFIG_MAP
+    from kschedx.cluster.device_claims import create_device_claims, release_devices
+    from kschedx.schedulers.factory import release_of
+    from kschedx.snapshot.files.load import apply_server_defaults
+
+    snapshot = release_devices(removed, snapshot)
+    snapshot = apply_server_defaults(snapshot, lambda stated: release_of(request, stated))
+    snapshot = create_device_claims(snapshot.never_created(Pod).values(), snapshot)
+    maps = snapshot.all(ConfigMap).values()
+    settings = next((own for own in maps if own.name == CONFIG_MAP), None)
+    request = replace(request, volcano_settings=settings, other_names=tuple(other_names(snapshot)))
+    return snapshot, set_up(request, snapshot.version)
 
 
 def candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
@@ -275,7 +296,7 @@ def _request(sources: Sources) -> "SchedulerChoice":
     Raises KschedxError if a setting is invalid or not supported.
     """
     from kschedx.api.release import parse_release
-    from kschedx.schedulers.factory import SchedulerChoice
+    from kschedx.schedulers.choice import SchedulerChoice
 
     gates = parse_gates(sources.feature_gates or ())
     if sources.k8s_version is not None:

@@ -114,6 +114,7 @@ def why(
         target=target,
         need=Need.PODS,
         events=Events.ASKED,
+        with_head_start=True,
     )
     from kschedx.answers.pod_groups import why_group_or_queue
     from kschedx.answers.why import WhyQuestion

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
+from operator import is_
 from typing import Any, Final, TypeVar
 
 from kschedx.api.meta import Object
@@ -56,25 +57,9 @@ class ClusterView:
     @classmethod
     def of(cls, snapshot: Snapshot, accounting: Accounting | None = None) -> ClusterView:
         """Build the view of a whole snapshot, in O(pods + nodes)."""
-        accounting = accounting or Accounting()
-        placed: dict[str, list[PodView]] = {name: [] for name in snapshot.all(Node)}
-        waiting: dict[str, PodView] = {}
-        gathered: dict[str, dict[str, list[PodView]]] = defaultdict(dict)
-        for key, pod in snapshot.all(Pod).items():
-            if pod.terminal:
-                continue
-            view = PodView.of(pod, accounting, key)
-            node_name = pod.spec.node_name
-            there = placed.get(node_name)
-            if not node_name:
-                waiting[key] = view
-            elif there is not None:
-                there.append(view)
-                gathered[view.namespace].setdefault(node_name, []).append(view)
-        nodes = {
-            name: NodeView(node, tuple(placed[name])) for name, node in snapshot.all(Node).items()
-        }
-        return cls(snapshot, accounting, nodes, waiting, dict(gathered))
+        builder = ViewBuilder(accounting or Accounting())
+        builder.add(snapshot.all(Pod))
+        return builder.build(snapshot)
 
     def updated_to(self, snapshot: Snapshot) -> ClusterView:
         """Return the view of a similar snapshot, which shares the views of unchanged pods and nodes.
@@ -461,6 +446,45 @@ class ClusterView:
             return self
         new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
         return self._copy_cache_to(new, (*_NODE_CACHES, "nominated"))
+
+
+class ViewBuilder:
+    """Builds one ClusterView from pods that may arrive in parts, as those of a live cluster do."""
+
+    def __init__(self, accounting: Accounting) -> None:
+        self._accounting = accounting
+        self._pods: list[Pod] = []
+        self._waiting: dict[str, PodView] = {}
+        self._by_node: dict[str, list[PodView]] = defaultdict(list)
+        self._by_namespace: dict[str, dict[str, list[PodView]]] = defaultdict(dict)
+
+    def add(self, pods: Mapping[str, Pod]) -> None:
+        """Add the next pods, by key."""
+        self._pods += pods.values()
+        for key, pod in pods.items():
+            if pod.terminal:
+                continue
+            view = PodView.of(pod, self._accounting, key)
+            if node := pod.spec.node_name:
+                self._by_node[node].append(view)
+                self._by_namespace[view.namespace].setdefault(node, []).append(view)
+            else:
+                self._waiting[key] = view
+
+    def has_pods_of(self, snapshot: Snapshot) -> bool:
+        """Return whether exactly the snapshot's pods were added, in their order."""
+        pods = snapshot.all(Pod).values()
+        return len(pods) == len(self._pods) and all(map(is_, pods, self._pods))
+
+    def build(self, snapshot: Snapshot) -> ClusterView:
+        """Return the view of the snapshot whose pods were added."""
+        nodes = snapshot.all(Node)
+        for missing in self._by_node.keys() - nodes.keys():
+            for pod in self._by_node[missing]:
+                self._by_namespace[pod.namespace].pop(missing, None)
+        views = {name: NodeView(node, tuple(self._by_node[name])) for name, node in nodes.items()}
+        by_namespace = {name: placed for name, placed in self._by_namespace.items() if placed}
+        return ClusterView(snapshot, self._accounting, views, self._waiting, by_namespace)
 
 
 _AFFINITY_CACHES: Final = (

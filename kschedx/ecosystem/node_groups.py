@@ -115,7 +115,8 @@ AUTOSCALER_TAINTS: Final = (
     "ToBeDeletedByClusterAutoscaler",
     "DeletionCandidateOfClusterAutoscaler",
 )
-AUTOSCALER_IMAGE: Final = lazy_compile(r"(?:.*/)?cluster-autoscaler(?:-[a-z0-9]+)?(?:[:@].*)?")
+AUTOSCALER_NAME: Final = "cluster-autoscaler"
+AUTOSCALER_IMAGE: Final = lazy_compile(rf"(?:.*/)?{AUTOSCALER_NAME}(?:-[a-z0-9]+)?(?:[:@].*)?")
 """Pattern that matches Cluster Autoscaler's container image.
 
 It is used to detect the autoscaler if the snapshot lacks its status ConfigMap.

@@ -3,44 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Final
+from typing import Final
 
-from kschedx.api.config_map import ConfigMap
 from kschedx.api.errors import UsageError
-from kschedx.api.record import Record, field, replace
+from kschedx.api.record import Record, replace
 from kschedx.api.release import DEFAULT, Release, parse_release
 from kschedx.api.volcano import VOLCANO
 from kschedx.engine.scheduler import Scheduler
+from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.schedulers.kube.configuration import (
-    KubeBasedName,
     KubeConfiguration,
     parse_configuration,
 )
 from kschedx.schedulers.kube.cycle import KubeScheduler
-
-
-class SchedulerChoice(Record):
-    """The user's choice of scheduler. Anything that is not chosen is derived from the snapshot."""
-
-    engine: str | None = None
-    """Name of the scheduler engine, which is a key of ENGINES."""
-    version: str | None = None
-    """The Kubernetes version, such as "1.35" or "1.35.4"."""
-    gates: Mapping[str, bool] = field(default_factory=dict)
-    configuration: Any = None
-    """The scheduler's configuration as parsed YAML or JSON; None for the default."""
-    configuration_file: str = ""
-    """Name of the configuration file, for error messages."""
-    volcano_settings: ConfigMap | None = None
-    """Volcano's ConfigMap from the snapshot.
-
-    It is used only if the user gives no scheduler configuration.
-    """
-    other_names: tuple[KubeBasedName, ...] = ()
-    """The names of additional kube-schedulers that pods in the snapshot use as `schedulerName`.
-
-    The configuration of those schedulers is not known.
-    """
 
 
 class Engine(Record):

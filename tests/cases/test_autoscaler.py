@@ -12,7 +12,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.release import Release
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
-from kschedx.schedulers.factory import SchedulerChoice
+from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.snapshot.redact.redact import Redaction
 from tests.loading import load
 

@@ -17,7 +17,7 @@ from kschedx.render.json import render_json
 from kschedx.render.text.page import Style
 from kschedx.render.text.pod_groups import render_group
 from kschedx.reports.pod_groups import PodGroupReport
-from kschedx.schedulers.factory import SchedulerChoice
+from kschedx.schedulers.choice import SchedulerChoice
 from tests.form import form_faults
 from tests.judges.fixes.follow_volcano import follow
 from tests.loading import load

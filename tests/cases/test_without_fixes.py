@@ -8,7 +8,7 @@ import pytest
 from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.release import Release
-from kschedx.schedulers.factory import SchedulerChoice
+from kschedx.schedulers.choice import SchedulerChoice
 from tests.cases.clusters import cluster_file
 from tests.cases.expected import EXPECTED
 from tests.cases.test_autoscaler import CASES as AUTOSCALED

@@ -16,7 +16,7 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.pod import Pod
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
-from kschedx.schedulers.factory import SchedulerChoice
+from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.snapshot.files.yaml_values import documents
 from tests.form import form_faults
 from tests.loading import snapshot_from_objects

@@ -13,7 +13,7 @@ from kschedx.gate.rules.table import RULE
 from kschedx.gate.settings import CheckSettings
 from kschedx.render.text.check import render_check
 from kschedx.render.text.page import Style
-from kschedx.schedulers.factory import SchedulerChoice
+from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.snapshot.files.manifests import read_manifests
 from tests.form import form_faults
 from tests.gate.rules.cases import TWO

@@ -7,6 +7,7 @@ from typing import Final
 
 import pytest
 
+from kschedx.snapshot.live import lister
 from tests.judges.live.control_plane import ControlPlane
 from tests.judges.live.generated import Loaded, cases
 from tests.live.conftest import Asked
@@ -36,6 +37,17 @@ def test_live_cluster_and_its_snapshot_give_the_same_json(
             assert ask(*question, "-o", "json", "-f", file) == ask(*question, "-o", "json")
     assert before == after  # nothing moved in between
     assert written[0] == 0
+
+
+@pytest.mark.usefixtures("default_cluster")
+def test_list_that_is_read_in_parts_gives_the_same_json(
+    control_plane: ControlPlane, ask: Asked, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with Loaded(control_plane.api, next(cases("interpod", "in-parts", 100))) as loaded:
+        loaded.try_pod()
+        whole = ask("why", loaded.pod, "--nodes", "-o", "json")
+        monkeypatch.setattr(lister, "PART_BYTES", 1000)
+        assert ask("why", loaded.pod, "--nodes", "-o", "json") == whole
 
 
 def test_snapshot_is_a_list_of_objects_that_the_api_server_accepts(

@@ -15,7 +15,8 @@ from kschedx.render.json import render_json
 from kschedx.render.text.page import Style
 from kschedx.render.text.pod_groups import render_group, render_queue
 from kschedx.render.text.queues import render_queues
-from kschedx.schedulers.factory import SchedulerChoice, release_of
+from kschedx.schedulers.choice import SchedulerChoice
+from kschedx.schedulers.factory import release_of
 from tests.form import too_wide
 from tests.loading import load
 from tests.render.schemas import checked

@@ -11,7 +11,8 @@ from kschedx.api.release import NEWEST
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.clock import format_time
 from kschedx.engine.queue import Seconds
-from kschedx.schedulers.factory import ENGINES, SchedulerChoice, release_of
+from kschedx.schedulers.choice import SchedulerChoice
+from kschedx.schedulers.factory import ENGINES, release_of
 from kschedx.schedulers.legacy.predicates.registry import PREDICATES
 from kschedx.schedulers.legacy.priorities.registry import DEFAULT_PRIORITIES, OPTIONAL_PRIORITIES
 from kschedx.simulate.control_plane import ControlPlane

@@ -15,7 +15,7 @@ from kschedx.render.json import render_json
 from kschedx.render.text.page import Style
 from kschedx.render.text.preempt import render_preempt
 from kschedx.render.text.score import render_score
-from kschedx.schedulers.factory import SchedulerChoice
+from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import budget, node, pod, snapshot
 from tests.form import form_faults

@@ -17,7 +17,8 @@ from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
-from kschedx.schedulers.factory import SchedulerChoice, release_of
+from kschedx.schedulers.choice import SchedulerChoice
+from kschedx.schedulers.factory import release_of
 from tests.loading import load
 
 SCREENS = Path(__file__).parents[2] / "docs" / "screens"

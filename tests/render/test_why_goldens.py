@@ -20,7 +20,8 @@ from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
 from kschedx.render.yaml import render_yaml
 from kschedx.reports.why import WhyReport
-from kschedx.schedulers.factory import SchedulerChoice, release_of
+from kschedx.schedulers.choice import SchedulerChoice
+from kschedx.schedulers.factory import release_of
 from kschedx.snapshot.files.sources import example_names
 from kschedx.snapshot.snapshot import Snapshot
 from tests.loading import load

@@ -58,12 +58,13 @@ class EventScope(NamedTuple):
         A pod matches if its name begins with the target's. If a target matches no pod, return all
         Pending pods.
         """
-        pods = [pod for pod in snapshot.all(Pod).values() if pod.pending]
+        pods = snapshot.all(Pod)
+        pending = (pod for pod in pods.values() if pod.pending)
         if self.target is None:
-            return [pod for pod in pods if self.namespace in (None, pod.namespace)]
-        name = self.target.rpartition("/")[2]
+            return [pod for pod in pending if self.namespace in (None, pod.namespace)]
         # The names of a workload's pods begin with its own.
-        return [pod for pod in pods if pod.name.startswith(name[:_MAX_NAME_PREFIX])] or pods
+        start = "/" + self.target.rpartition("/")[2][:_MAX_NAME_PREFIX]
+        return [pod for key, pod in pods.items() if start in key and pod.pending] or list(pending)
 
     def short_namespaces(self, snapshot: Snapshot) -> list[str]:
         """Return the namespaces whose Events may explain why a workload's pods were not created.

@@ -14,7 +14,7 @@ from contextlib import suppress
 from email.utils import parsedate_to_datetime
 from functools import cache, partial
 from itertools import chain
-from typing import Any, Final, Generic, Protocol, TypeVar
+from typing import Any, Final, Generic, Protocol, TypeVar, cast
 from urllib.parse import urlencode
 
 import msgspec
@@ -99,6 +99,16 @@ class Transport(Protocol):
         """Send one GET request. Raises NoAnswerError if a retry may succeed, else KschedxError."""
 
 
+class PodListener(Protocol):
+    """Gets a long list of pods part by part while it arrives, in the thread that reads it."""
+
+    def add(self, pods: Mapping[str, Pod], version: str | None) -> None:
+        """Take the next pods, by key, from a server of this Kubernetes version."""
+
+    def discard(self) -> None:
+        """Forget the pods so far, because the list has broken off."""
+
+
 class ListResult(Record):
     """The result of listing one kind: its objects, or the reason why they were not read."""
 
@@ -173,10 +183,13 @@ class Lister:
         transport: Transport,
         sleep: Callable[[float], None] = time.sleep,
         progress: OnProgress | None = None,
+        listener: PodListener | None = None,
     ) -> None:
         self._transport = transport
         self._sleep = sleep
         self._progress = progress
+        self._listener = listener
+        self._version: str | None = None
         self._reached = False
         self._served: discovery.Discovery | None = None
         self.originals: dict[tuple[type[Object], str], Original] = {}
@@ -192,7 +205,8 @@ class Lister:
                 now = parsedate_to_datetime(date).utctimetuple()
             except ValueError:
                 now = time.gmtime()
-            return info.git_version or None, time.strftime("%Y-%m-%dT%H:%M:%SZ", now)
+            self._version = info.git_version or None
+            return self._version, time.strftime("%Y-%m-%dT%H:%M:%SZ", now)
 
         try:
             return self._get("/version", decode)
@@ -316,6 +330,7 @@ class Lister:
         def decode(part: memoryview) -> Mapping[str, Object]:
             return self._decode_page(b"".join((parts.start, part, b"}")), kind, old=old)[1]
 
+        listener = self._listener if kind.type is Pod else None
         parts = Parts(chain((answer.body,), answer.more), decode)
         try:
             for items in parts:
@@ -324,7 +339,11 @@ class Lister:
                     raise self._endless(kind)
                 if self._progress is not None:
                     self._progress(kind.plural, len(objects), 0)
+                if listener is not None:
+                    listener.add(cast("Mapping[str, Pod]", items), self._version)
         except (NotInPartsError, NoAnswerError) as error:
+            if listener is not None:
+                listener.discard()
             # On a slow connection the server gives up after a minute: pages arrive in less.
             raise _ExpiredError from error
         return msgspec.json.decode(parts.outer, type=_Head).metadata, objects

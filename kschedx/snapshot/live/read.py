@@ -15,19 +15,30 @@ from kschedx.api.kube_gangs import KubePodGroup, KubeWorkload
 from kschedx.api.kueue import SETTINGS_MAP, ClusterQueue
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
-from kschedx.api.pod import Pod
+from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.record import replace
 from kschedx.api.volcano import CONFIG_MAP, Queue
 from kschedx.api.words import OnProgress
 from kschedx.snapshot import kinds
 from kschedx.snapshot.live.client import CONNECTIONS
 from kschedx.snapshot.live.events import EventScope, with_events
-from kschedx.snapshot.live.lister import ESSENTIAL, FORBIDDEN, Lister, ListResult, Transport
+from kschedx.snapshot.live.lister import (
+    ESSENTIAL,
+    FORBIDDEN,
+    Lister,
+    ListResult,
+    PodListener,
+    Transport,
+)
 from kschedx.snapshot.snapshot import Snapshot
 
 RIGHTS_HINT: Final = "docs/rbac.yaml grants the necessary rights"
 _LARGEST_FIRST: Final = ("pods", "replicasets", "nodes", "controllerrevisions", "jobs")
-_ON_DEMAND: Final = (Event, KubePodGroup, KubeWorkload)
+_GANG_REFERENCES: Final[Mapping[type[Object], Callable[[PodSpec], object]]] = {
+    KubePodGroup: lambda spec: spec.scheduling_group,
+    KubeWorkload: lambda spec: spec.workload_ref,
+}
+_ON_DEMAND: Final = (Event, *_GANG_REFERENCES)
 """The kinds that are read only if a Pending pod needs them."""
 
 T = TypeVar("T")
@@ -42,6 +53,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     progress: OnProgress | None = None,
     events: EventScope | None = None,
     with_operators: bool = True,
+    listener: PodListener | None = None,
 ) -> Snapshot:
     """Read every object that affects scheduling, without applying kschedx's defaults.
 
@@ -50,7 +62,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     KschedxError if the server cannot be used, or if a kind in `essential` cannot be read. Events
     are read only for the pods in `events`, and operators' resources only `with_operators`.
     """
-    lister = Lister(cluster, progress=progress)
+    lister = Lister(cluster, progress=progress, listener=listener)
     version, taken_at = lister.version()
     lister.discover()
     skipped = [
@@ -60,7 +72,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     ]
     wanted = (kind for kind in kinds.ALL if not kind.only and kind.type not in _ON_DEMAND)
     whole = _read_all(lister, (kind for kind in wanted if kind not in skipped))
-    whole |= _read_all(lister, (kinds.BY_TYPE[kind] for kind in _gang_kinds(whole)))
+    whole |= _read_all(lister, _gang_kinds(lister, whole))
     snapshot = Snapshot(version=version, taken_at=taken_at, originals=lister.originals)
     config_maps = _in_parallel(
         partial(lister.read, kinds.BY_TYPE[ConfigMap]), list(_config_maps(whole))
@@ -93,17 +105,17 @@ def _in_parallel(read: Callable[[T], ListResult], wanted: Sequence[T]) -> list[L
         return list(pool.imap(read, wanted))
 
 
-def _gang_kinds(listed: _ByType) -> Iterator[type[Object]]:
-    """Yield the gang scheduling kinds, PodGroup and Workload, that unscheduled pods refer to.
+def _gang_kinds(lister: Lister, listed: _ByType) -> Iterator[kinds.Kind]:
+    """Yield the installed gang scheduling kinds, PodGroup and Workload, that unscheduled pods name.
 
     These are kube-scheduler's own kinds, not Volcano's.
     """
     pods = (listed[Pod].objects or {}).values()
-    specs = [pod.spec for pod in pods if isinstance(pod, Pod) and not pod.spec.node_name]
-    if any(spec.scheduling_group is not None for spec in specs):
-        yield KubePodGroup
-    if any(spec.workload_ref is not None for spec in specs):
-        yield KubeWorkload
+    for gang_type, reference in _GANG_REFERENCES.items():
+        kind = kinds.BY_TYPE[gang_type]
+        specs = (pod.spec for pod in pods if isinstance(pod, Pod) and not pod.spec.node_name)
+        if not lister.is_absent(kind) and any(reference(spec) is not None for spec in specs):
+            yield kind
 
 
 def _config_maps(listed: _ByType) -> Iterator[str]:

@@ -5,7 +5,7 @@ import pytest
 from kschedx.answers.check import check
 from kschedx.answers.setup import set_up
 from kschedx.gate.delivery import ManifestChange
-from kschedx.schedulers.factory import SchedulerChoice
+from kschedx.schedulers.choice import SchedulerChoice
 from tests.gate.rules.cases import TWO, Case
 from tests.gate.sets import (
     manifests,

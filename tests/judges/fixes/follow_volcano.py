@@ -12,7 +12,7 @@ from kschedx.api.release import Release
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.batch import Batch
 from kschedx.fixes.fix import Fix
-from kschedx.schedulers.factory import SchedulerChoice
+from kschedx.schedulers.choice import SchedulerChoice
 from tests.judges.fixes.follow import CannotFollowError, Object, World
 from tests.loading import snapshot_from_objects
 
