@@ -190,6 +190,11 @@ ROWS = (
         "kschedx why -l app=agent -f full.json --complete",
     ),
     Row(
+        "why-daemonset",
+        f"`why` for that DaemonSet, with fixes: {VARIED}",
+        "kschedx why ds/agent -n prod -f full.json --complete",
+    ),
+    Row(
         "why-budgets",
         f"`why` for a pod that evicts others, 800 disruption budgets: {VARIED}",
         "kschedx why urgent -f full.json --complete",

@@ -102,11 +102,12 @@ class Replay:
             return self.cluster.view(pod), self.cluster
         return self.cluster.view(pod.with_spec(node_name="")), self.cluster.without_pods([pod.key])
 
-    def explain(
+    def explain(  # noqa: PLR0913 - each is an option
         self,
         pod: Pod,
         *,
         with_nodes: bool = False,
+        with_remedies: bool = False,
         with_fixes: bool = False,
         all_fixes: bool = False,
         with_drift: bool = True,
@@ -115,10 +116,13 @@ class Replay:
 
         `with_nodes` lists every node in the result. `with_fixes` searches for fixes, and
         `all_fixes` continues that search after the first few. `with_drift` checks whether a pod
-        that has a node still fits it.
+        that has a node still fits it. For `with_remedies`, which `with_fixes` implies, see `evidence`.
         """
         evidence = self.evidence(
-            pod, with_nodes=with_nodes, with_remedies=with_fixes, with_drift=with_drift
+            pod,
+            with_nodes=with_nodes,
+            with_remedies=with_remedies or with_fixes,
+            with_drift=with_drift,
         )
         diagnosis = diagnose(evidence)
         fixes = None

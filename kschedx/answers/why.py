@@ -6,7 +6,7 @@ It covers one pod, the pods of one workload, or all Pending pods.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from kschedx.answers.pending_pods import map_pending, pods_in
@@ -225,18 +225,42 @@ def _why_workload(
 def _explain_all(
     replays: AllReplays, pods: Iterable[Pod], question: WhyQuestion
 ) -> list[tuple[Pod, Explained]]:
-    """Return (pod, explanation) for each of the given pods that is Pending."""
+    """Return (pod, explanation) for each of the given pods that is Pending.
 
-    def explain(replay: Replay, pod: Pod) -> Explained:
-        return replay.explain(
-            pod,
-            with_nodes=question.with_nodes,
-            with_fixes=question.with_fixes and question.target is not None,
-            all_fixes=question.all_fixes,
-            with_drift=False,
-        )
+    A report shows one explanation for each group of pods, so only that one gets fixes.
+    """
+    with_fixes = question.with_fixes and question.target is not None
+    pending = {pod.key: pod for pod in pods if pod.pending}
 
-    return map_pending(replays, pods, explain, question.spread)
+    def explain(pods: Iterable[Pod], searched: Container[str]) -> list[tuple[Pod, Explained]]:
+        def work(replay: Replay, pod: Pod) -> Explained:
+            return replay.explain(
+                pod,
+                with_nodes=question.with_nodes,
+                with_remedies=with_fixes,
+                with_fixes=with_fixes and pod.key in searched,
+                all_fixes=question.all_fixes,
+                with_drift=False,
+            )
+
+        return map_pending(replays, pods, work, question.spread)
+
+    first = list(pending)[:1]  # mostly the one that is shown, which saves a second replay
+    explained = explain(pending.values(), first)
+    if not with_fixes:
+        return explained
+    shown = (members[0][1].explanation.pod.key for members in _groups(explained))
+    more = {key: pending[key] for key in shown if key not in first}
+    again = {pod.key: result for pod, result in explain(more.values(), more)}
+    return [(pod, again.get(result.explanation.pod.key, result)) for pod, result in explained]
+
+
+def _groups(explained: Iterable[tuple[Pod, Explained]]) -> list[list[tuple[Pod, Explained]]]:
+    """Group the pods that are Pending for the same reasons. Each group is sorted by the pods' keys."""
+    groups: dict[object, list[tuple[Pod, Explained]]] = {}
+    for pod, result in explained:
+        groups.setdefault(_grouping_key(result.explanation), []).append((pod, result))
+    return [sorted(members, key=lambda member: member[0].key) for members in groups.values()]
 
 
 def _report(replays: AllReplays, explained: list[tuple[Pod, Explained]]) -> WhyReport:
@@ -244,11 +268,8 @@ def _report(replays: AllReplays, explained: list[tuple[Pod, Explained]]) -> WhyR
 
     Pods that are Pending for the same reasons form one group. The worst group comes first.
     """
-    groups: dict[object, list[tuple[Pod, Explained]]] = {}
-    for pod, result in explained:
-        groups.setdefault(_grouping_key(result.explanation), []).append((pod, result))
     explanations = sorted(
-        (_merge_explanations(members, replays.snapshot) for members in groups.values()),
+        (_merge_explanations(members, replays.snapshot) for members in _groups(explained)),
         key=_worst_first,
     )
     forbidden = Node.__name__ in replays.snapshot.unread
@@ -294,7 +315,6 @@ def _grouping_key(explanation: Explanation) -> object:
 
 def _merge_explanations(members: list[tuple[Pod, Explained]], snapshot: Snapshot) -> Explanation:
     """Return one combined explanation for pods that are Pending for the same reasons."""
-    members = sorted(members, key=lambda member: member[0].key)
     explanation = members[0][1].explanation
     pods = tuple(PodReference.of(pod) for pod, _ in members)
     workloads = tuple(dict.fromkeys(workload_name(pod, snapshot) for pod, _ in members))

@@ -1,11 +1,13 @@
 """A fix whose rollout is too long to play says so, and comes after the others."""
 
+import json
 from pathlib import Path
 
 import pytest
 
 from benchmarks.clusters import every_node
 from benchmarks.clusters.objects import apart, node, node_name, pod, pod_spec, running, write_list
+from kschedx.answers.pod_fixes import PodFixSearch
 from kschedx.cli.main import run
 from kschedx.simulate.scenarios import stopped_rollout
 
@@ -74,3 +76,25 @@ def test_fix_is_not_shown_if_other_pods_take_the_freed_capacity(
     text = capsys.readouterr().out
     assert "Add a node like" in text
     assert "to 2500m" not in text
+
+
+def test_fixes_are_searched_only_for_the_pods_that_are_shown(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path, searched, search = tmp_path / "cluster.json", [], PodFixSearch.run
+    write_list(path, reversed(list(every_node.cluster(nodes=40, full=True))))
+
+    def record(self: PodFixSearch, *, thorough: bool) -> object:
+        searched.append(self.evidence.pod.name)
+        return search(self, thorough=thorough)
+
+    def fixes(target: str) -> object:
+        assert run(["why", target, "-f", str(path), "--complete", "-o", "json"]) == 0
+        (explanation,) = json.loads(capsys.readouterr().out)["explanations"]
+        return explanation["fixes"]
+
+    of_pod = fixes("agent-0")
+    monkeypatch.setattr(PodFixSearch, "run", record)
+
+    assert fixes("ds/agent") == of_pod
+    assert searched == ["agent-30", "agent-0"]  # the first of four, and the one that is shown
