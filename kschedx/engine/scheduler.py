@@ -216,7 +216,7 @@ class Decisions:
     """The interface through which simulations ask a scheduler where it would place pods.
 
     Several simulation runs can share an instance. A subclass may cache decisions, but must give the
-    same results as `Scheduler.session`.
+    same results as `Scheduler.session`, except for what `with_ties` leaves out.
     """
 
     def __init__(self, scheduler: Scheduler) -> None:
@@ -226,6 +226,8 @@ class Decisions:
 
         This measures the work done, independently of the machine's speed.
         """
+        self.with_ties = True
+        """Whether a preemption must name all its best nodes. The first alone is faster to find."""
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         """Try to schedule these pending pods together; return the decisions by pod key."""

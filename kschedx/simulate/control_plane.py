@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Mapping
+from functools import cached_property
 from types import MappingProxyType
 
 from kschedx.api.pod import Pod
@@ -65,8 +66,16 @@ class ControlPlane:
         The caches hold scheduling decisions and the scheduler's views of objects.
         """
         other = copy.copy(self)
+        other.__dict__.pop("without_ties", None)
         other.decisions = self.scheduler.decisions()
         other.views = SharedViews(self.scheduler.accounting)
+        return other
+
+    @cached_property
+    def without_ties(self) -> ControlPlane:
+        """A faster copy for simulations that always take the first of several equal choices."""
+        other = self.with_separate_caches()
+        other.decisions.with_ties = False
         return other
 
     def scheduler_for(self, pod: Pod) -> Scheduler:

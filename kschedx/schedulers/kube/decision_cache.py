@@ -413,7 +413,7 @@ class DecisionCache(Decisions):
             and not dry_runs.has(cluster.nodes[name], rejections.filters.nominated)
         )
         filters = rejections.filters_for(pod, cluster, outdated).reuse_for(pod, cluster)
-        result = preempt(filters, cluster, outcomes, dry_runs.make)
+        result = preempt(filters, cluster, outcomes, dry_runs.make, with_ties=self.with_ties)
         self.node_evaluations += dry_runs.count - before
         return replace(
             rejections.unschedulable_decision(),

@@ -26,6 +26,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import COMMON_CRITERIA, best_candidates, unchecked_rules, with_rank
 from kschedx.engine.causes.cause import UNSCHEDULABLE, FilterFailed, Outcome
+from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.verdict import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION, Profile
@@ -221,16 +222,37 @@ CRITERIA: Final = (*COMMON_CRITERIA, ("latest start of its most important victim
 """The criteria for choosing a node for preemption, in order. Upstream: pickOneNodeForPreemption."""
 
 
+def _may_outrank(best: Candidate, filters: Filters, node: NodeView) -> bool:
+    """Return False if a dry run on the node certainly gives no better rank than `best` has."""
+    highest, count = best.victims[0].priority, len(best.victims)
+    if best.violations or node.lowest_priority < highest:
+        return True
+    # To outrank it, the node needs fewer victims of that priority, or as many that started later.
+    pods = [pod for pod in node.pods if pod.priority == highest]
+    start = _latest_start(best)
+    if sum([_seconds(pod.pod.status.start_time) > start for pod in pods]) >= count:
+        return True
+    for cause in filters.trace_or_failure(filters.states, node, every=False).causes:
+        if isinstance(cause, InsufficientResource):
+            sizes = sorted([pod.requests.get(cause.resource, 0) for pod in pods], reverse=True)
+            if cause.used - sum(sizes[: count - 1]) + cause.requested > cause.allocatable:
+                return False
+    return True
+
+
 def preempt(
     filters: Filters,
     cluster: ClusterView,
     outcomes: Mapping[str, Outcome],
     make: DryRun = dry_run,
+    *,
+    with_ties: bool = True,
 ) -> Preemption:
     """Run a preemption dry run on every node where eviction could help, and pick the best.
 
     `outcomes` holds the filter outcome of each node; a missing one counts as UNRESOLVABLE. `make`
-    is the function that does a dry run.
+    is the function that does a dry run. Unless `with_ties` is set, nodes that cannot beat an earlier
+    one are skipped. Of the result, only the first of the best nodes is then sure to be the same.
     """
     pod = filters.pod
     profile = filters.profile
@@ -248,12 +270,16 @@ def preempt(
     candidates: dict[str, Candidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
     no_victims: list[str] = []
-    for name in potential:
+    best: Candidate | None = None
+    for name in potential if with_ties else sorted(potential):
+        if not with_ties and best and not _may_outrank(best, filters, cluster.nodes[name]):
+            continue
         result = make(filters, cluster.nodes[name], budgets)
         if result is None:
             no_victims.append(name)
         elif isinstance(result, Candidate):
             candidates[name] = result
+            best = result if best is None or result.rank > best.rank else best
         else:
             still_rejected[name] = result
     best_nodes, decided_by = best_candidates(candidates, CRITERIA)

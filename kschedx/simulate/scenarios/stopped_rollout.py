@@ -107,6 +107,7 @@ def rolls_out(
     snapshot = cluster.snapshot
     if not workload.replaces_waiting_pods:
         snapshot = snapshot.without_object(Pod, pod.key)
+    control_plane = control_plane.without_ties
     limited = _LimitedPolicy(control_plane.decisions.node_evaluations + MAX_LOOKS_FOR_FIX)
     end = CertainEnd(Owner.of(changed))
     rollout = Rollout(control_plane, snapshot, [changed], policy=limited, until=end.check)

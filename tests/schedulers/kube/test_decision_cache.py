@@ -1,9 +1,12 @@
 """What kube-scheduler remembers is what it would decide again."""
 
+from random import Random
 from typing import Any
 
+import msgspec
 import pytest
 
+from kschedx.api.policy import PodDisruptionBudget
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.decision import Decision, decision_of
@@ -100,3 +103,48 @@ def test_a_plugin_that_is_not_replayed_may_score_any_node(point: str) -> None:
         [("n1", "n2")],
         [("n1", "n2")],
     )
+
+
+def full_cluster(random: Random) -> ClusterView:
+    """Nodes in any order, whose pods often tie in size, priority or age. A budget covers some."""
+    sizes, priorities, days = (
+        random.sample(values, random.randint(1, len(values)))
+        for values in ([500, 1000, 2000], [-5, 0, 3, 20], [None, 1, 2, 3])
+    )
+    spec = {"selector": {"matchLabels": {"protected": "True"}}}
+    raw = {"metadata": {"name": "b", "namespace": "default"}, "spec": spec}
+    objects: list[Any] = [msgspec.convert(raw, PodDisruptionBudget)]
+    protected = random.choice([0, 0.2, 0.9])
+    for name in random.sample([f"n{number}" for number in range(12)], 12):
+        objects.append(node(name))
+        free = 4000
+        while (size := random.choice(sizes)) <= free:
+            free, day = free - size, random.choice(days)
+            objects.append(
+                asking(
+                    f"{size}m",
+                    f"{name}-{free}",
+                    node=name,
+                    priority=random.choice(priorities),
+                    started=day and f"2026-01-0{day}T00:00:00Z",
+                    labels={"protected": str(random.random() < protected)},
+                )
+            )
+    nominated = {"nominatedNodeName": f"n{random.randrange(24)}"}
+    return cluster(*objects, asking("1", "rival", priority=30, status=nominated))
+
+
+def test_preemption_without_ties_finds_the_same_first_node_with_fewer_dry_runs() -> None:
+    tried = {True: 0, False: 0}
+    for seed in range(400):
+        random = Random(seed)
+        full, wanted = full_cluster(random), asking(random.choice("234"), priority=10)
+        first = []
+        for with_ties in tried:
+            decisions = KubeScheduler(RELEASE).decisions()
+            decisions.with_ties = with_ties
+            found = decisions.decide(full.view(wanted), full).preemption
+            first.append(found and [found.candidates[name] for name in found.best[:1]])
+            tried[with_ties] += len(found.candidates) if found else 0
+        assert first[0] == first[1], seed
+    assert 0 < tried[False] < tried[True]
