@@ -37,7 +37,7 @@ Measured on {today}: {machine}.
 Each row is one command as a user runs it, from start to exit.
 
 - *seconds*: how long the user waits. *processor s*: how long the processor works, which depends less on what else runs. Both are the
-  median of {runs} runs, or of {compared_runs} if the row is compared with another command. Fewer are made if they take long.
+  median of {runs} runs, or of {compared_runs} if the row is a comparison. Fewer are made if they take long.
 - *compared*: 0.5 means half of what the other program needs for the same cluster. `oracle` is the code of kube-scheduler {version}, and
   judges the same pod. `kubectl` only lists the pods, with `get --raw`.
 - *target*: the most that the row may take. For *linear*, see below.
