@@ -28,7 +28,7 @@ from kschedx.engine.plugin import (
     ScorePlugin,
     default_normalize,
 )
-from kschedx.schedulers.kube.device_resources import is_served
+from kschedx.schedulers.kube.device_resources import is_served, serving_classes
 from kschedx.schedulers.kube.devices.features import features_of
 from kschedx.schedulers.kube.devices.pod_claims import UnusableError, claims_of
 from kschedx.schedulers.kube.plugin import KubePlugin
@@ -71,7 +71,10 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         return Reads.NAME if pod.pod.spec.resource_claims else Reads.SPEC
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        return bool(pod.pod.spec.resource_claims)
+        if pod.pod.spec.resource_claims:
+            return True
+        # The devices behind an extended resource are counted in claims too, and not on the node.
+        return not serving_classes(cluster).keys().isdisjoint(pod.spec_requests)
 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterator[Cause]:
         if pod.pod.spec.resource_claims and self.release.enabled("DynamicResourceAllocation"):
