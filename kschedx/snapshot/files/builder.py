@@ -71,6 +71,7 @@ class SnapshotBuilder:
         self._sources: dict[tuple[type[Object], str], Source] = {}
         self._skipped: Counter[str] = Counter()
         self._replaced: list[str] = []
+        self._cut_off: list[str] = []
         self._annotations: dict[str, str] = {}
         self._originals: dict[tuple[type[Object], str], Original] = {}
         self._numbers: dict[tuple[type[Object], str, str], Iterator[int]] = {}
@@ -99,6 +100,10 @@ class SnapshotBuilder:
     def skip(self, kind: str) -> None:
         """Count a skipped object of this kind. Pass "" for a document without a kind."""
         self._skipped[kind] += 1
+
+    def mark_cut_off(self, source: Source) -> None:
+        """Record that the List at this place lacks its end."""
+        self._cut_off.append(source.file)
 
     def add_other(self, api_version: str, kind: str, value: dict[str, Any], source: Source) -> None:
         """Handle an object of a kind that kschedx has no type for. By default it is skipped."""
@@ -198,7 +203,12 @@ class SnapshotBuilder:
         self.add(kind, item, source, value)
 
     def notes(self) -> Iterator[str]:
-        """Yield notes for the user about replaced and skipped objects."""
+        """Yield notes for the user about incomplete files, and replaced and skipped objects."""
+        for file in dict.fromkeys(self._cut_off):
+            yield (
+                f'{printable(file)} seems to be cut off: no "kind: List" follows its items. '
+                "Objects may be missing, so the answer may be wrong"
+            )
         if self._replaced:
             count = len(self._replaced)
             yield (

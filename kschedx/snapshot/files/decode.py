@@ -556,6 +556,9 @@ class _Values:
         items = value.get("items")
         if isinstance(items, list) and (stated.endswith(_LIST) or not stated):
             self._builder.annotate(value.get("metadata"))
+            # kubectl writes the kind after the items, and YAML that ends early is still valid.
+            if self._as_written and list(value) == ["apiVersion", "items"]:
+                self._builder.mark_cut_off(self._start)
             if stated not in ("", _LIST):  # such as PodList
                 api_version = _string(value.get("apiVersion")) or api_version
                 kind = stated.removesuffix(_LIST)

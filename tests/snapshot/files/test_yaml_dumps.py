@@ -145,3 +145,15 @@ def test_errors_in_a_long_dump_name_their_line(
 
     with pytest.raises(KschedxError, match=rf"pods\.yaml, line {line}\b"):
         read_files([pods_file(tmp_path, priority)])
+
+
+@pytest.mark.parametrize("long_bytes", [0, 10_000])
+@pytest.mark.parametrize(("tail", "count"), [("", 1), (TAIL, 0)])
+def test_a_list_without_its_end_gets_a_note(tail, count, long_bytes, tmp_path, monkeypatch):
+    monkeypatch.setattr(decode, "_LONG_YAML_BYTES", long_bytes)
+    path = tmp_path / "cluster.yaml"
+    path.write_text(f"{HEAD}- apiVersion: v1\n  kind: Node\n  metadata:\n    name: n1\n{tail}")
+
+    notes = read_files([str(path)]).notes
+
+    assert sum(note.startswith(f"{path} seems to be cut off") for note in notes) == count
