@@ -245,7 +245,7 @@ def _explain_all(
 
         return map_pending(replays, pods, work, question.spread)
 
-    first = list(pending)[:1]  # mostly the one that is shown, which saves a second replay
+    first = sorted(pending)[:1]  # it leads its group, so a search now saves a second replay
     explained = explain(pending.values(), first)
     if not with_fixes:
         return explained

@@ -97,4 +97,22 @@ def test_fixes_are_searched_only_for_the_pods_that_are_shown(
     monkeypatch.setattr(PodFixSearch, "run", record)
 
     assert fixes("ds/agent") == of_pod
-    assert searched == ["agent-30", "agent-0"]  # the first of four, and the one that is shown
+    assert searched == ["agent-0"]  # of four
+
+
+def test_daemon_pods_share_one_explanation_if_static_pods_hold_their_port(tmp_path, capsys):
+    objects = []
+    for number in range(3):
+        home = node_name(number)
+        static = pod(f"proxy-{home}", pod_spec(100), home, ("Node", home))
+        daemon = every_node.daemon_pod(number, waits=True)
+        for each in (static, daemon):
+            each["spec"]["containers"][0]["ports"] = [{"containerPort": 80, "hostPort": 80}]
+        objects += [node(number), static, daemon]
+    write_list(path := tmp_path / "cluster.json", objects)
+
+    run(["why", "-f", str(path), "-o", "json"])
+
+    report = json.loads(capsys.readouterr().out)
+    assert [len(each["pods"]) for each in report["explanations"]] == [3]
+    assert report["overview"][0]["message"] == "needs host port 80, which is held by another pod"

@@ -78,6 +78,8 @@ class HostPortInUse(Diagnosis):
 
     def shared_reason(self, evidence: Evidence) -> str:
         who = self._holder(evidence) if len(self.workloads) == 1 else "other pods"
+        if is_one_per_node(evidence.pod) and who.startswith("pod "):
+            who = "another pod"  # static pods have another name on each node
         return f"needs {self._port}, which is held by {'its own replicas' if self.own_replicas else who}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
