@@ -70,6 +70,7 @@ CLUSTERS: dict[str, Callable[[], Iterable[Raw]]] = {
     "manifests.json": workloads.manifests,
     "daemons.json": every_node.cluster,
     "full.json": partial(every_node.cluster, full=True),
+    "evicting.json": every_node.evicting,
     "apart.json": one_per_node.cluster,
     "drain.json": drain.cluster,
     "one-new-pod.json": partial(karpenter.cluster, nodes=100, pools=5, pods=1),
@@ -193,6 +194,11 @@ ROWS = (
         "why-daemonset",
         f"`why` for that DaemonSet, with fixes: {VARIED}",
         "kschedx why ds/agent -n prod -f full.json --complete",
+    ),
+    Row(
+        "why-evictions",
+        "`why` for a pod of a DaemonSet whose fix would evict pods on all of 300 nodes",
+        "kschedx why agent-0 -f evicting.json --complete",
     ),
     Row(
         "why-budgets",

@@ -39,6 +39,28 @@ def cluster(*, nodes: int = 2000, full: bool = False) -> Iterator[Raw]:
         yield pod("urgent", pod_spec(6000, priority=1000))
 
 
+def evicting(*, nodes: int = 300) -> Iterator[Raw]:
+    """The nodes are full, and half lack their daemon pod. With a priority, these evict other pods.
+
+    Each evicted pod has anti-affinity, and its replacement evicts a batch pod on another node.
+    """
+    for name, value in (("high", 1000), ("batch", -10)):
+        kind = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}
+        yield stored({**kind, "metadata": {"name": name}, "value": value})
+    yield stored(workload("DaemonSet", "agent", pod_spec(100)))
+    for number in range(nodes):
+        waits = number % 2 == 0
+        yield node(number, "4" if waits else "4100m")
+        yield daemon_pod(number, waits=waits)
+    yield node(nodes, "1100m")  # room for the first evicted pod, so the rollout must be simulated
+    homes = list(map(node_name, range(nodes)))
+    for app in ("api", "shop", "search", "web"):
+        yield from running("Deployment", app, pod_spec(1000, **apart(app)), homes[::2])
+        yield stored(budget(app), {"disruptionsAllowed": 1})
+    batch = pod_spec(1000, priority=-10, priorityClassName="batch")
+    yield from running("Deployment", "batch", batch, homes[1::2] * 4)
+
+
 def daemon_pod(number: int, *, waits: bool) -> Raw:
     home = node_name(number)
     term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [home]}]}

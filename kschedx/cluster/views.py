@@ -19,6 +19,7 @@ from kschedx.cluster.clock import Calendar, latest_time
 from kschedx.cluster.device_claims import release_devices, with_claims
 from kschedx.cluster.node_index import NodeIndex
 from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.nominated_pods import NominatedPods
 from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -92,13 +93,9 @@ class ClusterView:
         return placed | self.waiting
 
     @cached_property
-    def nominated(self) -> Mapping[str, tuple[PodView, ...]]:
+    def nominated(self) -> NominatedPods:
         """Pending pods, grouped by their status.nominatedNodeName."""
-        held: dict[str, list[PodView]] = {}
-        for pod in self.waiting.values():
-            if pod.pod.status.nominated_node_name:
-                held.setdefault(pod.pod.status.nominated_node_name, []).append(pod)
-        return {node: tuple(pods) for node, pods in held.items()}
+        return NominatedPods(self.waiting.values())
 
     @cached_property
     def calendar(self) -> Calendar:

@@ -25,7 +25,7 @@ from kschedx.engine.plugin import CycleError, Reads
 from kschedx.engine.scheduler import Decisions, Scheduler
 from kschedx.engine.verdict import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
-from kschedx.schedulers.kube.preemption import DryRunBudgets, dry_run, preempt
+from kschedx.schedulers.kube.preemption import DryRunBudgets, dry_run, ineligible_reason, preempt
 from kschedx.schedulers.kube.profile import Profile
 from kschedx.schedulers.kube.scoring import score_nodes, top_scorers
 from kschedx.snapshot.snapshot import Snapshot
@@ -62,6 +62,20 @@ class _State(Record):
             and self.nodes == other.nodes
             and self.nominated == other.nominated
         )
+
+
+class _OwnNode(Record):
+    """The inputs of the decision for a pod that can use only one node, such as a DaemonSet's pod."""
+
+    name: str
+    view: NodeView | None
+    nominated: Sequence[PodView]
+    node_count: int
+
+    @classmethod
+    def of(cls, name: str, cluster: ClusterView) -> _OwnNode:
+        nodes = cluster.nodes
+        return cls(name, nodes.get(name), cluster.nominated.get(name, ()), len(nodes))
 
 
 _Changes = tuple[Sequence[NodeView], Sequence[NodeView]]
@@ -129,8 +143,8 @@ class _Rejections:
         self.not_checked: set[str] = set()
         """Names of the nodes that no filter rejects, but where some filter could not be evaluated."""
         self._by_node: dict[str, _Rejection] = {}
-        self._by_view: dict[NodeView, _Rejection] = {}
-        """Cached filter results by NodeView, only for nodes without nominated pods.
+        self._by_view: dict[Hashable, _Rejection] = {}
+        """Cached filter results by NodeView, together with its nominated pods if it has any.
 
         Other simulations use the same NodeView objects, so they can reuse the results.
         """
@@ -162,15 +176,12 @@ class _Rejections:
         if len(self._by_view) > _MAX_CACHED_VIEWS + len(nodes):
             self._by_view.clear()
         nominated, known = self.filters.nominated, self._by_view
-        unknown = (node for node in changed if node.name in nominated or node not in known)
-        filters = self.filters_for(pod, cluster, unknown)
-        for node in changed:
-            if node.name in nominated:
-                rejection = _rejection_in(filters.trace(node, every=False))
-            elif node in known:
-                rejection = known[node]
-            else:
-                rejection = known[node] = _rejection_in(filters.trace(node, every=False))
+        keys = {n: (n, *nominated[n.name]) if n.name in nominated else n for n in changed}
+        filters = self.filters_for(pod, cluster, (n for n in changed if keys[n] not in known))
+        for node, key in keys.items():
+            rejection = known.get(key)
+            if rejection is None:
+                rejection = known[key] = _rejection_in(filters.trace(node, every=False))
             if self._by_node.get(node.name) != rejection:
                 self._record(node.name, rejection)
         return len(changed)
@@ -270,6 +281,8 @@ class _Shape:
         """
         self.spec = ""
         """The pods' namespace and spec as text, used in the cache key for their filter results."""
+        self.waits_on: _OwnNode | None = None
+        """Set while the pod waits for its victims to stop on the only node that it can use."""
 
 
 class DecisionCache(Decisions):
@@ -330,8 +343,9 @@ class DecisionCache(Decisions):
         )
 
     def _topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
-        # The next pod of a DaemonSet looks at another node.
-        if is_one_per_node(pod.pod) or self.scheduler.hold_verdict(pod, cluster) is not None:
+        if is_one_per_node(pod.pod) and not pod.is_nominated:
+            return None  # the next pod of a DaemonSet looks at another node
+        if self.scheduler.hold_verdict(pod, cluster) is not None:
             return None
         keys: frozenset[str] = frozenset()
         for plugin in self._profiles[pod.pod.spec.scheduler_name].filter:
@@ -349,6 +363,8 @@ class DecisionCache(Decisions):
         return self._unique_labels[label]
 
     def _decide(self, pod: PodView, cluster: ClusterView, shape: _Shape) -> Decision:
+        if pod.is_nominated and is_one_per_node(pod.pod):
+            return self._decide_for_nominated_daemon(pod, cluster, shape)
         # A nominated pod loses its node if preemption finds nobody to evict.
         dry_runs = pod.is_nominated or self._state.lowest_priority < pod.priority
         before = self.node_evaluations
@@ -370,6 +386,24 @@ class DecisionCache(Decisions):
         return decision or decision_of(
             self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
         )
+
+    def _decide_for_nominated_daemon(
+        self, pod: PodView, cluster: ClusterView, shape: _Shape
+    ) -> Decision:
+        """Reuse the decision of a pod that waits for its victims, until its own node changes.
+
+        Every victim that stops wakes all such pods, and a DaemonSet can have one on each node.
+        """
+        self.node_evaluations += len(cluster.nodes)
+        own = _OwnNode.of(pod.pod.status.nominated_node_name, cluster)
+        is_local = shape.topology_keys == frozenset()
+        if is_local and shape.waits_on == own:
+            return shape.decision
+        attempt = self.scheduler.attempt(pod, cluster, every_rule=False)
+        waits = attempt.preemption is not None and not attempt.preemption.eligible
+        is_tied = attempt.narrowed_to == frozenset({own.name})
+        shape.waits_on = own if waits and is_local and is_tied else None
+        return decision_of(attempt)
 
     def _update_rejections(
         self, pod: PodView, cluster: ClusterView, shape: _Shape
@@ -406,9 +440,10 @@ class DecisionCache(Decisions):
         dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget))
         before = dry_runs.count
         outcomes = rejections.outcomes()
+        tried = {} if ineligible_reason(pod, cluster, outcomes) else outcomes
         outdated = (
             cluster.nodes[name]
-            for name, outcome in outcomes.items()
+            for name, outcome in tried.items()
             if outcome is UNSCHEDULABLE
             and not dry_runs.has(cluster.nodes[name], rejections.filters.nominated)
         )
@@ -453,13 +488,8 @@ def _selecting(pod: PodView, cluster: ClusterView) -> Hashable:
     The pods' labels would not do: each pod of a StatefulSet has its own.
     """
     terms = {term for term, _ in cluster.terms_that_may_repel(pod)}
-    terms.update(
-        term
-        for pods in cluster.nominated.values()
-        for other in pods
-        for term in other.affinity.required_anti
-        if term.may_match(pod.namespace, pod.labels)
-    )
+    nominated = cluster.nominated.required_anti_terms
+    terms.update(term for term in nominated if term.may_match(pod.namespace, pod.labels))
     return frozenset(terms), frozenset(cluster.namespace_labels(pod.namespace).items())
 
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from kschedx.api.record import Record
 from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.nominated_pods import PodsByNode
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
@@ -128,26 +129,13 @@ class Filters(PluginRules):
         states = dict(zip(self.applicable, self.states, strict=True))
         self.devices: PodDevices | None = states.get(DYNAMIC_RESOURCES)
         """The pod's DRA claims and the available devices; None if it needs no devices."""
-        self._served = served
+        self._served = tuple(served)
         self.nominated = self._nominated_pods(cluster)
 
-    def _nominated_pods(self, cluster: ClusterView) -> dict[str, list[PodView]]:
-        pod = self.pod
+    def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
         # Until 1.36 a gated pod is not nominated; from 1.37 on it is.
-        gated_too = self.profile.release.minor >= 37
-        found: dict[str, list[PodView]] = {}
-        for node, pods in cluster.nominated.items():
-            counted = [
-                other
-                for other in pods
-                if other.priority >= pod.priority
-                and other.key != pod.key
-                and (gated_too or not other.pod.spec.scheduling_gates)
-                and other.pod.spec.scheduler_name in self._served
-            ]
-            if counted:
-                found[node] = counted
-        return found
+        gated = self.profile.release.minor >= 37
+        return cluster.nominated.rivals_of(self.pod, self._served, gated=gated)
 
     def reuse_for(self, pod: PodView, cluster: ClusterView) -> Filters:
         """Return a copy of these filters for another, identical pod.

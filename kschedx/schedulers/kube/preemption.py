@@ -140,16 +140,15 @@ def _terminating_by_preemption(pod: PodView) -> bool:
     )
 
 
-def ineligible_reason(pod: PodView, cluster: ClusterView, nominated_outcome: Outcome) -> str:
+def ineligible_reason(pod: PodView, cluster: ClusterView, outcomes: Mapping[str, Outcome]) -> str:
     """Return upstream's reason why the pod may not preempt others, or "" if it may.
 
-    `nominated_outcome` is the filter outcome for the node in status.nominatedNodeName. Upstream:
-    PodEligibleToPreemptOthers.
+    `outcomes` is as for `preempt`. Upstream: PodEligibleToPreemptOthers.
     """
     if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
         return NEVER
     nominated = pod.pod.status.nominated_node_name
-    if not nominated or nominated_outcome is Outcome.UNRESOLVABLE:
+    if outcomes.get(nominated, Outcome.UNRESOLVABLE) is Outcome.UNRESOLVABLE:
         return ""
     node = cluster.nodes.get(nominated)
     for other in node.pods if node is not None else ():
@@ -256,8 +255,7 @@ def preempt(
     """
     pod = filters.pod
     profile = filters.profile
-    nominated = outcomes.get(pod.pod.status.nominated_node_name, Outcome.UNRESOLVABLE)
-    reason = ineligible_reason(pod, cluster, nominated)
+    reason = ineligible_reason(pod, cluster, outcomes)
     if reason:
         return Preemption(
             eligible=False,

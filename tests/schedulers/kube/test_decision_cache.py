@@ -6,12 +6,16 @@ from typing import Any
 import msgspec
 import pytest
 
+from benchmarks.clusters import every_node
+from benchmarks.clusters.objects import write_list
 from kschedx.api.policy import PodDisruptionBudget
+from kschedx.cli.main import run
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.decision import Decision, decision_of
 from kschedx.schedulers.kube.configuration import parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.schedulers.kube.decision_cache import DecisionCache
 from tests.builders import RELEASE, cluster, node, pod
 
 EMPTY = cluster(node("n1"), node("n2", allocatable={"cpu": "2"}))
@@ -148,3 +152,24 @@ def test_preemption_without_ties_finds_the_same_first_node_with_fewer_dry_runs()
             tried[with_ties] += len(found.candidates) if found else 0
         assert first[0] == first[1], seed
     assert 0 < tried[False] < tried[True]
+
+
+@pytest.mark.slow
+def test_cached_decisions_equal_fresh_ones_while_many_pods_wait_for_victims(tmp_path, monkeypatch):
+    decide, nominated = DecisionCache.decide, set()
+
+    def compare(self, view, at):
+        cached = decide(self, view, at)
+        fresh = decision_of(self.scheduler.attempt(view, at, every_rule=False))
+        assert essence(cached) == essence(fresh)
+        if view.is_nominated and not fresh.winners:
+            assert cached.preemption.eligible == fresh.preemption.eligible
+            assert cached.preemption.best[:1] == fresh.preemption.best[:1]
+            nominated.add(view.labels["app"])
+        return cached
+
+    monkeypatch.setattr(DecisionCache, "decide", compare)
+    write_list(path := tmp_path / "cluster.json", every_node.evicting(nodes=16))
+
+    assert run(["why", "agent-0", "-f", str(path), "--complete"]) == 0
+    assert nominated == {"agent", "web"}
