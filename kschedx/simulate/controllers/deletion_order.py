@@ -9,7 +9,7 @@ are compared.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from itertools import islice
 from typing import Final
 
@@ -57,6 +57,8 @@ class DeletionOrder:
         self._beside = beside
         self._other_pending: list[_Shape] | None = None
         self._cache: dict[str, _FitsAfterDeletion] = {}
+        self._has_room: dict[Hashable, list[bool]] = {}
+        """For each of `_other_pending`, whether it has room, by the free resources of a node."""
 
     def choose_next(self, equals: Sequence[LivePod]) -> LivePod:
         """Return the pod to delete next from `equals`, which the controller ranks equally.
@@ -88,7 +90,12 @@ class DeletionOrder:
         fits = self._replacement is None or self._replacement.fits(
             node, _free_on(node, {}) if self._beside else after
         )
-        self._cache[live.key] = tuple([s.fits(node, after) for s in self._other_pending]), fits
+        free, shapes = tuple(after.items()), self._other_pending
+        if free not in self._has_room:
+            self._has_room[free] = [shape.has_room(after) for shape in shapes]
+        pairs = zip(shapes, self._has_room[free], strict=True)
+        others = tuple([has_room and shape.affinity.matches(node) for shape, has_room in pairs])
+        self._cache[live.key] = others, fits
         return self._cache[live.key]
 
 
@@ -103,10 +110,13 @@ class _Shape(Record):
         return cls(pod, RequiredNodeAffinity.of(pod.pod))
 
     def fits(self, node: NodeView, free: Amounts) -> bool:
+        return self.has_room(free) and self.affinity.matches(node)
+
+    def has_room(self, free: Amounts) -> bool:
         for name, wanted in self.pod.requests.items():
             if wanted > 0 and wanted > free.get(name, 0):
                 return False
-        return self.affinity.matches(node)
+        return True
 
 
 def _free_on(node: NodeView, freed: Amounts) -> Amounts:

@@ -144,7 +144,7 @@ class SimulatedRollout(Record, dict=True):
     resized: bool = False
     """Whether the last change only scales a workload whose rollout was already complete."""
 
-    @property
+    @cached_property
     def owner(self) -> Owner:
         return self.rollout.owner
 
