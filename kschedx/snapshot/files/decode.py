@@ -522,6 +522,7 @@ class _Values:
         self._builder = builder
         self._start = start
         self._places = places
+        self._from_yaml = from_yaml
         self._as_written = from_yaml and builder.reads_dumps
 
     def _source(self, value: Any) -> Source:
@@ -557,7 +558,7 @@ class _Values:
         if isinstance(items, list) and (stated.endswith(_LIST) or not stated):
             self._builder.annotate(value.get("metadata"))
             # kubectl writes the kind after the items, and YAML that ends early is still valid.
-            if self._as_written and list(value) == ["apiVersion", "items"]:
+            if self._from_yaml and list(value) == ["apiVersion", "items"]:
                 self._builder.mark_cut_off(self._start)
             if stated not in ("", _LIST):  # such as PodList
                 api_version = _string(value.get("apiVersion")) or api_version
