@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import itertools
 import json
 import time
 from collections.abc import Iterator
@@ -31,6 +32,7 @@ PATHS: Final = {
 SEEN_SECONDS: Final = 0.5
 """How long a scheduler may take to see what was created."""
 TRIED_SECONDS: Final = 15
+_SERIAL: Final = itertools.count(1)
 
 
 def path_of(item: Raw) -> str:
@@ -40,11 +42,14 @@ def path_of(item: Raw) -> str:
     return f"{base}/namespaces/{namespace}/{plural}" if namespaced else f"{base}/{plural}"
 
 
+def pending_pods(objects: list[Raw]) -> list[Raw]:
+    return [item for item in objects if item["kind"] == "Pod" and not item["spec"].get("nodeName")]
+
+
 def cases(family: str, seed: str, count: int) -> Iterator[Raw]:
     """Cases with one Pending pod, on which no other pod's fate depends."""
     for case in drawn(family, FAMILIES[family], seed, count):
-        pods = [item for item in case["objects"] if item["kind"] == "Pod"]
-        waiting = [pod for pod in pods if not pod["spec"].get("nodeName")]
+        waiting = pending_pods(case["objects"])
         alone = len(waiting) == 1 and not waiting[0]["status"].get("nominatedNodeName")
         leaving = any(item["metadata"].get("deletionTimestamp") for item in case["objects"])
         if alone and not leaving and not case.get("config"):
@@ -56,22 +61,20 @@ class Loaded:
 
     def __init__(self, api: Api, case: Raw) -> None:
         self._api = api
-        self._case = case
+        self._others: list[Raw] = copy.deepcopy(case["objects"])
+        (self._pending,) = pending_pods(self._others)
+        self._others.remove(self._pending)
         self._made: list[Raw] = []
-        self.pod: str = case["pod"]
+        # The scheduler records a failed binding by name, even on a later pod of that name.
+        metadata = self._pending["metadata"]
+        metadata["name"] += f"-{next(_SERIAL)}"
+        self.pod = f"{metadata['namespace']}/{metadata['name']}"
         """ "namespace/name" of the Pending pod."""
         self.refused = ""
         """What the API server has against an object of the case."""
 
     def __enter__(self) -> Loaded:
-        namespace, name = self.pod.split("/")
-        others = [
-            item
-            for item in self._case["objects"]
-            if (item["kind"], item["metadata"]["name"]) != ("Pod", name)
-            or item["metadata"].get("namespace") != namespace
-        ]
-        for item in sorted(others, key=lambda item: item["kind"] == "Pod"):
+        for item in sorted(self._others, key=lambda item: item["kind"] == "Pod"):
             if not self.refused:
                 self._create(item)
         return self
@@ -82,14 +85,7 @@ class Loaded:
         path = f"/api/v1/namespaces/{namespace}/pods/{name}"
         self._api.call("DELETE", f"{path}?gracePeriodSeconds=0")
         time.sleep(SEEN_SECONDS)
-        self._create(
-            next(
-                item
-                for item in self._case["objects"]
-                if item["kind"] == "Pod"
-                and (item["metadata"]["namespace"], item["metadata"]["name"]) == (namespace, name)
-            )
-        )
+        self._create(self._pending)
         until = time.monotonic() + TRIED_SECONDS
         found = ("", "")
         while not self.refused and time.monotonic() < until:
