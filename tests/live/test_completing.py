@@ -20,7 +20,7 @@ def test_completion_offers_names_from_the_live_cluster(control_plane: ControlPla
         nodes = read_names(cluster, BY_TYPE[Node], 20)
         pods = read_names(cluster, BY_TYPE[Pod], 20)
 
-    names = {item["metadata"]["name"] for item in made} | {loaded.pod.split("/")[1]}
+    names = {item["metadata"]["name"] for item in made}
     assert {name for _, name in nodes} == {
         n["metadata"]["name"] for n in made if n["kind"] == "Node"
     }

@@ -42,17 +42,21 @@ def path_of(item: Raw) -> str:
     return f"{base}/namespaces/{namespace}/{plural}" if namespaced else f"{base}/{plural}"
 
 
-def pending_pods(objects: list[Raw]) -> list[Raw]:
-    return [item for item in objects if item["kind"] == "Pod" and not item["spec"].get("nodeName")]
+def is_pending(item: Raw) -> bool:
+    return item["kind"] == "Pod" and not item["spec"].get("nodeName")
 
 
 def cases(family: str, seed: str, count: int) -> Iterator[Raw]:
     """Cases with one Pending pod, on which no other pod's fate depends."""
     for case in drawn(family, FAMILIES[family], seed, count):
-        waiting = pending_pods(case["objects"])
+        waiting = [item for item in case["objects"] if is_pending(item)]
         alone = len(waiting) == 1 and not waiting[0]["status"].get("nominatedNodeName")
         leaving = any(item["metadata"].get("deletionTimestamp") for item in case["objects"])
         if alone and not leaving and not case.get("config"):
+            # The scheduler records a failed binding by name, even on a later pod of that name.
+            suffix = f"-{next(_SERIAL)}"
+            waiting[0]["metadata"]["name"] += suffix
+            case["pod"] += suffix
             yield case
 
 
@@ -61,14 +65,10 @@ class Loaded:
 
     def __init__(self, api: Api, case: Raw) -> None:
         self._api = api
-        self._others: list[Raw] = copy.deepcopy(case["objects"])
-        (self._pending,) = pending_pods(self._others)
-        self._others.remove(self._pending)
+        (self._pending,) = filter(is_pending, case["objects"])
+        self._others = [item for item in case["objects"] if item is not self._pending]
         self._made: list[Raw] = []
-        # The scheduler records a failed binding by name, even on a later pod of that name.
-        metadata = self._pending["metadata"]
-        metadata["name"] += f"-{next(_SERIAL)}"
-        self.pod = f"{metadata['namespace']}/{metadata['name']}"
+        self.pod: str = case["pod"]
         """ "namespace/name" of the Pending pod."""
         self.refused = ""
         """What the API server has against an object of the case."""
@@ -124,7 +124,7 @@ class Loaded:
             self.refused = json.dumps(said)
             return
         self._made.append(item)
-        if item.get("status") and not (item["kind"] == "Pod" and not item["spec"].get("nodeName")):
+        if item.get("status") and not is_pending(item):
             path = f"{path_of(item)}/{metadata['name']}/status"
             self._api.call("PATCH", path, {"status": item["status"]}, MERGE)
 
