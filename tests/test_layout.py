@@ -160,5 +160,5 @@ def test_cause_codes_are_unique() -> None:
 
     assert sorted(found for found in codes if uses[found[0]] > 1) == [
         ("scheduling-gated", "kschedx/engine/causes/never_tried.py"),
-        ("scheduling-gated", "kschedx/explain/diagnoses/scheduler/gated.py"),
+        ("scheduling-gated", "kschedx/explain/diagnoses/scheduler/held_back.py"),
     ]

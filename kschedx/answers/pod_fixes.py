@@ -17,7 +17,7 @@ from kschedx.cluster.revisions import is_first_of_revision
 from kschedx.ecosystem.service_pods import service_of
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.waiting.rollout_stuck import RolloutStuck
+from kschedx.explain.diagnoses.waiting import RolloutStuck
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.investigation import Investigation
 from kschedx.explain.leads.actors import SAYS_TEMPORARY

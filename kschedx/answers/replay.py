@@ -49,10 +49,10 @@ from kschedx.explain.reported.agreement import Replayed
 from kschedx.explain.reported.placement import (
     Nomination,
     Placement,
+    StartProgress,
     kubelet_waits,
     terminating_victims,
 )
-from kschedx.explain.reported.start_progress import StartProgress
 from kschedx.explain.situation import Situation
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -30,7 +30,7 @@ from kschedx.engine.scheduler import Ability
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.explanation import Obstacles, obstacles_of
-from kschedx.explain.forecasts.preemption_summary import PreemptionSummary, PreemptionVerdict
+from kschedx.explain.forecasts.what_if import PreemptionSummary, PreemptionVerdict
 from kschedx.explain.investigation import investigate
 from kschedx.explain.rejections.blockers import Blocker
 from kschedx.explain.rejections.funnel import Stage

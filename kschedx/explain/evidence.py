@@ -21,9 +21,8 @@ from kschedx.cluster.workload import WorkloadState, state_of
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.causes.room import InsufficientResource
-from kschedx.explain.forecasts.preemption_summary import PreemptionSummary, summarize
 from kschedx.explain.forecasts.scale_up import ScaleUp, with_events
-from kschedx.explain.forecasts.what_if import NOTHING, WhatIf
+from kschedx.explain.forecasts.what_if import NOTHING, PreemptionSummary, WhatIf, summarize
 from kschedx.explain.leads.actors import Actor, find_actor
 from kschedx.explain.needs import Need
 from kschedx.explain.rejections.also_blocked import AlsoBlocked

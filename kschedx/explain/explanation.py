@@ -18,9 +18,8 @@ from kschedx.cluster.workload import WorkloadState
 from kschedx.engine.attempt import UNKNOWN_SCORING
 from kschedx.engine.traces import NodeTrace, Verdict
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.preemption_summary import PreemptionSummary
 from kschedx.explain.forecasts.scale_up import ScaleUp
-from kschedx.explain.forecasts.what_if import NOTHING, WhatIf
+from kschedx.explain.forecasts.what_if import NOTHING, PreemptionSummary, WhatIf
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.explain.rejections.blockers import (

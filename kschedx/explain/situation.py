@@ -24,8 +24,7 @@ from kschedx.engine.causes.room import (
     exceeds_node,
 )
 from kschedx.engine.traces import Traces
-from kschedx.explain.forecasts.preemption_summary import PreemptionSummary
-from kschedx.explain.forecasts.what_if import WhatIf
+from kschedx.explain.forecasts.what_if import PreemptionSummary, WhatIf
 from kschedx.explain.reported.placement import Nomination, Placement
 from kschedx.explain.resources.room import daemon_requests
 

@@ -18,7 +18,7 @@ from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.explanation import explain
 from kschedx.explain.forecasts.outlook import why_no_preemption
-from kschedx.explain.forecasts.preemption_summary import PreemptionVerdict
+from kschedx.explain.forecasts.what_if import PreemptionVerdict
 from kschedx.explain.investigation import investigate
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.rejections.funnel_rows import group_sentence

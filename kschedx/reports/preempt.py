@@ -15,7 +15,7 @@ from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.devices import NoDevices
 from kschedx.engine.traces import NodeTrace
 from kschedx.explain.diagnoses.scheduler.undecided import quoted_error
-from kschedx.explain.forecasts.preemption_summary import Victim, victims_of
+from kschedx.explain.forecasts.what_if import Victim, victims_of
 from kschedx.explain.kueue.explanation import AdmissionExplanation, QuotaHolder
 from kschedx.explain.rejections.blockers import ReportedCause, causes_of, unchecked_causes
 from kschedx.explain.remark import ignored_fields_sentence

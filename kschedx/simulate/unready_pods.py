@@ -11,7 +11,7 @@ from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS
 from kschedx.explain.needs import RETRY_SECONDS
-from kschedx.explain.reported.start_progress import StartProgress
+from kschedx.explain.reported.placement import StartProgress
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.store import ObjectStore
 

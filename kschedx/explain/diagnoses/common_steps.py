@@ -12,7 +12,7 @@ from kschedx.cluster.ownership import workload_kind
 from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import name_pods
-from kschedx.explain.forecasts.preemption_summary import PreemptionVerdict
+from kschedx.explain.forecasts.what_if import PreemptionVerdict
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import delete_command, kubectl
 from kschedx.fixes.edits.edit import Approach, Edit

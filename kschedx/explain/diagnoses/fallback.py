@@ -7,7 +7,7 @@ from typing import ClassVar, Final, Self
 
 from kschedx.cluster.events import events_of
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.nodes.wording import all_left, clause_on, named_or_counted
+from kschedx.explain.diagnoses.nodes.state import all_left, clause_on, named_or_counted
 from kschedx.explain.diagnoses.scheduler.sentences import early_causes, is_short, plain
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import Stage

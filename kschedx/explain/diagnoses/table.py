@@ -2,30 +2,26 @@
 
 from typing import Final
 
-from kschedx.explain.diagnoses import fallback
+from kschedx.explain.diagnoses import fallback, waiting
 from kschedx.explain.diagnoses.capacity import (
-    autoscaler_held_back,
+    at_maximum,
     full,
     large_request,
     not_offered,
-    pod_slots,
 )
 from kschedx.explain.diagnoses.devices import claims, shortage
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.kubelet import containers, images, no_error, not_pending, sandbox
+from kschedx.explain.diagnoses.kubelet import containers, no_error, not_pending, sandbox
 from kschedx.explain.diagnoses.neighbours import affinity, anti_affinity, spread
 from kschedx.explain.diagnoses.nodes import (
     changed_rules,
     labels,
-    missing,
-    starting,
     taints,
     unavailable,
 )
 from kschedx.explain.diagnoses.scheduler import (
     fits,
-    gangs,
-    gated,
+    held_back,
     not_replayed,
     other_schedulers,
     undecided,
@@ -35,12 +31,10 @@ from kschedx.explain.diagnoses.storage import (
     confined,
     in_use,
     limits,
-    no_matching_volume,
     provisioners,
     unreachable,
     unusable_claims,
 )
-from kschedx.explain.diagnoses.waiting import rollout_stuck, termination
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.remark import Remark, deduplicate
 
@@ -53,8 +47,8 @@ DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     no_error.OwnNodeDown,
     in_use.VolumeElsewhere,
     unusable_claims.ClaimNeedsScheduler,
-    images.WrongPlatform,
-    images.ImageNotPulled,
+    containers.WrongPlatform,
+    containers.ImageNotPulled,
     containers.MissingConfiguration,
     containers.MemoryLimitTooLow,
     containers.InitContainerUnfinished,
@@ -74,10 +68,10 @@ DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     other_schedulers.FargateRefuses,
     other_schedulers.OtherScheduler,
     other_schedulers.UnknownScheduler,
-    gated.Gated,
-    gangs.GangIncomplete,
+    held_back.Gated,
+    held_back.GangIncomplete,
     undecided.KindsNotRead,
-    gangs.GangWaits,
+    held_back.GangWaits,
     # A claim has no usable volume.
     unusable_claims.ClaimMissing,
     unusable_claims.ClaimTerminating,
@@ -85,7 +79,7 @@ DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     unusable_claims.VolumeLost,
     classes.NoDefaultClass,
     classes.ClassMissing,
-    no_matching_volume.NoMatchingVolume,
+    classes.NoMatchingVolume,
     provisioners.ProvisionerAbsent,
     provisioners.VolumeNotCreated,
     unreachable.ClaimTiedToNode,
@@ -104,7 +98,7 @@ DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     claims.DeviceClaimFull,
     # The attempt fails or is undecided, or the pod fits a node.
     undecided.SchedulerError,
-    gangs.GangNotChecked,
+    held_back.GangNotChecked,
     undecided.RuleNotReplayed,
     fits.SchedulerOutdated,
     fits.SchedulerDisagrees,
@@ -112,10 +106,10 @@ DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     fits.FitsNow,
     # The pod waits for its own rollout, or for pods that are leaving.
     changed_rules.OutdatedRevision,
-    rollout_stuck.RolloutStuck,
-    termination.TerminationStuck,
-    termination.WaitsForTermination,
-    termination.NominationOutdated,
+    waiting.RolloutStuck,
+    waiting.TerminationStuck,
+    waiting.WaitsForTermination,
+    waiting.NominationOutdated,
     # A volume ties the pod to nodes that reject it.
     confined.VolumeOnNode,
     confined.VolumeInZone,
@@ -135,8 +129,8 @@ DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     anti_affinity.Repelled,
     anti_affinity.HostPortInUse,
     # Labels, taints or the state of the nodes exclude them.
-    missing.NoNodes,
-    missing.NamedNodeMissing,
+    labels.NoNodes,
+    labels.NamedNodeMissing,
     labels.InvalidComparison,
     changed_rules.AddedNodeRule,
     changed_rules.OutdatedNodeRule,
@@ -147,8 +141,8 @@ DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     taints.AllTainted,
     unavailable.DrainHeldUp,
     unavailable.UnhealthyNodes,
-    starting.NoNetworkPlugin,
-    starting.StartupTaint,
+    unavailable.NoNetworkPlugin,
+    unavailable.StartupTaint,
     unavailable.CordonedNodes,
     unavailable.LeavingNodes,
     # The nodes lack devices.
@@ -158,13 +152,13 @@ DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     # The nodes lack capacity.
     not_offered.DevicesUnhealthy,
     large_request.RequestRaised,
-    autoscaler_held_back.AutoscalerHeldBack,
+    at_maximum.AutoscalerHeldBack,
     not_offered.ResourceMissing,
     large_request.PodTooLarge,
     full.RoomReserved,
     full.PreemptionRefused,
     full.DaemonNodeFull,
-    pod_slots.NoPodSlot,
+    at_maximum.NoPodSlot,
     full.ResourceUsedUp,
     full.NodesFull,
     # Nothing more specific applies.

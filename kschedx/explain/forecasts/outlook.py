@@ -13,8 +13,12 @@ from kschedx.cluster.clock import format_age
 from kschedx.engine.causes.devices import NoDevices
 from kschedx.engine.causes.placement import NodeCordoned
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.preemption_summary import PreemptionSummary, PreemptionVerdict
-from kschedx.explain.forecasts.what_if import ByHand, may_recover
+from kschedx.explain.forecasts.what_if import (
+    ByHand,
+    PreemptionSummary,
+    PreemptionVerdict,
+    may_recover,
+)
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.rejections.blockers import is_cordon_taint
 from kschedx.explain.rejections.funnel import Stage

@@ -1,23 +1,318 @@
-"""The search for changes that get a workload admitted. Each is replayed as it is printed."""
+"""The changes of queues and jobs that get a workload admitted. Each is replayed as it is printed."""
 
 from __future__ import annotations
 
+import difflib
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
-from typing import Final
+from typing import Any, ClassVar, Final
 
+from kschedx.api import kueue as api
+from kschedx.api.core import Namespace
+from kschedx.api.json_patch import Operation, apply_patch, as_document, json_patch
 from kschedx.api.kueue import ClusterQueue, KueueWorkload
+from kschedx.api.meta import Object
+from kschedx.api.node import Node
+from kschedx.api.pod import PodTemplate, Toleration
+from kschedx.api.quantity import amount, exact
 from kschedx.api.record import replace
-from kschedx.api.words import agree, as_sentence
+from kschedx.api.words import agree, as_sentence, few_names, format_count
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.placement import tolerated
+from kschedx.cluster.references import ObjectIdentity
+from kschedx.cluster.units import Unit
 from kschedx.explain.kueue import changes
-from kschedx.explain.kueue.changes import QueueingChange
 from kschedx.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
 from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.explain.kueue.evidence import AdmissionEvidence, missing
+from kschedx.explain.kueue.owners import GROUP_LABEL, is_gated
+from kschedx.fixes.commands import compact_json, kubectl, patch_command
+from kschedx.fixes.diffs import Diff, diff_of
+from kschedx.fixes.edits.edit import Cost, Edit, Step
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.owners import deliverer
-from kschedx.kueue.results import Obstacle, Slot
+from kschedx.kueue.results import FlavorLabels, FlavorTaint, Obstacle, QuotaInUse, Slot
+from kschedx.snapshot.files.convert import convert
+from kschedx.snapshot.kinds import BY_TYPE
+
+_RAISES: Final = {
+    "nominalQuota": "raise-nominal-quota",
+    "borrowingLimit": "raise-borrowing-limit",
+    "lendingLimit": "raise-lending-limit",
+}
+
+
+class QueueingChange(Edit):
+    """A change of a queue of Kueue or of a job, with the objects that it leaves."""
+
+    code: ClassVar[str] = "change-queueing"
+    cost: ClassVar[Cost] = Cost.RULE_LOOSENED
+
+    made: Step
+    objects: tuple[Object, ...]
+    """Kueue's objects after the change."""
+    item: Object | None
+    """The object to change, if the snapshot has it."""
+    notes: tuple[str, ...] = ()
+    diffs: tuple[Diff, ...] = ()
+    more: tuple[str, ...] = ()
+    """Sentences with the parts of the change that the message leaves out."""
+
+    @property
+    def message(self) -> str:
+        return self.made.message
+
+    @property
+    def ask(self) -> str:
+        of_job = all(isinstance(own, api.KueueWorkload) for own in self.objects)
+        return "" if of_job else "the queue's administrator"
+
+
+def _patch(code: str, message: str, item: Object, patch: Any, *notes: str) -> QueueingChange:
+    """Return a change of one of Kueue's objects. A dict is merged, and a list is a JSON patch."""
+    merges, kind = isinstance(patch, dict), BY_TYPE[type(item)]
+    if merges:
+        patch = {"spec": patch}
+        after = convert(_merged(as_document(item), patch), type(item))
+    else:
+        after = apply_patch(item, patch)
+    place = ("-n", item.namespace) if kind.namespaced else ()
+    style = "--type=merge" if merges else "--type=json"
+    command = kubectl("patch", kind.resource, item.name, *place, style, "-p", compact_json(patch))
+    target = replace(ObjectIdentity.of(item), kind=kind.kind)
+    step = Step(code, message, target, () if merges else tuple(patch), command)
+    return QueueingChange(step, (after,), item, notes)
+
+
+def _merged(document: Any, patch: Any) -> Any:
+    if not (isinstance(document, dict) and isinstance(patch, dict)):
+        return patch
+    return document | {key: _merged(document.get(key), value) for key, value in patch.items()}
+
+
+def _flavors(queue: api.ClusterQueue) -> Iterator[tuple[str, Any]]:
+    """Yield the quotas of each flavor of a queue, with their path for a JSON patch."""
+    for g, group in enumerate(queue.spec.resource_groups):
+        for f, flavor in enumerate(group.flavors):
+            yield f"/spec/resourceGroups/{g}/flavors/{f}", flavor
+
+
+def _test(path: str, name: str) -> Operation:
+    """Return the operation that makes a patch fail if the list has changed since the snapshot."""
+    return {"op": "test", "path": f"{path}/name", "value": name}
+
+
+def _add(path: str, value: object) -> Operation:
+    return {"op": "add", "path": path, "value": value}
+
+
+def repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+    """Yield the changes that are needed in any case, each for a fault of its own."""
+    queue, name, now = evidence.queue, evidence.queue_name, evidence.now
+    for item in (evidence.local_queue, queue):
+        if item.spec.stop_policy != api.NOT_STOPPED:
+            message = f"start {item.kind_name} {item.name} again, unless it is stopped on purpose"
+            yield _patch("repair-stop-policy", message, item, {"stopPolicy": api.NOT_STOPPED})
+    if evidence.verdict.obstacle is Obstacle.DEACTIVATED:
+        message = "activate its Workload again"
+        yield _patch("repair-active", message, evidence.workload, {"active": True})
+    if now is not None and now.obstacle is Obstacle.NAMESPACE:
+        if queue.spec.namespace_selector is None:
+            message = f"let {name} accept all namespaces, with namespaceSelector {{}}"
+            yield _patch("repair-namespaces", message, queue, {"namespaceSelector": {}})
+        yield from _label_namespace(evidence)
+    gone = next((own.names for own in evidence.inactive if own.reason == "FlavorNotFound"), ())
+    groups = queue.spec.resource_groups
+    if gone and all(any(own.name not in gone for own in group.flavors) for group in groups):
+        found = reversed([(path, own.name) for path, own in _flavors(queue) if own.name in gone])
+        patch = [o for path, n in found for o in (_test(path, n), {"op": "remove", "path": path})]
+        yield _patch("repair-flavors", f"remove flavor {few_names(gone)} from {name}", queue, patch)
+    if evidence.uncovered and groups and groups[0].flavors:
+        yield _cover(evidence, len(groups[0].flavors))
+
+
+def _label_namespace(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+    selector, name = evidence.queue.spec.namespace_selector, evidence.namespace
+    if selector is None or (item := evidence.snapshot.get(Namespace, name)) is None:
+        return
+    terms = (own for own in selector.match_expressions if own.operator == "In" and own.values)
+    labels = {own.key: own.values[0] for own in terms} | selector.match_labels
+    if labels and "kubernetes.io/metadata.name" not in labels:
+        pairs = [f"{key}={value}" for key, value in labels.items()]
+        command = kubectl("label", "namespace", name, *pairs, "--overwrite")
+        message = f"label namespace {name} with {few_names(pairs)}"
+        step = Step("repair-namespaces", message, ObjectIdentity.of(item), command=command)
+        metadata = replace(item.metadata, labels=item.metadata.labels | labels)
+        yield QueueingChange(step, (replace(item, metadata=metadata),), item)
+
+
+def _cover(evidence: AdmissionEvidence, flavors: int) -> QueueingChange:
+    """Return the change that adds resources to the first group, with all that the nodes have."""
+    path, quotas, patch = "/spec/resourceGroups/0", [], []
+    for name, needed in evidence.uncovered.items():
+        nodes = (own.status.allocatable for own in evidence.snapshot.all(Node).values())
+        quota = exact(name, max(needed, sum(amount(name, own.get(name, 0)) for own in nodes)))
+        quotas.append(f"{quota} {name}")
+        patch.append(_add(f"{path}/coveredResources/-", name))
+        value = {"name": name, "nominalQuota": quota}
+        patch += (_add(f"{path}/flavors/{f}/resources/-", value) for f in range(flavors))
+    each = " in each flavor" if flavors > 1 else ""
+    message = f"give {evidence.queue_name} a quota of {few_names(quotas)}{each}"
+    return _patch("cover-resource", message, evidence.queue, patch)
+
+
+def policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+    """Yield changes of the queue's order and of its preemption policy, the mildest first."""
+    queue, name, lower = evidence.queue, evidence.queue_name, "LowerPriority"
+    is_strict = queue.spec.queueing_strategy == "StrictFIFO"
+    if is_strict and evidence.verdict.obstacle is Obstacle.BEHIND_HEAD:
+        message, price = f"set {name} to BestEffortFIFO", "Large workloads may then wait longer."
+        spec = {"queueingStrategy": "BestEffortFIFO"}
+        yield _patch("set-queueing-strategy", message, queue, spec, price)
+    policy = queue.spec.preemption
+    within = {"withinClusterQueue": lower} if policy.within_cluster_queue == api.NEVER else {}
+    reclaim = {"reclaimWithinCohort": lower} if policy.reclaim_within_cohort == api.NEVER else {}
+    borrow = reclaim | {"borrowWithinCohort": lower}
+    options = [within, reclaim, {"reclaimWithinCohort": "Any"}, borrow, within | borrow]
+    for option in options if queue.spec.cohort_name else [within]:
+        if option and evidence.shortfalls and not evidence.hopeless:
+            message = f"in {name}, set {few_names([f'{k} to {to}' for k, to in option.items()])}"
+            nested = {key: {"policy": lower} for key in option if key == "borrowWithinCohort"}
+            yield _patch("set-preemption-policy", message, queue, {"preemption": option | nested})
+
+
+def raised(queue: api.ClusterQueue, field: str, extra: Mapping[Slot, int]) -> QueueingChange | None:
+    """Return the change that raises a field of some quotas; None if that is not possible."""
+    patch, words = list[Operation](), []
+    for path, flavor in _flavors(queue):
+        for r, own in enumerate(flavor.resources):
+            if (more := extra.get((flavor.name, own.name))) is None:
+                continue
+            limits = {"borrowingLimit": own.borrowing_limit, "lendingLimit": own.lending_limit}
+            if (old := limits.get(field, own.nominal_quota)) is None:
+                return None
+            was = amount(own.name, old)
+            if field == "lendingLimit" and was + more > amount(own.name, own.nominal_quota):
+                return None
+            place, unit = f"{path}/resources/{r}", Unit.of(own.name, was + more, [was])
+            patch += [_test(path, flavor.name), _test(place, own.name)]
+            patch.append(_add(f"{place}/{field}", exact(own.name, was + more)))
+            after = unit.amount(was + more, needed=True)
+            words.append(f"from {unit.number(was)} to {after} in flavor {flavor.name}")
+    if not patch:
+        return None
+    message = f"raise the {field} of ClusterQueue {queue.name} {words[0]}"
+    rest = tuple(f"Also raise it {each}." for each in words[1:])
+    return replace(_patch(_RAISES[field], message, queue, patch), more=rest)
+
+
+def _of_job(
+    evidence: AdmissionEvidence, step: Step, diffs: Sequence[Diff] = (), **spec: Any
+) -> QueueingChange:
+    """Return a change of a job, which gives all its waiting Workloads these fields."""
+    owner, item = evidence.queued.owner, evidence.queued.item
+    mutable = isinstance(item, Workload) and item.runs_to_completion and item.suspended
+    patch, exists = step.patch if mutable else (), evidence.workload.metadata.uid
+    command = (patch_command(*owner, patch) if patch else step.command) if exists else ""
+    step = replace(step, target=ObjectIdentity(*owner), patch=patch, command=command)
+    objects = tuple(replace(own, spec=replace(own.spec, **spec)) for own in evidence.siblings)
+    notes = (f"Recreate the {owner.kind} to apply it.",) if exists and not command else ()
+    return QueueingChange(step, objects, item, notes, tuple(diffs))
+
+
+def other_queues(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+    """Yield changes to other LocalQueues, first to those that the label may have meant."""
+    current = evidence.workload.spec.queue_name
+    ranked = sorted(
+        (own.spec.cluster_queue != current, -difflib.SequenceMatcher(None, n, current).ratio(), n)
+        for n, own in evidence.local_queues.items()
+        if n != current
+    )
+    for *_, name in ranked:
+        step = Step("use-queue", f"use LocalQueue {name}", command=_queue_command(evidence, name))
+        yield _of_job(evidence, step, queue_name=name)
+
+
+def _queue_command(evidence: AdmissionEvidence, name: str) -> str:
+    """Return the command that names another queue; empty if Kueue's webhook would refuse it."""
+    queued, owner = evidence.queued, evidence.queued.owner
+    label = "-n", owner.namespace, f"{api.QUEUE_LABEL}={name}", "--overwrite"
+    is_labelled = queued.item and api.QUEUE_LABEL in queued.item.metadata.labels
+    if queued.integration.keeps_queue and is_labelled:
+        if any(p.spec.node_name for q in evidence.kueue.index.by_owner[owner] for p in q.pods):
+            return ""
+    elif not queued.api_version and (pod := next(filter(is_gated, queued.pods), None)):
+        group = pod.labels.get(GROUP_LABEL)
+        which = ("-l", f"{GROUP_LABEL}={group}") if group else (pod.name,)
+        return "" if evidence.siblings[1:] else kubectl("label", "pods", *which, *label)
+    elif owner.kind == "Workload":
+        return _patch("", "", evidence.workload, {"queueName": name}).made.command
+    group = queued.api_version.rpartition("/")[0]
+    kind = owner.kind if "." in owner.kind or "." not in group else f"{owner.kind}.{group}"
+    return kubectl("label", f"{kind.lower()}/{owner.name}", *label)
+
+
+def fewer_pods(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+    """Yield the changes to as many pods as the queue can ever admit, and as it can admit now."""
+    stuck, now, pod_sets = evidence.stuck, evidence.now, evidence.workload.spec.pod_sets
+    if not (stuck and now and evidence.shortfalls) or evidence.queued.integration.keeps_size:
+        return
+    flavor = evidence.shortfalls[0].flavor
+    misfits = (own for each in now.pod_sets if each.name == stuck.name for own in each.misfits)
+    busy = tuple(own for own in misfits if isinstance(own, QuotaInUse) and own.flavor == flavor)
+    counts = {
+        min(stuck.count * (own.request - missing(own)) // max(1, own.request) for own in short)
+        for short in (evidence.shortfalls, evidence.shortfalls + busy)
+    }
+    for count in sorted((n for n in counts if 0 < n < stuck.count), reverse=True):
+        pods = format_count(count, "pod") + (f" of pod set {stuck.name}" if pod_sets[1:] else "")
+        message = f"run {pods} at once instead of {stuck.count}, if they need not run together"
+        patch = (_add("/spec/parallelism", count),) if (pod_sets[0].min_count or 0) < count else ()
+        fewer = (
+            replace(p, count=count, min_count=None) if p.name == stuck.name else p for p in pod_sets
+        )
+        yield _of_job(evidence, Step("run-fewer-pods", message, patch=patch), pod_sets=tuple(fewer))
+
+
+def other_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
+    """Yield changes that let the pods use a flavor: tolerations, or a shorter nodeSelector."""
+    item, pod_sets = evidence.queued.item, evidence.workload.spec.pod_sets
+    misfits = evidence.stuck.misfits if evidence.stuck else ()
+    tainted = [own.flavor for own in misfits if isinstance(own, FlavorTaint)]
+    excluded = [own.flavor for own in misfits if isinstance(own, FlavorLabels)]
+    for name in (*tainted, *(excluded if evidence.hopeless else ())):
+        flavor = evidence.snapshot.all(api.ResourceFlavor)[name].spec
+        edit = _tolerating if name in tainted else _not_excluding
+        sets = tuple(replace(p, template=edit(p.template, flavor)) for p in pod_sets)
+        if not (changed := [new.name for new in sets if new not in pod_sets]):
+            continue
+        which = f"pod set {few_names(changed)}" if pod_sets[1:] else "its pods"
+        if name in tainted:
+            taints = few_names(list(map(str, flavor.node_taints)))
+            code, what = "add-toleration", f"let {which} tolerate {taints}"
+        else:
+            keys = few_names(list(flavor.node_labels), "or")
+            code, what = "drop-node-selector", f"remove {keys} from the nodeSelector of {which}"
+        step, diffs = Step(code, f"{what}, to use flavor {name}"), []
+        if isinstance(item, Workload) and (after := edit(item.template, flavor)) != item.template:
+            step = replace(step, patch=json_patch(item.template, after, "/spec/template"))
+            documents = as_document(item.template), as_document(after)
+            diffs = [diff_of(f"{item.kind} {item.name}", *documents, "spec.template")]
+        yield _of_job(evidence, step, [*filter(None, diffs)], pod_sets=sets)
+
+
+def _not_excluding(template: PodTemplate, flavor: api.ResourceFlavorSpec) -> PodTemplate:
+    selector = template.spec.node_selector.items()
+    kept = {key: value for key, value in selector if flavor.node_labels.get(key, value) == value}
+    return replace(template, spec=replace(template.spec, node_selector=kept))
+
+
+def _tolerating(template: PodTemplate, flavor: api.ResourceFlavorSpec) -> PodTemplate:
+    own, taints = template.spec.tolerations, flavor.node_taints
+    new = (Toleration(t.key, "Equal", t.value, t.effect) for t in taints if not tolerated(t, own))
+    return replace(template, spec=replace(template.spec, tolerations=(*own, *new)))
+
 
 _MAX_TRIES: Final = 5
 """The number of changes of one kind that are replayed."""

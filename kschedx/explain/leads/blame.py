@@ -24,7 +24,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.actors import Actor, ActorState
 from kschedx.explain.leads.lead import Certainty, Lead
 from kschedx.explain.needs import RETRY_SECONDS, NeedKind
-from kschedx.explain.reported.start_progress import StartProgress
+from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.commands import describe_command, kschedx, kubectl, log_command
 from kschedx.fixes.edits.corrections import CorrectTaint
 from kschedx.fixes.edits.edit import Approach

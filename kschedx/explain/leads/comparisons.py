@@ -37,7 +37,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.lead import Certainty, Lead
 from kschedx.explain.leads.warnings import owners_of
 from kschedx.explain.needs import Need
-from kschedx.explain.reported.start_progress import StartProgress
+from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.commands import delete_command, describe_command, kubectl
 from kschedx.fixes.edits.corrections import CorrectValue, UndoRollout
 from kschedx.fixes.edits.edit import Approach

@@ -17,7 +17,7 @@ from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import HypotheticalRules
 from kschedx.engine.traces import Verdict
-from kschedx.explain.forecasts.preemption_summary import Victim, victims_of
+from kschedx.explain.forecasts.what_if import Victim, victims_of
 from kschedx.explain.rejections.also_blocked import assumptions
 from kschedx.explain.rejections.blockers import ReportedCause, causes_of
 from kschedx.explain.resources.room import NodeRoom, node_usage

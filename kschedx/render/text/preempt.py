@@ -8,7 +8,7 @@ from rich.text import Text
 
 from kschedx.api.words import format_count, join_names
 from kschedx.cluster.names import relative_name
-from kschedx.explain.forecasts.preemption_summary import Victim
+from kschedx.explain.forecasts.what_if import Victim
 from kschedx.render import tones
 from kschedx.render.text.page import (
     Page,

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from kschedx.ecosystem.actors import known_actor
-from kschedx.explain.kueue.sentences import KUEUE as REPLAYED_KUEUE
+from kschedx.explain.kueue.diagnosis import KUEUE as REPLAYED_KUEUE
 from kschedx.explain.needs import NeedKind
 from tests.explain.leads import incidents
 from tests.explain.leads.incidents import (

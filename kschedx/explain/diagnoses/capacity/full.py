@@ -35,10 +35,10 @@ from kschedx.explain.forecasts.outlook import (
     why_by_hand,
     why_no_preemption,
 )
-from kschedx.explain.forecasts.preemption_summary import PreemptionVerdict
+from kschedx.explain.forecasts.what_if import PreemptionVerdict
 from kschedx.explain.needs import NeedKind
 from kschedx.explain.remark import Remark, remark
-from kschedx.explain.resources.request_origin import Source, request_origins
+from kschedx.explain.resources.requests import Source, request_origins
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.explain.situation import Situation
 from kschedx.fixes.edits.edit import Approach

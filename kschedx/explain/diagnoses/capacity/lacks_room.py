@@ -14,8 +14,13 @@ from kschedx.cluster.units import Unit
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel_rows import phrase
-from kschedx.explain.resources.request_origin import limit_as_request, request_origin
-from kschedx.explain.resources.requests import PartKind, RequestPart, resource_request
+from kschedx.explain.resources.requests import (
+    PartKind,
+    RequestPart,
+    limit_as_request,
+    request_origin,
+    resource_request,
+)
 from kschedx.explain.resources.room import is_resized
 from kschedx.explain.resources.shortage import Shortage
 

@@ -32,8 +32,12 @@ from kschedx.explain.diagnoses.capacity.lacks_room import (
 )
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.remark import Causes, Remark, amount_fact, remark
-from kschedx.explain.resources.request_origin import RequestOrigin, Source, request_origin
-from kschedx.explain.resources.requests import resource_request
+from kschedx.explain.resources.requests import (
+    RequestOrigin,
+    Source,
+    request_origin,
+    resource_request,
+)
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep

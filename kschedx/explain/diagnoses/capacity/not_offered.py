@@ -27,7 +27,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.actors import Actor, ActorState
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Causes, Remark, remark
-from kschedx.explain.resources.request_origin import request_origin
+from kschedx.explain.resources.requests import request_origin
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.fixes.commands import kubectl, log_command
 from kschedx.fixes.edits.corrections import CorrectValue

@@ -23,7 +23,7 @@ from kschedx.explain.diagnoses.nodes.state import condition_of
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import HAS_A_NODE
 from kschedx.explain.needs import AGENT_SECONDS, Need, NeedKind
-from kschedx.explain.reported.start_progress import StartProgress
+from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.commands import describe_command, kubectl
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep

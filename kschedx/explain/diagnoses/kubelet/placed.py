@@ -11,7 +11,7 @@ from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import HAS_A_NODE
 from kschedx.explain.needs import Need, NeedKind
-from kschedx.explain.reported.start_progress import StartProgress
+from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.commands import describe_command
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep

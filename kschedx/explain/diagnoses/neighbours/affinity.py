@@ -18,7 +18,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_selectors import PARTNER_REMEDIES
 from kschedx.engine.causes.neighbours import NoPodToBeNear
 from kschedx.engine.causes.room import TooManyPods
-from kschedx.explain.diagnoses.capacity.pod_slots import more_addresses_step
+from kschedx.explain.diagnoses.capacity.at_maximum import more_addresses_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.neighbours.scope import (
     GROUPS_TOLD,

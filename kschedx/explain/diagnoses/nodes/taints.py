@@ -21,7 +21,7 @@ from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTai
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.traces import AlikeNodes
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.nodes.wording import all_left
+from kschedx.explain.diagnoses.nodes.state import all_left
 from kschedx.explain.diagnoses.scheduler.other_schedulers import unsupported_by_fargate
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import NodeGroup, Stage, stage_of

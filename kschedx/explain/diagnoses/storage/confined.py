@@ -22,8 +22,7 @@ from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTai
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.storage.claims import start_empty
-from kschedx.explain.diagnoses.storage.nodes import other_groups, tell_groups
-from kschedx.explain.diagnoses.storage.places import Place, out_of_reach
+from kschedx.explain.diagnoses.storage.places import Place, other_groups, out_of_reach, tell_groups
 from kschedx.explain.diagnoses.storage.provisioners import is_static
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.blockers import is_cordon_taint

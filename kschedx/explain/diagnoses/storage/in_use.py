@@ -15,7 +15,7 @@ from kschedx.cluster.placement import untolerated_taints
 from kschedx.engine.causes.room import ClaimInUse, DiskInUse
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.storage.claims import ClaimDiagnosis, first_cause
-from kschedx.explain.diagnoses.storage.nodes import on_usable_nodes, other_groups, tell_groups
+from kschedx.explain.diagnoses.storage.places import on_usable_nodes, other_groups, tell_groups
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS, default_outlook
 from kschedx.explain.remark import Remark, remark

@@ -15,7 +15,7 @@ from kschedx.engine.causes.claims import StorageExhausted
 from kschedx.engine.causes.room import DriverNotInstalled, VolumeLimitReached
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.storage.claims import ClaimDiagnosis, size_of
-from kschedx.explain.diagnoses.storage.nodes import (
+from kschedx.explain.diagnoses.storage.places import (
     decisive,
     on_usable_nodes,
     other_groups,

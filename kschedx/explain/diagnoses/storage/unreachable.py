@@ -20,8 +20,14 @@ from kschedx.cluster.placement import HOSTNAME, ZONE
 from kschedx.engine.causes.claims import ProvisionedElsewhere, VolumeInOtherZone, VolumeOutOfReach
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.storage.claims import ClaimDiagnosis, start_empty
-from kschedx.explain.diagnoses.storage.nodes import decisive, other_groups, tell_groups
-from kschedx.explain.diagnoses.storage.places import Place, out_of_reach, unreachable_volume
+from kschedx.explain.diagnoses.storage.places import (
+    Place,
+    decisive,
+    other_groups,
+    out_of_reach,
+    tell_groups,
+    unreachable_volume,
+)
 from kschedx.explain.diagnoses.storage.provisioners import is_static
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS, default_outlook
