@@ -23,7 +23,7 @@ from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.kueue.diagnoses import Admitted, diagnose_admission
-from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis, check_controller, workloads_read
+from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis, check_controller
 from kschedx.explain.kueue.evidence import AdmissionEvidence, KueueView
 from kschedx.explain.kueue.explain import explain_admission
 from kschedx.explain.kueue.explanation import AdmissionExplanation
@@ -36,6 +36,7 @@ from kschedx.explain.kueue.owners import (
     planned_workload,
     pod_set_of,
 )
+from kschedx.explain.kueue.sentences import workloads_read
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.fixes.edits.manual import ManualStep

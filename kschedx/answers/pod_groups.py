@@ -21,7 +21,7 @@ from kschedx.cluster.pod_groups import group_of_job, unread_kinds
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.batch import Batch
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.explain.gangs.pod_group import GroupExplanation, explain_group
+from kschedx.explain.gangs import GroupExplanation, explain_group
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.fixes.fix import Fix, Fixes

@@ -1,7 +1,4 @@
-"""The explanation of why a pod is pending.
-
-For a pod that is already assigned to a node, it describes the pod's state on that node.
-"""
+"""The explanation of why a pod is Pending, or of its state on its node."""
 
 from __future__ import annotations
 
@@ -32,8 +29,12 @@ from kschedx.explain.rejections.blockers import (
     node_results,
     traces_of_all,
 )
-from kschedx.explain.rejections.closest_node import ClosestNode, describe_shortfalls
-from kschedx.explain.rejections.funnel_rows import FunnelRow, funnel_rows
+from kschedx.explain.rejections.funnel_rows import (
+    ClosestNode,
+    FunnelRow,
+    describe_shortfalls,
+    funnel_rows,
+)
 from kschedx.explain.remark import Remark
 from kschedx.explain.reported.agreement import Agreement, AgreementStatus
 from kschedx.explain.reported.placement import Nomination, Placement
@@ -98,10 +99,7 @@ class ExplainedWorkload(WorkloadState, kw_only=True):
 
 
 class Explanation(Record):
-    """The explanation of a pod's scheduling state, such as why it is pending.
-
-    Pods that are blocked by the same causes share one explanation.
-    """
+    """The explanation of a pod's scheduling state. Pods with the same causes share one."""
 
     pods: tuple[PodReference, ...]
     situation: Situation
@@ -113,32 +111,17 @@ class Explanation(Record):
     """The name of the scheduler that handles the pods."""
     node_count: int
     funnel: tuple[FunnelRow, ...] = ()
-    """The nodes that reject the pod, grouped by the main cause on each.
-
-    Permanent causes, such as labels and taints, come first.
-    """
+    """The nodes that reject the pod, by their main cause. Permanent ones, such as taints, come first."""
     needs_funnel: Hidden[bool] = False
-    """Whether the short output lists the rejecting nodes by cause.
-
-    It does if the sentences of the diagnosis do not cover all nodes.
-    """
+    """Whether the short output shows `funnel`, because the sentences do not cover all nodes."""
     closest: ClosestNode | None = None
-    """The node that is closest to fitting the pod, and the workloads that use its capacity.
-
-    It is null unless a lack of capacity keeps the pod Pending.
-    """
+    """The node that is closest to fitting, and who uses it; null unless capacity is lacking."""
     feasible: NodeNames = ()
     """Names of the nodes that the pod fits."""
     winners: NodeNames = ()
-    """Names of the nodes that the scheduler may choose for the pod.
-
-    There are several if the nodes tie.
-    """
+    """Names of the nodes that the scheduler may choose. There are several if they tie."""
     sought: int | None = None
-    """The number of feasible nodes after which the real scheduler stops searching.
-
-    It is null if the scheduler checks all nodes.
-    """
+    """The number of feasible nodes at which the scheduler stops searching; null if it checks all."""
     sought_by: str = ""
     """The scheduler setting that limits how many feasible nodes it searches for."""
     retry: str = ""
@@ -152,10 +135,7 @@ class Explanation(Record):
     shortfalls: Hidden[tuple[str, ...]] = ()
     """Texts on how much of each resource the closest node lacks, and on who holds it."""
     fragmentation: tuple[Fragmentation, ...] = ()
-    """The resources that are free in sufficient total, but are spread over too many nodes.
-
-    No single node has enough of them for the pod.
-    """
+    """The resources of which enough is free in total, but not on any single node."""
     preemption: PreemptionSummary | None = None
     """The result of trying to fit the pod by evicting others; null if that was not tried."""
     scheduler_message: str = ""
@@ -169,10 +149,7 @@ class Explanation(Record):
     computes.
     """
     recorded: RecordedMessage | None = None
-    """The message that the cluster's scheduler recorded for the pod.
-
-    It is set only if kschedx cannot evaluate the pod itself, and is null otherwise.
-    """
+    """The message that the cluster's scheduler recorded; null unless no replay is possible."""
     placement: Placement | None = None
     """The pod's state on its node; null if the pod has no node."""
     nomination: Nomination | None = None
@@ -180,25 +157,13 @@ class Explanation(Record):
     not_modelled: tuple[str, ...] = ()
     """Plugins and features that affect the pod but that kschedx does not model."""
     otherwise: Explanation | None = None
-    """The result that the pod would get if the scheduler tried to place it.
-
-    It is set only for a pod that the scheduler skips, such as one with a scheduling gate.
-    """
+    """The result if the scheduler tried a pod that it skips, such as a gated one; otherwise null."""
     also_blocked: AlsoBlocked | None = None
-    """The expected result once the causes in `rejection` are fixed.
-
-    It is null unless the pod is rejected before any node is checked.
-    """
+    """The expected result once the causes in `rejection` are fixed; null if there are none."""
     what_if: WhatIf = NOTHING
-    """The results of scheduling the pod again with certain other pods removed.
-
-    For example, the terminating pods are removed. The results help to determine `situation`.
-    """
+    """The results of trying the pod again without certain pods, such as terminating ones."""
     scale_up: ScaleUp | None = None
-    """How the node autoscaler is expected to react to the pending pod.
-
-    It is null if the cluster has no autoscaler, or if the pod needs no new node.
-    """
+    """The expected reaction of the autoscaler; null if there is none, or no new node is needed."""
     fixes: Fixes | None = None
     """The changes that would let the pod run; null if no search for fixes was made."""
     requests: tuple[ResourceRequest, ...] = ()
@@ -206,10 +171,7 @@ class Explanation(Record):
     remarks: tuple[Remark, ...] = ()
     """Further details about the causes, and notes on what a snapshot cannot show."""
     nodes: tuple[NodeResult, ...] = ()
-    """The result for each node if --nodes is given; otherwise empty.
-
-    Nodes that fit come first, then those with the fewest causes.
-    """
+    """With --nodes, the result for each node. Those with the fewest causes come first."""
     reworded_count: Hidden[int] = 0
     """Number of pods whose real scheduler message has the simulated reasons, but a different text."""
 

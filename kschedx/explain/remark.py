@@ -16,10 +16,7 @@ from kschedx.engine.causes.cause import Cause
 from kschedx.engine.traces import AlikeNodes
 
 NAMED_OBJECTS: Final = 20
-"""The maximum number of objects that a remark lists.
-
-A remark that may concern more objects gives their total number in its `facts`.
-"""
+"""The maximum number of objects that a remark lists. Its `facts` then have the total number."""
 
 C = TypeVar("C", bound=Cause)
 
@@ -30,15 +27,9 @@ class Remark(Record):
     code: str
     message: str
     facts: Facts = field(default_factory=dict)
-    """The values in the message, for programs to read.
-
-    The key of an amount ends with its unit, as in "request_milli".
-    """
+    """The values in the message. The key of an amount ends with its unit, as in "request_milli"."""
     objects: tuple[ObjectIdentity, ...] = ()
-    """The Kubernetes objects that the message mentions.
-
-    Objects that are not in the snapshot are left out.
-    """
+    """The objects that the message mentions, as far as the snapshot has them."""
 
 
 def remark(code: str, message: str, *objects: Object | None, **facts: Any) -> Remark:

@@ -30,16 +30,10 @@ from kschedx.explain.resources.room import daemon_requests
 
 
 class Situation(enum.StrEnum):
-    """The classification of a pod's scheduling state.
-
-    Lists of Pending pods use this order, with the most severe first.
-    """
+    """The classification of a pod's scheduling state, in the order of lists: the most severe first."""
 
     REJECTED_BEFORE_NODES = "rejected-before-nodes"
-    """The pod is rejected before any node is checked.
-
-    A typical reason is a missing or unbound PersistentVolumeClaim.
-    """
+    """The pod is rejected before any node is checked, typically for a missing or unbound claim."""
     NO_NODES = "no-nodes"
     PLACEMENT_EXCLUDES_ALL = "placement-excludes-all"
     """Placement rules exclude every node, regardless of free capacity."""
@@ -124,10 +118,7 @@ def classify_attempt(
     placement: Placement | None,
     nomination: Nomination | None,
 ) -> Situation | None:
-    """Classify the pod's state, for example as finished, already on a node or being deleted.
-
-    Return None if every node was checked and rejects the pod.
-    """
+    """Classify the pod's state, such as finished; None if every node was checked and rejects it."""
     pod = attempt.pod.pod
     if pod.terminal:
         return Situation.FINISHED

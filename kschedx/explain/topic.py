@@ -1,7 +1,4 @@
-"""The topics of the paragraphs in a report.
-
-Each has a heading for people and a code for programs.
-"""
+"""The topics of a report's paragraphs, each with a heading for people and a code for programs."""
 
 import enum
 

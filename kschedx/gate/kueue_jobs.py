@@ -18,12 +18,13 @@ from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
-from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis, flavor_rows, in_flavors
+from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.explain.kueue.evidence import AdmissionEvidence, KueueView
 from kschedx.explain.kueue.fixes import AdmissionFixSearch
 from kschedx.explain.kueue.never_admitted import NoWorkload, is_managed
 from kschedx.explain.kueue.nodes import NodeCheck, NodeFit
 from kschedx.explain.kueue.owners import Queued, planned_workload, pod_set_of
+from kschedx.explain.kueue.sentences import flavor_rows, in_flavors
 from kschedx.fixes.fix import Fix, for_manifests
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Suspect, pods_would_not

@@ -16,7 +16,7 @@ from kschedx.api.words import join_names
 from kschedx.cluster.pod_groups import group_of_new_job, pods_of_job, unread_kinds
 from kschedx.cluster.references import ObjectName
 from kschedx.engine.scheduler import Ability
-from kschedx.explain.gangs.pod_group import GroupExplanation, explain_group
+from kschedx.explain.gangs import GroupExplanation, explain_group
 from kschedx.gate.applied import Applied
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, key_of

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from kschedx.explain.gangs.pod_group import GroupState
+from kschedx.explain.gangs import GroupState
 from kschedx.gate.findings import Severity
 from kschedx.render import why_tones
 from kschedx.reports.check import CheckReport

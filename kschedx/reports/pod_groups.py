@@ -5,7 +5,7 @@ from __future__ import annotations
 from kschedx.api.published import Hidden, published
 from kschedx.api.words import agree, format_count
 from kschedx.cluster.units import Unit
-from kschedx.explain.gangs.pod_group import GroupExplanation
+from kschedx.explain.gangs import GroupExplanation
 from kschedx.fixes.fix import Fix, Fixes, fix_by_number
 from kschedx.reports.queues import QueueRow
 from kschedx.reports.report import Report

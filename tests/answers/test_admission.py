@@ -11,7 +11,7 @@ import tomllib
 import pytest
 
 from kschedx.api.json_patch import patched
-from kschedx.explain.kueue.diagnosis import gap
+from kschedx.explain.kueue.sentences import gap
 from kschedx.kueue.results import KueueGap, UncheckedPart
 from kschedx.snapshot.files.yaml_values import read_value
 from tests.form import flat

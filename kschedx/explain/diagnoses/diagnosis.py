@@ -5,6 +5,7 @@ A cause says why one node rejects a pod. A diagnosis explains the pod's state as
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from typing import ClassVar, Generic, Self, TypeVar
 
@@ -33,25 +34,26 @@ class BaseDiagnosis(Record, Generic[E]):
     """The identifier in kebab-case. It is public and never changes."""
     helps: ClassVar[str]
     """One or two sentences for the manual on what usually helps."""
+    fixed_reason: ClassVar[str]
+    """The `reason`, if it needs no evidence. {node} stands for the attribute of that name."""
+    fixed_shared_reason: ClassVar[str] = ""
 
     @classmethod
     def recognize(cls, evidence: E) -> Self | None:
-        """Return the diagnosis, or None if it does not apply.
-
-        It is only called if no earlier entry of its table applies.
-        """
+        """Return the diagnosis if it applies. It is called only if no earlier one of its table does."""
         raise NotImplementedError
 
     def reason(self, evidence: E) -> str:
         """Return the cause as a clause for the headline, such as "its volume is attached to n1"."""
-        raise NotImplementedError
+        return self.filled(self.fixed_reason)
 
     def shared_reason(self, evidence: E) -> str:
-        """Return the cause as it is worded in the list of all Pending pods.
+        """Return the cause for the list of all Pending pods, in which equal texts share a row."""
+        return self.filled(self.fixed_shared_reason) or self.reason(evidence)
 
-        Pods for which this text is the same share one row of the list.
-        """
-        return self.reason(evidence)
+    def filled(self, text: str) -> str:
+        """Return the text with the values of the attributes that it names in braces."""
+        return re.sub(r"\{(\w+)\}", lambda name: str(getattr(self, name[1])), text)
 
     def story(self, evidence: E) -> Iterable[str]:
         """Yield up to four sentences that tell how the cause keeps the pod from running."""
@@ -69,6 +71,9 @@ class Diagnosis(BaseDiagnosis[Evidence]):
     """Whether something is wrong with a workload even if none of its pods is missing."""
     is_open: ClassVar[bool] = False
     """Whether it names only a symptom, so that a Warning or a failing condition may be the cause."""
+    shows_funnel: ClassVar[bool] = True
+    """Whether a table of the rejecting nodes can add to the sentences."""
+    fixed_state: ClassVar[str] = ""
     waiting: ClassVar[str] = ""
     """A sentence on what the pod waits for. By default, it follows from the causes on the nodes."""
     fixed_outlook: ClassVar[tuple[str, ...]] = ()
@@ -83,8 +88,8 @@ class Diagnosis(BaseDiagnosis[Evidence]):
 
     def state(self, evidence: Evidence) -> str:
         """Return the pod's state for the headline: "is Pending", "would be Pending" or similar."""
-        if evidence.pod.metadata.uid:
-            return "is Pending"
+        if self.fixed_state or evidence.pod.metadata.uid:
+            return self.filled(self.fixed_state) or "is Pending"
         return (
             "may be Pending" if evidence.situation is Situation.NOT_CHECKED else "would be Pending"
         )
@@ -99,13 +104,12 @@ class Diagnosis(BaseDiagnosis[Evidence]):
 
     def needs_funnel(self, evidence: Evidence) -> bool:
         """Return whether the report needs a table of why each group of nodes rejects the pod."""
-        return len(evidence.funnel.groups) > 1 and not evidence.attempt.winners
+        return (
+            self.shows_funnel and len(evidence.funnel.groups) > 1 and not evidence.attempt.winners
+        )
 
     def short_resource(self, evidence: Evidence) -> tuple[str, str] | None:
-        """Return the node and the resource whose usage the report should list by workload.
-
-        An example is ("n1", "cpu"). Return None if the report needs no such list.
-        """
+        """Return a node and a resource, such as ("n1", "cpu"), if the report should list its users."""
         return None
 
     def outlook(self, evidence: Evidence) -> Iterable[str]:
@@ -121,8 +125,5 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         return not any(isinstance(edit, self.useless) for edit in edits)
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterable[ManualStep]:
-        """Yield advice to add once the fixes are chosen. `offered` has the edits of those fixes.
-
-        By default, there is such advice only if no fix was found.
-        """
+        """Yield advice to add to the fixes with the `offered` edits; by default only if there is none."""
         return () if offered else last_resort_steps(evidence)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.cluster.events import events_of
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -17,10 +17,7 @@ from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.snapshot.events import event_subjects
 
 _MAX_GROUPS = 3
-"""The maximum number of node groups to describe in sentences.
-
-If there are more, a table is shown.
-"""
+"""The maximum number of node groups to describe in sentences. With more, a table is shown."""
 _SAID_IN_FULL = (Stage.LABELS, Stage.TAINTS, Stage.STATE, Stage.NEIGHBOURS)
 """The kinds of causes that a short phrase, such as "is cordoned", explains well enough."""
 _MAX_WORDS = 21
@@ -33,7 +30,7 @@ class MixedCauses(Diagnosis):
     For example, one node is too full, and on another the pod's host port is in use.
     """
 
-    code: ClassVar[str] = "mixed-causes"
+    code = "mixed-causes"
     helps = "Remove the cause on any one of the nodes. The fixes show the cheapest."
 
     causes: tuple[str, ...]
@@ -81,7 +78,7 @@ _MAX_EVENTS: Final = 3
 class OtherCause(Diagnosis):
     """The scheduler rejects the pod for a rare cause, usually before it checks any node."""
 
-    code: ClassVar[str] = "other-cause"
+    code = "other-cause"
     helps = "Correct the object or field that the answer names."
 
     causes: tuple[str, ...]

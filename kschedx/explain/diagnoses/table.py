@@ -3,22 +3,12 @@
 from typing import Final
 
 from kschedx.explain.diagnoses import fallback, waiting
-from kschedx.explain.diagnoses.capacity import (
-    at_maximum,
-    full,
-    large_request,
-    not_offered,
-)
+from kschedx.explain.diagnoses.capacity import at_maximum, full, large_request, not_offered
 from kschedx.explain.diagnoses.devices import claims, shortage
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.kubelet import containers, no_error, not_pending, sandbox
 from kschedx.explain.diagnoses.neighbours import affinity, anti_affinity, spread
-from kschedx.explain.diagnoses.nodes import (
-    changed_rules,
-    labels,
-    taints,
-    unavailable,
-)
+from kschedx.explain.diagnoses.nodes import changed_rules, labels, taints, unavailable
 from kschedx.explain.diagnoses.scheduler import (
     fits,
     held_back,

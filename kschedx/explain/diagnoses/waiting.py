@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Self
+from typing import Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.words import agree, best_names, few_names, format_count
@@ -41,7 +41,7 @@ class RolloutStuck(Diagnosis):
     cluster, a GPU, a host port, a claim, or the only nodes that anti-affinity allows.
     """
 
-    code: ClassVar[str] = "rollout-stuck"
+    code = "rollout-stuck"
     helps = (
         "Let the rollout stop an old pod first with maxSurge 0 and maxUnavailable 1, or add a node. "
         "With one replica, the first means downtime."
@@ -102,9 +102,6 @@ class RolloutStuck(Diagnosis):
         if _is_plain_room(cause):
             return "no usable node has room for the extra pod of its rollout"
         return f"{old} {'is' if one else 'are'} in its way"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return self.reason(evidence)
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         one, cause = len(self.old_pods) == 1, self._cause(evidence)
@@ -169,10 +166,7 @@ def _too_few_domains(evidence: Evidence) -> int:
 
 
 def _is_plain_room(cause: Cause) -> bool:
-    """Return whether the cause is a lack of an ordinary resource, such as cpu, or of pod slots.
-
-    Any pod that ends could free these, unlike a GPU or a host port.
-    """
+    """Return whether any pod that ends could free what is short, unlike a GPU or a host port."""
     if isinstance(cause, InsufficientResource):
         return not is_extended(cause.resource)
     return isinstance(cause, TooManyPods)
@@ -217,10 +211,12 @@ class TerminationStuck(Diagnosis):
     down, a finalizer holds it, or the kubelet cannot stop it.
     """
 
-    code: ClassVar[str] = "termination-stuck"
+    code = "termination-stuck"
     helps = (
         "Find out what holds the other pod. Force its deletion only if its containers have stopped."
     )
+    fixed_shared_reason = "waits for pod {pod}, which is stuck terminating"
+    shows_funnel = False
 
     node: str
     """The node that the pod would get."""
@@ -242,9 +238,6 @@ class TerminationStuck(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         return f"it waits for pod {evidence.name(self.pod)}, which is stuck terminating"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"waits for pod {self.pod}, which is stuck terminating"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         pod = evidence.snapshot.all(Pod)[self.pod]
@@ -271,9 +264,6 @@ class TerminationStuck(Diagnosis):
         node = evidence.cluster.nodes.get(pod.spec.node_name)
         return node is not None and node.node.readiness not in ("", "True")
 
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
-
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         yield "Waiting will probably not help."
         yield why_no_preemption(evidence)
@@ -287,8 +277,10 @@ class TerminationStuck(Diagnosis):
 class WaitsForTermination(Diagnosis):
     """The pod will fit once some terminating pods are gone, such as those that it has preempted."""
 
-    code: ClassVar[str] = "waits-for-termination"
+    code = "waits-for-termination"
     helps = "Wait until their grace period is over."
+    fixed_shared_reason = "waits for other pods to terminate"
+    shows_funnel = False
 
     nodes: tuple[str, ...]
     """The nodes that the pod would get."""
@@ -308,17 +300,11 @@ class WaitsForTermination(Diagnosis):
         pods = name_pods(self.pods, evidence)
         return f"it fits {best_names(self.nodes)} once {pods} {have} terminated"
 
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "waits for other pods to terminate"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.nominated:
             yield f"The scheduler has nominated {self.nodes[0]} for it, and keeps the room there."
         yield from tell_obstacle(self.nodes[0], evidence)
         yield "A terminating pod still counts until it is gone."
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         pods = [evidence.snapshot.all(Pod)[key] for key in self.pods]
@@ -339,8 +325,9 @@ class NominationOutdated(Diagnosis):
     The node has changed since the preemption, or another pod has taken the room.
     """
 
-    code: ClassVar[str] = "nomination-outdated"
+    code = "nomination-outdated"
     helps = "The scheduler may preempt again. Otherwise, add capacity."
+    fixed_shared_reason = "no longer fits its nominated node"
 
     node: str
     causes: tuple[str, ...]
@@ -358,9 +345,6 @@ class NominationOutdated(Diagnosis):
             victims = name_pods((each.pod.key for each in evidence.preemption.victims), evidence)
             return f"it no longer fits its nominated node {self.node}, and has to evict {victims} from {evidence.preemption.nodes[0]}"
         return f"it is nominated to {self.node}, but no longer fits there"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "no longer fits its nominated node"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         assert evidence.nomination is not None

@@ -38,10 +38,7 @@ class PreemptionVerdict(enum.StrEnum):
     NOT_ELIGIBLE = "not-eligible"
     """The pod may not preempt other pods, or is already waiting for its victims to terminate."""
     NOT_CHECKED = "not-checked"
-    """Evicting pods would free enough capacity, but the pod may still not fit.
-
-    kschedx could not check one of the filter rules.
-    """
+    """Evictions would free enough capacity, but a rule that was not checked may reject the pod."""
     DISABLED = "disabled"
     """Preemption is disabled in the scheduler's profile."""
 
@@ -69,9 +66,7 @@ def victims_of(candidate: Candidate) -> tuple[Victim, ...]:
     """Return the pods that would be evicted from the candidate node, most important first."""
     return tuple(
         Victim(
-            PodReference.of(victim.pod),
-            candidate.violated.get(victim.key, ()),
-            victim.terminating,
+            PodReference.of(victim.pod), candidate.violated.get(victim.key, ()), victim.terminating
         )
         for victim in candidate.victims
     )
@@ -82,42 +77,24 @@ class PreemptionSummary(Record):
 
     verdict: PreemptionVerdict
     why_not: str = ""
-    """The reason why preemption is not possible, or why its result is unknown.
-
-    This is either the scheduler's message or a note on rules that kschedx could not check.
-    """
+    """The scheduler's reason why preemption is not possible, or the rules that were not checked."""
     nodes: NodeNames = ()
-    """Names of the best nodes on which to evict pods.
-
-    There are several if the nodes tie. The scheduler may then choose any of them.
-    """
+    """Names of the best nodes on which to evict pods. If they tie, the scheduler may choose any."""
     victims: tuple[Victim, ...] = ()
-    """The pods that preemption would evict, most important first.
-
-    If `nodes` lists several nodes, these are the pods on the first one.
-    """
+    """The pods that preemption would evict on the first of `nodes`, most important first."""
     equals: tuple[PodReference, ...] = ()
-    """Other pods that the scheduler may evict instead of those in `victims`.
-
-    Each has the same priority and start time as one of the victims.
-    """
+    """Pods that may be evicted instead of `victims`, as their priority and start time are equal."""
     decided_by: str = ""
     """The criterion that makes the chosen node better than the other candidates."""
     candidate_count: int = 0
     budgets_read: bool = True
-    """Whether the snapshot includes PodDisruptionBudgets.
-
-    If not, it is unknown whether the evictions would violate a budget.
-    """
+    """Whether PodDisruptionBudgets were read. If not, the evictions may violate one."""
     not_helpful_count: int = 0
     """The number of nodes where evicting pods cannot help."""
     nothing_to_evict_count: int = 0
     """The number of nodes that have no lower-priority pod to evict."""
     still_rejected: Mapping[str, int] = field(default_factory=dict)
-    """The causes that remain even if all lower-priority pods are evicted.
-
-    Each cause maps to the number of nodes that it blocks.
-    """
+    """The number of nodes for each cause that remains if all lower-priority pods are evicted."""
 
     @published
     def message(self) -> str:
@@ -226,10 +203,7 @@ class Deadlock(Record):
     workload: ObjectName
     """The Deployment whose rollout is stuck."""
     max_unavailable: int
-    """The Deployment's `maxUnavailable` as a number of pods.
-
-    A percentage is rounded in the same way as by the Deployment controller.
-    """
+    """The Deployment's `maxUnavailable` as a number of pods, rounded as its controller does."""
     pods: tuple[PodReference, ...]
     """The Deployment's running pods of older revisions."""
     nodes: NodeNames
@@ -270,10 +244,7 @@ class Outdated(Record):
     rollout_completes: bool
     """Whether the whole rollout completes once the pod is recreated."""
     partition: int = 0
-    """The StatefulSet's `rollingUpdate.partition`.
-
-    It is 0 unless the partition is what keeps the pod at the old revision.
-    """
+    """The StatefulSet's partition, if that keeps the pod at the old revision; otherwise 0."""
 
     @published
     def message(self) -> str:
@@ -303,10 +274,7 @@ def rollout_command(workload: ObjectName) -> str:
 
 
 class ByHand(Record):
-    """A what-if result: the pod fits if lower-priority pods are deleted manually.
-
-    The scheduler does not preempt these pods.
-    """
+    """A what-if result: the pod fits without lower-priority pods that the scheduler does not evict."""
 
     pods: tuple[str, ...]
     """The pods ("namespace/name") that would have to be deleted."""

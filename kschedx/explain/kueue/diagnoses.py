@@ -26,7 +26,7 @@ from kschedx.kueue.results import AdmissionState, Obstacle, QuotaInUse
 class AdmissionCheckOpen(AdmissionDiagnosis):
     """Kueue has reserved quota, and waits for an admission check, such as a ProvisioningRequest."""
 
-    code: ClassVar[str] = "admission-check-open"
+    code = "admission-check-open"
     helps = "Ask the check's controller. More quota does not help."
 
     checks: tuple[str, ...]
@@ -62,7 +62,7 @@ class AdmissionCheckOpen(AdmissionDiagnosis):
 class AdmittedWithoutNodes(AdmissionDiagnosis):
     """Kueue has admitted the workload, but its pods get no node: Kueue counts quota, not nodes."""
 
-    code: ClassVar[str] = "admitted-without-nodes"
+    code = "admitted-without-nodes"
     helps = "What helps any Pending pod. Keep the quota within what the nodes have."
     state: ClassVar[str] = "has quota, but"
 
@@ -82,20 +82,16 @@ class AdmittedWithoutNodes(AdmissionDiagnosis):
 class AdmittedButSuspended(AdmissionDiagnosis):
     """Kueue has admitted the Workload, but has not resumed the Job, so the Job creates no pods."""
 
-    code: ClassVar[str] = "admitted-but-suspended"
+    code = "admitted-but-suspended"
     helps = "If it stays so for more than a moment, read the log of Kueue's controller."
+    fixed_reason = "it is still suspended"
+    fixed_shared_reason = "has quota, but is still suspended"
     awaits_kueue = True
     state: ClassVar[str] = "has quota, but"
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         return cls() if evidence.queued.is_not_resumed and not evidence.verdict.eviction else None
-
-    def reason(self, evidence: AdmissionEvidence) -> str:
-        return "it is still suspended"
-
-    def shared_reason(self, evidence: AdmissionEvidence) -> str:
-        return "has quota, but is still suspended"
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         yield f"Kueue admitted it{evidence.ago('Admitted')}, and normally resumes a Job within seconds."
@@ -108,7 +104,7 @@ class AdmittedButSuspended(AdmissionDiagnosis):
 class Admitted(AdmissionDiagnosis):
     """The workload has its quota, is giving it back, or has finished. It waits in no queue."""
 
-    code: ClassVar[str] = "admitted"
+    code = "admitted"
     helps = "Nothing is needed."
     state: ClassVar[str] = "does not wait for quota"
 
@@ -129,8 +125,9 @@ class Admitted(AdmissionDiagnosis):
 class AdmissionNotChecked(AdmissionDiagnosis):
     """The admission depends on something that was not read, or that kschedx does not replay."""
 
-    code: ClassVar[str] = "admission-not-checked"
+    code = "admission-not-checked"
     helps = "Read the Workload's status, which may be outdated."
+    fixed_shared_reason = "waits for Kueue, not checked: {cause}"
     state: ClassVar[str] = "waits for Kueue, and why is not checked"
 
     cause: str
@@ -146,9 +143,6 @@ class AdmissionNotChecked(AdmissionDiagnosis):
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         return self.cause
-
-    def shared_reason(self, evidence: AdmissionEvidence) -> str:
-        return f"waits for Kueue, not checked: {self.cause}"
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         if evidence.queued.workload is None:
@@ -166,8 +160,9 @@ class AdmissionNotChecked(AdmissionDiagnosis):
 class AdmissibleNow(AdmissionDiagnosis):
     """The quota is there, and Kueue would admit the workload. Its pods may still lack nodes."""
 
-    code: ClassVar[str] = "admissible-now"
+    code = "admissible-now"
     helps = "If it stays so for more than a moment, check Kueue's controller."
+    fixed_shared_reason = "would get quota now"
     awaits_kueue = True
     state: ClassVar[str] = "is not admitted yet"
 
@@ -179,9 +174,6 @@ class AdmissibleNow(AdmissionDiagnosis):
         fit = evidence.fit
         but = f", but {fit.reason}" if fit and fit.unplaced and not fit.rescue else ""
         return f"it would get quota now{but}"
-
-    def shared_reason(self, evidence: AdmissionEvidence) -> str:
-        return "would get quota now"
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         verdict, wanted = evidence.verdict, evidence.queued.pod_count
@@ -205,7 +197,7 @@ class AdmissibleNow(AdmissionDiagnosis):
 class VictimsNotLeaving(AdmissionDiagnosis):
     """Kueue has evicted other workloads for this one, and they still hold their quota."""
 
-    code: ClassVar[str] = "victims-not-leaving"
+    code = "victims-not-leaving"
     helps = "Find out why the pods of the evicted workload do not end."
 
     victims: tuple[str, ...]
@@ -245,7 +237,7 @@ class VictimsNotLeaving(AdmissionDiagnosis):
 class EvictsOthers(AdmissionDiagnosis):
     """The quota is in use, and Kueue would evict other workloads to free it."""
 
-    code: ClassVar[str] = "evicts-others"
+    code = "evicts-others"
     helps = "Wait. The evicted workloads go back to their queues."
     awaits_kueue = True
     state: ClassVar[str] = "is not admitted yet"
@@ -280,7 +272,7 @@ class EvictsOthers(AdmissionDiagnosis):
 class BehindTheHead(AdmissionDiagnosis):
     """Another Workload goes first and does not step aside, as the head of a StrictFIFO queue."""
 
-    code: ClassVar[str] = "behind-the-head"
+    code = "behind-the-head"
     helps = "Solve the problem of the head, or use BestEffortFIFO or another queue."
 
     head: str
@@ -326,7 +318,7 @@ class BehindTheHead(AdmissionDiagnosis):
 class QuotaUsed(AdmissionDiagnosis):
     """Other workloads hold the quota: in the same ClusterQueue, or in queues that borrow it."""
 
-    code: ClassVar[str] = "quota-in-use"
+    code = "quota-in-use"
     helps = "Wait, use another queue, run fewer pods at once, or raise the quota."
     shows_flavors = True
 
@@ -364,7 +356,7 @@ class QuotaUsed(AdmissionDiagnosis):
 class PreemptionNotAllowed(QuotaUsed):
     """Workloads of lower priority hold the quota, and the queue's policy forbids evicting them."""
 
-    code: ClassVar[str] = "preemption-not-allowed"
+    code = "preemption-not-allowed"
     helps = "Change the queue's preemption policy. By default it evicts nothing."
 
     setting: str = ""

@@ -60,7 +60,7 @@ def explain_admission(
         fits_nodes=fits,
         nodes_replayed=fits is not None,
         caveats=tuple(sentences.caveats(evidence, reason)),
-        replayed_with=diagnosis.KUEUE if replayed else "",
+        replayed_with=sentences.KUEUE if replayed else "",
         recorded_message=sentences.quote(recorded.message) if recorded and recorded.message else "",
     )
 

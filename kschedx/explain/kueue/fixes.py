@@ -22,7 +22,6 @@ from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.placement import tolerated
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.units import Unit
-from kschedx.explain.kueue import changes
 from kschedx.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
 from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.explain.kueue.evidence import AdmissionEvidence, missing
@@ -318,12 +317,7 @@ _MAX_TRIES: Final = 5
 """The number of changes of one kind that are replayed."""
 _MAX_REPLAYED: Final = 10_000
 """The number of Workloads in these replays together. A very large cohort gets fewer tries."""
-_ALTERNATIVES: Final = (
-    changes.other_flavors,
-    changes.other_queues,
-    changes.policies,
-    changes.fewer_pods,
-)
+_ALTERNATIVES: Final = (other_flavors, other_queues, policies, fewer_pods)
 """Each proposes changes of one kind, of which only the first that helps is shown."""
 
 _Tried = tuple[QueueingChange, AdmissionEvidence]
@@ -342,7 +336,7 @@ class AdmissionFixSearch:
         evidence, found = self.evidence, list[Fix]()
         needless = not evidence.waits or evidence.verdict.victims or not evidence.queued.workload
         if not needless and not isinstance(self.diagnosis, AdmissionNotChecked):
-            for change in changes.repairs(evidence):
+            for change in repairs(evidence):
                 found += self._best([self._try(change)])
             for propose in _ALTERNATIVES:
                 found += self._best(map(self._try, islice(propose(evidence), self.tries)))
@@ -428,7 +422,7 @@ class AdmissionFixSearch:
             for own in after.shortfalls_in(flavor) or after.shortfalls:
                 more = missing(own) + (_ahead(after, own.resource) if at_once else 0)
                 extra[own.flavor, own.resource] += more
-            if (change := changes.raised(queue, field, extra)) is None:
+            if (change := raised(queue, field, extra)) is None:
                 return []
             _, after = self._try(change)
             is_repaired = self.diagnosis.lasting and not after.hopeless

@@ -32,8 +32,9 @@ from kschedx.kueue.results import AboveMaximum, FlavorTaint, Obstacle
 class NoWorkload(AdmissionDiagnosis):
     """Kueue has made no Workload for a suspended Job or a gated pod, so nothing is in a queue."""
 
-    code: ClassVar[str] = "no-workload"
+    code = "no-workload"
     helps = "Create the missing priority class or pods, or read Kueue's log."
+    fixed_shared_reason = "has no Workload in Kueue: {cause}"
     lasting = True
     state: ClassVar[str] = "has no Workload in Kueue"
 
@@ -74,9 +75,6 @@ class NoWorkload(AdmissionDiagnosis):
     def reason(self, evidence: AdmissionEvidence) -> str:
         return self.cause
 
-    def shared_reason(self, evidence: AdmissionEvidence) -> str:
-        return f"has no Workload in Kueue: {self.cause}"
-
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         stays = "gated" if evidence.queued.pods else "suspended"
         yield f"Kueue admits only Workloads. Without one, it is in no queue and stays {stays}."
@@ -108,7 +106,7 @@ def is_managed(evidence: AdmissionEvidence) -> bool:
 class LocalQueueMissing(AdmissionDiagnosis):
     """The workload names no LocalQueue of its namespace. Often it names the ClusterQueue."""
 
-    code: ClassVar[str] = "local-queue-missing"
+    code = "local-queue-missing"
     helps = "Name a LocalQueue of the same namespace, or create one."
     lasting = True
 
@@ -136,7 +134,7 @@ class LocalQueueMissing(AdmissionDiagnosis):
 class QueueInactive(AdmissionDiagnosis):
     """The queue is stopped, lacks an object that it names, or does not accept the namespace."""
 
-    code: ClassVar[str] = "queue-inactive"
+    code = "queue-inactive"
     helps = "The queue's administrator has to repair the queue."
     lasting = True
 
@@ -186,7 +184,7 @@ class QueueInactive(AdmissionDiagnosis):
 class InvalidRequests(AdmissionDiagnosis):
     """A request is above its limit or outside a LimitRange, so Kueue does not try the Workload."""
 
-    code: ClassVar[str] = "invalid-requests"
+    code = "invalid-requests"
     helps = "Correct the requests and limits, and create the workload again."
     lasting = True
 
@@ -215,7 +213,7 @@ class InvalidRequests(AdmissionDiagnosis):
 class ResourceNotCovered(AdmissionDiagnosis):
     """The pods request a resource that the ClusterQueue does not list, often by a LimitRange."""
 
-    code: ClassVar[str] = "resource-not-covered"
+    code = "resource-not-covered"
     helps = "Cover the resource in the queue, or exclude it in Kueue's settings."
     lasting = True
 
@@ -249,7 +247,7 @@ class ResourceNotCovered(AdmissionDiagnosis):
 class LargerThanQuota(AdmissionDiagnosis):
     """The workload needs more than its ClusterQueue can get, even if the whole cohort is idle."""
 
-    code: ClassVar[str] = "larger-than-quota"
+    code = "larger-than-quota"
     helps = "Run fewer pods at once, use a larger queue, or raise the quota."
     lasting = True
     shows_flavors = True
@@ -288,7 +286,7 @@ class LargerThanQuota(AdmissionDiagnosis):
 class NoSuitableFlavor(AdmissionDiagnosis):
     """Each flavor has a taint that the pods do not tolerate, or labels that they exclude."""
 
-    code: ClassVar[str] = "no-suitable-flavor"
+    code = "no-suitable-flavor"
     helps = "Tolerate the flavor's taint, or correct the pods' node selector."
     shows_flavors = True
     lasting = True
@@ -315,7 +313,7 @@ class NoSuitableFlavor(AdmissionDiagnosis):
 class WorkloadHeld(AdmissionDiagnosis):
     """The Workload is deactivated, gated, or waits for its next try after an eviction."""
 
-    code: ClassVar[str] = "workload-held"
+    code = "workload-held"
     helps = "Remove the cause of the eviction, and activate the Workload again."
 
     cause: str

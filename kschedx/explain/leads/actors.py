@@ -91,7 +91,10 @@ class Actor(Record):
 
     @property
     def facts(self) -> tuple[str, str]:
-        """Its state and the key of its pod, as diagnoses publish them."""
+        """Its state and the key of its pod, as diagnoses publish them.
+
+        The state is "pending", "not-ready", "ready", "elsewhere", "absent" or "unknown".
+        """
         if self.lacks_pod:
             return ("elsewhere", self.pod.key) if self.pod is not None else ("unknown", "")
         return self.state.value, self.pod.key if self.pod is not None else ""

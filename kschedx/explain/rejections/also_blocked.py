@@ -63,25 +63,16 @@ _MAX_CAUSES: Final = 3
 
 
 class AlsoBlocked(Record):
-    """The expected scheduling result for a pod once the reported problem is fixed.
-
-    That problem, such as an unbound claim, is given in the explanation's `rejection`.
-    """
+    """The expected result once the problem in `rejection`, such as an unbound claim, is fixed."""
 
     condition: str
     """A phrase that says what is assumed to be fixed, such as "once the claim is bound"."""
     supposes: tuple[str, ...]
     """The assumptions made, such as "claim default/data is bound"."""
     unknown_claims: tuple[str, ...]
-    """The pod's PersistentVolumeClaims that are not bound yet.
-
-    It is not yet known which nodes will be able to access their volumes.
-    """
+    """The pod's unbound PersistentVolumeClaims. It is unknown which nodes will reach their volumes."""
     device_claims: tuple[str, ...]
-    """The pod's ResourceClaims that were left out of this check.
-
-    It is unknown which nodes have devices for them.
-    """
+    """The ResourceClaims that this check leaves out. It is unknown which nodes have their devices."""
     rejection: tuple[ReportedCause, ...]
     """Further problems that the scheduler would report after the first one is fixed.
 

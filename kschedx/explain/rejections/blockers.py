@@ -35,15 +35,9 @@ class ReportedCause(Record):
     """A short label for the cause; nodes with the same code and subject are grouped."""
     message: str
     outcome: Outcome
-    """Whether evicting pods could remove this cause.
-
-    The value "unschedulable" means that it might, and "unresolvable" means that it cannot.
-    """
+    """Whether evictions might remove this cause ("unschedulable") or cannot ("unresolvable")."""
     facts: Facts = field(default_factory=dict)
-    """The numbers and names that appear in the cause's message.
-
-    Amounts of cpu are in millicores, and other amounts are in whole units.
-    """
+    """The numbers and names in the message. Cpu is in millicores, all else in whole units."""
 
     @classmethod
     def of(cls, plugin: str, cause: Cause) -> ReportedCause:
@@ -61,10 +55,7 @@ class Detail(Record):
     """A text with details on why the pod is rejected, and the nodes to which it applies."""
 
     text: str
-    """Details on why these nodes reject the pod.
-
-    Empty if there is nothing to add to the cause's `subject`.
-    """
+    """Details on why these nodes reject the pod; empty if the cause's `subject` says all."""
     nodes: tuple[str, ...]
 
 
@@ -81,10 +72,7 @@ class Blocker(Record):
     checked: bool
     """Whether kschedx could check the rule behind this cause on at least one of the nodes."""
     nearest: str
-    """The blocked node on which the pod comes closest to fitting.
-
-    Nodes that have no other cause are preferred.
-    """
+    """The blocked node that comes closest to fitting, preferably one without another cause."""
     cause: ReportedCause
     """The cause as it occurs on the node that is closest to fitting."""
     short_by: int | None
@@ -142,6 +130,11 @@ class NodeResult(Record):
 def is_cordon_taint(cause: Cause) -> bool:
     """Return whether the cause is the untolerated taint that every cordoned node has."""
     return isinstance(cause, UntoleratedTaint) and cause.key == UNSCHEDULABLE.key
+
+
+def is_cordon(cause: Cause) -> bool:
+    """Return whether the cause is a cordon or its taint."""
+    return isinstance(cause, NodeCordoned) or is_cordon_taint(cause)
 
 
 def traces_of_all(

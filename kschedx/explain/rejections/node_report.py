@@ -141,10 +141,7 @@ def _rules(
     return tuple(rules)
 
 
-_RESULTS: Final = {
-    Outcome.FITS: RuleResult.PASSES,
-    Outcome.NOT_CHECKED: RuleResult.NOT_CHECKED,
-}
+_RESULTS: Final = {Outcome.FITS: RuleResult.PASSES, Outcome.NOT_CHECKED: RuleResult.NOT_CHECKED}
 
 
 def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[Victim, ...]]:

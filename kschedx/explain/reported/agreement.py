@@ -63,15 +63,9 @@ class Replayed(Record):
     undecided: bool = False
     """True if it is unknown whether the pod gets a node."""
     can_write_reason: Callable[[str], bool] | None = None
-    """A function that says whether this scheduler version can produce a given reason text.
-
-    If it is None, every text is considered possible.
-    """
+    """The function that says whether this version can write a reason; None if it can write any."""
     has_what_if_changes: bool = False
-    """Whether the user applied hypothetical changes to the snapshot, such as adding a node.
-
-    The message that the real scheduler recorded does not reflect such changes.
-    """
+    """Whether the user has made hypothetical changes, which the recorded message does not reflect."""
 
     @classmethod
     def of(cls, attempt: Attempt, *, has_what_if_changes: bool = False) -> Replayed:
@@ -96,10 +90,7 @@ class FitErrorText(Record):
     prefilter: str = ""
     """The reason that rejects the pod before any node is evaluated; empty if there is none."""
     reasons: Mapping[str, int] | None = None
-    """The number of nodes that the message gives for each reason.
-
-    It is None if the pod was rejected before any node was evaluated.
-    """
+    """The number of nodes for each reason; None if the pod was rejected before any node."""
     tail: str = ""
     """The end of the message, which is about preemption."""
 

@@ -51,10 +51,7 @@ class StartProgress(Record):
     pulling: bool
     """Whether the kubelet last reported that it pulls an image."""
     awaits_scheduler: bool
-    """Whether the pod is stuck on a WaitForFirstConsumer claim because it bypassed the scheduler.
-
-    Such a claim is bound only after the scheduler chooses a node.
-    """
+    """Whether a WaitForFirstConsumer claim is never bound, because the pod bypassed the scheduler."""
 
     @classmethod
     def of(cls, pod: Pod, snapshot: Snapshot, calendar: Calendar) -> StartProgress:
@@ -225,15 +222,9 @@ class Nomination(Record):
     victims: tuple[TerminatingPod, ...] = ()
     """The lower-priority pods that are terminating on the nominated node."""
     fits_after: bool | None = None
-    """Whether the pod will fit its nominated node once the terminating pods there are gone.
-
-    It is null if no pods are terminating there.
-    """
+    """Whether the pod fits that node once its terminating pods are gone; null if it has none."""
     then: tuple[ReportedCause, ...] = ()
-    """The causes that would still keep the pod off its nominated node.
-
-    They are the ones that remain after the terminating pods there are gone.
-    """
+    """The causes that would keep the pod off that node after its terminating pods are gone."""
 
     def paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on the nominated node and the pods that must terminate first."""

@@ -197,11 +197,7 @@ _MEANINGS: Final = (
         "the scheduler gave up its search for devices",
         _DEVICES,
     ),
-    (
-        r"request \S+: device class (\S+) does not exist",
-        r"DeviceClass \1 does not exist",
-        _DEVICES,
-    ),
+    (r"request \S+: device class (\S+) does not exist", r"DeviceClass \1 does not exist", _DEVICES),
     (
         r'pod "\S+": ResourceClaim not created yet',
         "the pod's ResourceClaim does not exist yet: the control plane creates it from its template",
@@ -211,11 +207,7 @@ _MEANINGS: Final = (
     (r'resourceclaim "(\S+)" is being deleted', r"ResourceClaim \1 is being deleted", _DEVICES),
     (r"Preemption is not helpful for scheduling", "evicting pods does not help", ""),
     (r"No preemption victims found for incoming pods?", "no pods of lower priority", ""),
-    (
-        r"no nodes available to schedule pods",
-        "the cluster had no nodes",
-        "kubectl get nodes",
-    ),
+    (r"no nodes available to schedule pods", "the cluster had no nodes", "kubectl get nodes"),
 )
 """The known reasons in scheduler messages, each with its translation into plain words.
 
@@ -239,17 +231,11 @@ class RecordedReason(Record):
     look_at: str
     """A command or field to inspect next; may be empty."""
     nodes: int
-    """The number of nodes that this reason excludes.
-
-    If the pod was rejected before any node was evaluated, it is the total number of nodes.
-    """
+    """The number of nodes that this reason excludes; all of them if none was evaluated."""
 
 
 class RecordedMessage(Record):
-    """The message that the cluster's scheduler recorded for a pod.
-
-    kschedx has not verified it.
-    """
+    """The message that the cluster's scheduler recorded for a pod. kschedx has not verified it."""
 
     text: str
     """The scheduler's original message."""

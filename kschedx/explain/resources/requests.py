@@ -57,10 +57,7 @@ class ResourceRequest(Record):
     parts: tuple[RequestPart, ...]
     """The amounts that add up to the request."""
     containers: int
-    """The amount that the pod's containers request together.
-
-    It is given even if the pod-level `spec.resources` overrides it.
-    """
+    """The sum of the containers' requests, even if the pod-level `spec.resources` overrides it."""
     init_container: str = ""
     """The name of the init container that determines the pod's request; empty if none does.
 
@@ -172,10 +169,7 @@ class Fragmentation(Record):
 
 
 def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentation, ...]:
-    """Return the fragmented resources that the pod needs.
-
-    A resource is fragmented if the nodes together have enough of it free, but no single node has.
-    """
+    """Return the pod's resources of which the nodes have enough free together, but none alone."""
     lack_of_room = (InsufficientResource, TooManyPods)
     only_full = attempt.grouped.nodes_in(
         group
@@ -283,10 +277,7 @@ def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[Request
 
 
 def limit_as_request(pod: Pod, resource: str, snapshot: Snapshot) -> str:
-    """Return the name of a container whose request was copied from its limit; empty if none.
-
-    This happens if the template sets a limit but no request.
-    """
+    """Return a container whose template has a limit, which became its request; empty if none."""
     written, _ = _template_containers(pod, snapshot)
     for container in sorted(_containers(pod.spec), key=lambda own: -_request(own, resource)):
         own = written.get(container.name)

@@ -1,8 +1,4 @@
-"""The usage of a node's resources, such as cpu and memory.
-
-It shows which pods use them. It also shows how much is permanently taken by DaemonSet and static
-pods.
-"""
+"""The usage of a node's resources, and the part that DaemonSet and static pods always take."""
 
 from __future__ import annotations
 
@@ -18,10 +14,7 @@ from kschedx.engine.causes.room import InsufficientResource
 
 
 class NodeRoom(Record):
-    """A pod's request for one resource, compared with how much of it is in use on a node.
-
-    Amounts of cpu are in millicores.
-    """
+    """A pod's request for one resource, and a node's usage of it. Cpu is in millicores."""
 
     resource: str
     need: int
@@ -106,10 +99,7 @@ def _same_workload(pod: Pod, other: Pod, cluster: ClusterView) -> bool:
 
 
 def daemon_requests(node: NodeView, resource: str) -> int:
-    """Return the amount that the node's DaemonSet and static pods request.
-
-    Other pods can never use this amount.
-    """
+    """Return what the node's DaemonSet and static pods request, which no other pod can use."""
     return sum(pod.requests.get(resource, 0) for pod in node.daemon_pods)
 
 

@@ -21,10 +21,7 @@ _SHORT: Final = (InsufficientResource, TooManyPods)
 
 
 class Shortage(Record, dict=True):
-    """The resources that are short on the nodes that the pod may use.
-
-    A node that runs its maximum number of pods is short of the resource "pods".
-    """
+    """The resources that are short on the nodes that the pod may use. Pod slots count as "pods"."""
 
     nodes: tuple[str, ...]
     """Names of the nodes that lack room."""

@@ -7,7 +7,7 @@ from typing import Final
 from rich.text import Text
 
 from kschedx.api.words import agree, format_count
-from kschedx.explain.gangs.pod_group import GroupExplanation
+from kschedx.explain.gangs import GroupExplanation
 from kschedx.render import tones
 from kschedx.render.text.fixes import write_what_to_do
 from kschedx.render.text.page import (

@@ -13,7 +13,7 @@ from rich.text import Text
 from kschedx.api.words import few_names, format_count
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
-from kschedx.explain.rejections.closest_node import ClosestNode
+from kschedx.explain.rejections.funnel_rows import ClosestNode
 from kschedx.fixes.commands import kschedx
 from kschedx.render import why_tones
 from kschedx.render.text.fixes import write_what_to_do

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.lazy_regex import lazy_compile
@@ -14,7 +14,6 @@ from kschedx.api.record import Record
 from kschedx.cluster.node_kinds import has_addresses_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import GROUP_LABELS
 from kschedx.ecosystem.node_kinds import MORE_SLOTS
 from kschedx.engine.causes.room import TooManyPods
@@ -29,7 +28,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import default_outlook
 from kschedx.explain.forecasts.scale_up import KARPENTER, Obstacle, ScaleUp
 from kschedx.explain.needs import Need, NeedKind
-from kschedx.explain.remark import Causes, Remark, amount_fact, remark
+from kschedx.explain.remark import Remark, amount_fact, remark
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
@@ -97,11 +96,12 @@ class NoPodSlot(LacksRoom):
     On EKS, AKS and GKE, that maximum reflects the number of IP addresses that a node has for pods.
     """
 
-    code: ClassVar[str] = "no-pod-slot"
+    code = "no-pod-slot"
     helps = (
         "Add a node, or use nodes that allow more pods. Raise maxPods only if there are enough "
         "addresses."
     )
+    fixed_shared_reason = "the nodes run their maximum number of pods"
 
     limit: int
     """The maximum number of pods on the node that is closest to fitting."""
@@ -119,14 +119,29 @@ class NoPodSlot(LacksRoom):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        return _full_but_idle(evidence.cluster, evidence.causes)
+        """Yield a remark if a node has free cpu but already runs its maximum number of pods."""
+        for name, full in evidence.causes.on_nodes(TooManyPods):
+            if len(evidence.causes.by_node[name]) != 1:
+                continue
+            node = evidence.cluster.nodes[name]
+            total = node.allocatable.get(CPU, 0)
+            free = total - node.requested.get(CPU, 0)
+            if free > 0:
+                left, in_all = show_each(CPU, free, total)
+                yield remark(
+                    "slots-not-usage",
+                    f"{name} runs its maximum of {full.allocatable} pods, although {left} of its {in_all} "
+                    "cpu are not requested",
+                    node.node,
+                    pods=full.pods,
+                    allocatable_pods=full.allocatable,
+                    **amount_fact("free_cpu", CPU, free),
+                )
+                return
 
     def lack(self, evidence: Evidence) -> str:
         slots = "no free pod slot"
         return about_nodes(shortage_of(evidence), evidence, f"has {slots}", f"have {slots}")
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "the nodes run their maximum number of pods"
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         yield from tell_shortage(shortage, evidence)
@@ -175,28 +190,6 @@ def _is_replica(pod: Pod, evidence: Evidence) -> bool:
     return evidence.workload_of(pod) == evidence.workload_of(evidence.pod)
 
 
-def _full_but_idle(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    """Yield a remark if a node has free cpu but already runs its maximum number of pods."""
-    for name, full in causes.on_nodes(TooManyPods):
-        if len(causes.by_node[name]) != 1:
-            continue
-        node = cluster.nodes[name]
-        total = node.allocatable.get(CPU, 0)
-        free = total - node.requested.get(CPU, 0)
-        if free > 0:
-            left, in_all = show_each(CPU, free, total)
-            yield remark(
-                "slots-not-usage",
-                f"{name} runs its maximum of {full.allocatable} pods, although {left} of its {in_all} "
-                "cpu are not requested",
-                node.node,
-                pods=full.pods,
-                allocatable_pods=full.allocatable,
-                **amount_fact("free_cpu", CPU, free),
-            )
-            return
-
-
 _STEPS: Final = {
     Obstacle.LIMIT: "Raise the {limit} of {group}.",
     Obstacle.QUOTA: "Raise the quota in your cloud account, or free some of it.",
@@ -214,7 +207,7 @@ class AutoscalerHeldBack(LacksRoom):
     The autoscaler is stopped by a limit, a quota or a fault.
     """
 
-    code: ClassVar[str] = "autoscaler-held-back"
+    code = "autoscaler-held-back"
     helps = (
         "Raise the maximum, limit or quota that the answer names, or allow other instance types."
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from typing import ClassVar, Self
+from typing import Self
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.quantity import CPU, MEMORY, PODS, exact, show
@@ -52,7 +52,7 @@ class RoomReserved(LacksRoom):
     the pods that it preempted to terminate.
     """
 
-    code: ClassVar[str] = "room-reserved"
+    code = "room-reserved"
     helps = "Add capacity. The room is only freed if the other pod goes elsewhere."
 
     node: str
@@ -127,8 +127,9 @@ class PreemptionRefused(LacksRoom):
     preemption finds no node.
     """
 
-    code: ClassVar[str] = "preemption-refused"
+    code = "preemption-refused"
     helps = "Allow preemption, move the other pods by hand, or add a node."
+    fixed_shared_reason = "needs the room of less important pods, which are not evicted"
 
     node: str
     pods: tuple[str, ...]
@@ -149,9 +150,6 @@ class PreemptionRefused(LacksRoom):
         pods, them = name_pods(self.pods, evidence), agree(len(self.pods), "that pod", "them")
         return f"it would fit {self.node} without {pods}, but the scheduler does not evict {them}"
 
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "needs the room of less important pods, which are not evicted"
-
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         assert evidence.what_if.by_hand is not None
         yield from tell_shortage(shortage, evidence)
@@ -170,8 +168,9 @@ class DaemonNodeFull(LacksRoom):
     Other pods have filled that node.
     """
 
-    code: ClassVar[str] = "daemon-node-full"
+    code = "daemon-node-full"
     helps = "Give the DaemonSet a PriorityClass, so that its pods evict others. A new node does not help."
+    shows_funnel = False
 
     node: str
 
@@ -197,14 +196,11 @@ class DaemonNodeFull(LacksRoom):
         yield from tell_holder(shortage, evidence)
         yield from tell_request(self.resource, evidence)
 
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
-
 
 class ResourceUsedUp(LacksRoom):
     """The nodes have the extended resource that the pod needs, such as GPUs, but it is in use."""
 
-    code: ClassVar[str] = "resource-used-up"
+    code = "resource-used-up"
     helps = "Add a node that has the resource, or stop a pod that holds it."
 
     requested: int
@@ -292,7 +288,7 @@ class NodesFull(LacksRoom):
     The scheduler counts requests, not actual usage. An idle node can therefore be full.
     """
 
-    code: ClassVar[str] = "nodes-full"
+    code = "nodes-full"
     helps = "Add a node, or lower the requests of this pod or of others to what they really use."
 
     requested: int

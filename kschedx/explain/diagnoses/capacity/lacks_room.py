@@ -53,10 +53,7 @@ def too_full(shortage: Shortage, evidence: Evidence) -> str:
 
 
 def and_others(shortage: Shortage, evidence: Evidence) -> str:
-    """Say why the pod cannot use the nodes whose problem is not a lack of room.
-
-    In "n1 is too full, and n2 is cordoned", the result is everything from the comma on.
-    """
+    """Return a clause such as ", and n2 is cordoned", on the nodes that have another problem."""
     if not shortage.others:
         return ""
     group = shortage.others[0]
@@ -189,10 +186,7 @@ _MAX_WORDS_BEFORE_SCALE_UP: Final = 14
 
 
 def shortage_of(evidence: Evidence) -> Shortage:
-    """Return the resources that the nodes lack.
-
-    Call it only for a pod with a capacity diagnosis.
-    """
+    """Return what the nodes lack. Call it only for a pod with a capacity diagnosis."""
     assert evidence.shortage is not None
     return evidence.shortage
 

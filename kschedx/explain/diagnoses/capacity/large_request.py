@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.pod import PodSpec
 from kschedx.api.quantity import CPU, MEMORY, PODS, amount, exact, show
@@ -59,7 +59,7 @@ _CLEARLY_LESS: Final = 0.75
 class PodTooLarge(LacksRoom):
     """The pod is too large for every node that it may use, even if only DaemonSet pods ran there."""
 
-    code: ClassVar[str] = "pod-too-large"
+    code = "pod-too-large"
     helps = "Check the request and its unit. Lower it, or add a larger node."
 
     requested: int
@@ -316,7 +316,7 @@ class RequestRaised(LacksRoom):
     request.
     """
 
-    code: ClassVar[str] = "request-raised"
+    code = "request-raised"
     helps = (
         "Change it at its source, such as maxAllowed of the VerticalPodAutoscaler, and recreate "
         "the pod. A lower request in the template may be raised again."

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.devices import ResourceSlice
 from kschedx.api.quantity import PODS, amount
@@ -12,7 +12,6 @@ from kschedx.api.similar import closest_names, meant_name
 from kschedx.api.words import agree, few_names, join_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.actors import known_actor
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.capacity.lacks_room import (
@@ -26,7 +25,7 @@ from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.actors import Actor, ActorState
 from kschedx.explain.needs import Need, NeedKind
-from kschedx.explain.remark import Causes, Remark, remark
+from kschedx.explain.remark import Remark, remark
 from kschedx.explain.resources.requests import request_origin
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.fixes.commands import kubectl, log_command
@@ -43,7 +42,7 @@ class DevicesUnhealthy(Diagnosis):
     happens for a few minutes after the device plugin has stopped.
     """
 
-    code: ClassVar[str] = "devices-unhealthy"
+    code = "devices-unhealthy"
     helps = "Read the device plugin's log. If devices are broken, repair or replace the node."
     waiting = "Waiting helps if the plugin offers the devices again."
 
@@ -105,7 +104,7 @@ class ResourceMissing(LacksRoom):
     Huge pages are missing until they are reserved on the host.
     """
 
-    code: ClassVar[str] = "resource-missing"
+    code = "resource-missing"
     helps = (
         "Install or repair the device plugin, correct the name, or add a node with that hardware."
     )
@@ -165,7 +164,23 @@ class ResourceMissing(LacksRoom):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        return _unreported_resources(evidence.cluster, evidence.causes)
+        silent: dict[str, list[NodeView]] = {}
+        for name, cause in evidence.causes.on_nodes_if(
+            InsufficientResource, lambda c: not c.allocatable
+        ):
+            node, resource = evidence.cluster.nodes[name], cause.resource
+            if resource in KUBELET_RESOURCES and resource not in node.node.status.allocatable:
+                silent.setdefault(resource, []).append(node)
+        for resource, nodes in silent.items():
+            kubelets = agree(len(nodes), "its kubelet does", "their kubelets do")
+            yield remark(
+                "resource-not-reported",
+                f"{join_names([node.name for node in nodes])}: {resource} is missing in status.allocatable, "
+                f"because {kubelets} not report it, not because it is used up",
+                *(node.node for node in nodes),
+                resource=resource,
+                node_count=len(nodes),
+            )
 
     def lack(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
@@ -246,27 +261,6 @@ class ResourceMissing(LacksRoom):
             )
 
     def allows(self, edits: Edits) -> bool:
-        """Veto adding a node if existing nodes have the hardware but do not offer the resource.
-
-        A new node would have the same fault.
-        """
+        """Veto a new node if it would have the same fault as the existing ones."""
         faulty = self.hardware or self.resource in KUBELET_RESOURCES
         return not (faulty and any(isinstance(edit, AddNode) for edit in edits))
-
-
-def _unreported_resources(cluster: ClusterView, causes: Causes) -> Iterator[Remark]:
-    silent: dict[str, list[NodeView]] = {}
-    for name, cause in causes.on_nodes_if(InsufficientResource, lambda c: not c.allocatable):
-        node, resource = cluster.nodes[name], cause.resource
-        if resource in KUBELET_RESOURCES and resource not in node.node.status.allocatable:
-            silent.setdefault(resource, []).append(node)
-    for resource, nodes in silent.items():
-        kubelets = agree(len(nodes), "its kubelet does", "their kubelets do")
-        yield remark(
-            "resource-not-reported",
-            f"{join_names([node.name for node in nodes])}: {resource} is missing in status.allocatable, "
-            f"because {kubelets} not report it, not because it is used up",
-            *(node.node for node in nodes),
-            resource=resource,
-            node_count=len(nodes),
-        )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplate
 from kschedx.api.similar import closest_names
@@ -34,7 +34,7 @@ class DeviceClaimNotCreated(Diagnosis):
     Either the template does not exist, or kube-controller-manager has not created the claim yet.
     """
 
-    code: ClassVar[str] = "device-claim-not-created"
+    code = "device-claim-not-created"
     helps = "Create the template in the pod's namespace, or correct its name."
 
     template: str
@@ -119,8 +119,9 @@ class DeviceClassMissing(Diagnosis):
     The name is misspelled, or the DRA driver that brings the class is not installed.
     """
 
-    code: ClassVar[str] = "device-class-missing"
+    code = "device-class-missing"
     helps = "Correct `deviceClassName` in the claim, or install the driver."
+    fixed_reason = "its claim needs DeviceClass {device_class}, which does not exist"
 
     claim: str
     request: str
@@ -137,9 +138,6 @@ class DeviceClassMissing(Diagnosis):
                 classes = tuple(dict.fromkeys([*similar, *names]))
                 return cls(cause.claim, cause.request, cause.device_class, classes)
         return None
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"its claim needs DeviceClass {self.device_class}, which does not exist"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield (
@@ -167,7 +165,7 @@ class DeviceSelectorFails(Diagnosis):
     aborts the whole scheduling attempt.
     """
 
-    code: ClassVar[str] = "device-selector-fails"
+    code = "device-selector-fails"
     helps = "Guard the attribute with `has(...)`, or correct the expression."
     fixed_outlook = (NOTHING_HELPS,)
 
@@ -205,11 +203,12 @@ class DevicesOutOfReach(Diagnosis):
     If no pod uses the claim, the scheduler frees its devices and tries again.
     """
 
-    code: ClassVar[str] = "devices-out-of-reach"
+    code = "devices-out-of-reach"
     helps = (
         "Wait if no pod uses the claim. Otherwise give each pod a claim of its own with a "
         "ResourceClaimTemplate."
     )
+    fixed_shared_reason = "its claim has its devices on a node that it cannot use"
 
     claim: str
     where: tuple[str, ...]
@@ -228,9 +227,6 @@ class DevicesOutOfReach(Diagnosis):
         return (
             f"its claim {evidence.name(self.claim)} has its devices on {where}, which it cannot use"
         )
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "its claim has its devices on a node that it cannot use"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield "No other node can reach these devices."
@@ -275,7 +271,7 @@ class DeviceClaimUnusable(Diagnosis):
     For example, it belongs to another pod, asks for too many devices, or needs a feature gate.
     """
 
-    code: ClassVar[str] = "device-claim-unusable"
+    code = "device-claim-unusable"
     helps = "Create or correct the claim that the answer names."
 
     claim: str
@@ -340,7 +336,7 @@ class DeviceClaimFull(Diagnosis):
     The scheduler does not check this limit, so the binding fails again and again.
     """
 
-    code: ClassVar[str] = "device-claim-full"
+    code = "device-claim-full"
     helps = "Spread the pods over several claims."
     fixed_outlook = ("It waits until one of these pods ends. Preemption cannot help.",)
 

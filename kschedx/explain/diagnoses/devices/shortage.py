@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.devices import DeviceClass
 from kschedx.api.lazy_regex import lazy_compile
@@ -192,7 +192,7 @@ class NoDevicesPublished(Diagnosis):
     published an incomplete or invalid pool.
     """
 
-    code: ClassVar[str] = "no-devices-published"
+    code = "no-devices-published"
     helps = "Get the driver running on the nodes with the hardware, and read its log."
 
     device_class: str
@@ -272,10 +272,11 @@ class DevicesInUse(Diagnosis):
     The scheduler never preempts a pod to free its devices, whatever the priorities are.
     """
 
-    code: ClassVar[str] = "devices-in-use"
+    code = "devices-in-use"
     helps = (
         "Wait for the other pods, add a node with such devices, or delete a claim that no pod uses."
     )
+    fixed_reason = "the suitable devices of class {device_class} are in use"
 
     device_class: str
     node: str
@@ -297,9 +298,6 @@ class DevicesInUse(Diagnosis):
         return cls(
             request.device_class, shortage.node, request.matching_count, request.free, holders
         )
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"the suitable devices of class {self.device_class} are in use"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         shortage = DeviceShortage.of(evidence)
@@ -342,7 +340,7 @@ class UnsuitableDevices(Diagnosis):
     The devices may also be tainted, or need a feature gate that is off.
     """
 
-    code: ClassVar[str] = "unsuitable-devices"
+    code = "unsuitable-devices"
     helps = (
         "Compare the claim with the devices in the ResourceSlices, and correct its selector or "
         "count. Find out why a device is tainted before you tolerate the taint."

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Container, Pod
@@ -30,6 +30,7 @@ from kschedx.explain.diagnoses.kubelet.placed import (
     since_placed,
     step_for,
 )
+from kschedx.explain.diagnoses.nodes.labels import required_expressions
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import HAS_A_NODE
 from kschedx.explain.needs import Need, NeedKind
@@ -54,7 +55,7 @@ def _plain_name(image: str) -> str:
 class ImageNotPulled(PlacedDiagnosis):
     """The pod has a node, but the node cannot pull one of its images."""
 
-    code: ClassVar[str] = "image-not-pulled"
+    code = "image-not-pulled"
     helps = (
         "Correct the image's name or tag, add a pull secret, or repair the access to the registry."
     )
@@ -136,7 +137,7 @@ class WrongPlatform(PlacedDiagnosis):
     placed on a Windows node.
     """
 
-    code: ClassVar[str] = "wrong-platform"
+    code = "wrong-platform"
     helps = "Select nodes by kubernetes.io/os or kubernetes.io/arch, or build the image for the platform."
     fixed_outlook = ("Waiting will not help, as a pod never moves to another node.", HAS_A_NODE)
 
@@ -144,10 +145,7 @@ class WrongPlatform(PlacedDiagnosis):
     os: str
     architecture: str
     reported: bool
-    """Whether the container runtime reported the mismatch.
-
-    If not, kschedx infers it because the node runs Windows.
-    """
+    """Whether the runtime reported the mismatch. If not, it is inferred, as the node runs Windows."""
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
@@ -202,9 +200,7 @@ class WrongPlatform(PlacedDiagnosis):
 
 def _selects(pod: Pod, key: str) -> bool:
     """Return whether the pod's selector or required node affinity has this label key."""
-    affinity = pod.spec.affinity and pod.spec.affinity.node_affinity
-    terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
-    keys = {*pod.spec.node_selector, *(own.key for term in terms for own in term.match_expressions)}
+    keys = {*pod.spec.node_selector, *(own.key for own in required_expressions(pod.spec))}
     return not keys.isdisjoint((key, f"beta.{key}"))
 
 
@@ -214,7 +210,7 @@ _MEANINGS: Final = (Meaning.MISSING_KEY, Meaning.MISSING_SECRET, Meaning.MISSING
 class MissingConfiguration(PlacedDiagnosis):
     """The pod has a node, but a ConfigMap or Secret that it uses is missing, or lacks a key."""
 
-    code: ClassVar[str] = "missing-configuration"
+    code = "missing-configuration"
     helps = "Create the object or key, or correct its name in the pod's template."
     fixed_outlook = ("The kubelet keeps trying, and continues as soon as it exists.", HAS_A_NODE)
 
@@ -294,7 +290,7 @@ class MemoryLimitTooLow(PlacedDiagnosis):
     The runtime's own start-up counts against the limit. A limit such as 128m is less than one byte.
     """
 
-    code: ClassVar[str] = "memory-limit-too-low"
+    code = "memory-limit-too-low"
     helps = "Raise the memory limit, or correct its unit."
 
     container: str
@@ -368,7 +364,7 @@ def _limited(pod: Pod, failing: Container | None) -> tuple[Container, ...]:
 class InitContainerUnfinished(PlacedDiagnosis):
     """The pod has a node, but one of its init containers keeps failing or does not finish."""
 
-    code: ClassVar[str] = "init-container-unfinished"
+    code = "init-container-unfinished"
     helps = "Read the init container's log. It often waits for another service."
 
     container: str
@@ -376,10 +372,7 @@ class InitContainerUnfinished(PlacedDiagnosis):
     fails: bool
     sidecar: bool
     waits_for: str = ""
-    """A workload with Pending or crashing pods that the init container may be waiting for.
-
-    Empty if there is none.
-    """
+    """A workload with Pending or crashing pods that the container may wait for; empty if none."""
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
@@ -434,7 +427,7 @@ class ContainerNotCreated(PlacedDiagnosis):
     For example, the pod sets runAsNonRoot, and its image would run as root.
     """
 
-    code: ClassVar[str] = "container-not-created"
+    code = "container-not-created"
     helps = "Correct the setting of the container that the kubelet's message names."
 
     container: str

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.event import Event
 from kschedx.api.node import NO_EXECUTE
@@ -43,7 +43,7 @@ _TAINTS: Final = {
 class OwnNodeDown(PlacedDiagnosis):
     """The pod is assigned to a node that is deleted, unreachable or not Ready."""
 
-    code: ClassVar[str] = "own-node-down"
+    code = "own-node-down"
     helps = "Repair the node, or let the pod's controller create it on another one."
 
     ready: str
@@ -146,7 +146,7 @@ class OwnNodeDown(PlacedDiagnosis):
 class Starting(PlacedDiagnosis):
     """The pod got its node a short time ago and is starting. Nothing shows a problem yet."""
 
-    code: ClassVar[str] = "starting"
+    code = "starting"
     helps = "Wait. Large images and new volumes can take a few minutes."
     fixed_outlook = (
         "Waiting should help, and it needs no preemption.",
@@ -180,7 +180,7 @@ class Starting(PlacedDiagnosis):
 class NotStarted(PlacedDiagnosis):
     """The pod has a node, its containers are still not created, and no error says why."""
 
-    code: ClassVar[str] = "not-started"
+    code = "not-started"
     helps = (
         "Read the pod's events. If you use -f, include them in the file. If they name no error, "
         "delete the pod so that its controller recreates it."
@@ -288,18 +288,16 @@ def deletion_steps(evidence: Evidence) -> tuple[ManualStep, ...]:
 class KubeletSilent(PlacedDiagnosis):
     """The pod has a node, but the kubelet there has not reported a status for any of its containers."""
 
-    code: ClassVar[str] = "kubelet-silent"
+    code = "kubelet-silent"
     helps = (
         "Delete the pod if the kubelet has missed only this one. Otherwise read the kubelet's log on "
         "the node, and restart the kubelet."
     )
+    fixed_reason = "the kubelet of its node has not picked it up"
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         return cls(evidence.pod.spec.node_name) if progress.silent else None
-
-    def reason(self, evidence: Evidence) -> str:
-        return "the kubelet of its node has not picked it up"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         progress = progress_of(evidence)

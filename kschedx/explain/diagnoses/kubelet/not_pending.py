@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.pod import MIRROR, Pod
 from kschedx.api.words import agree, as_sentence, few_names
@@ -18,7 +18,7 @@ from kschedx.explain.diagnoses.scheduler.sentences import is_short
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.waits import finalizer_needs
 from kschedx.explain.needs import RETRY_SECONDS, Need
-from kschedx.explain.rejections.closest_node import ClosestNode
+from kschedx.explain.rejections.funnel_rows import ClosestNode
 from kschedx.explain.reported.placement import node_readiness
 from kschedx.explain.reported.rejected_pods import is_rejected, rejection_reason
 from kschedx.fixes.commands import describe_command, kubectl
@@ -26,10 +26,7 @@ from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 
 _SCHEDULER_CHECKS: Final = (OUT_OF, "NodeAffinity", "NodePorts", "TaintToleration")
-"""Prefixes of the kubelet's reasons for rejecting a pod, such as "NodePorts".
-
-Only problems that the scheduler also checks for are listed.
-"""
+"""Prefixes of those reasons of the kubelet to reject a pod that the scheduler checks too."""
 
 
 class RejectedByKubelet(Diagnosis):
@@ -38,8 +35,9 @@ class RejectedByKubelet(Diagnosis):
     Often spec.nodeName was set by hand, which bypasses the scheduler and the autoscaler.
     """
 
-    code: ClassVar[str] = "rejected-by-kubelet"
+    code = "rejected-by-kubelet"
     helps = "Use a node affinity instead of spec.nodeName, or repair the node."
+    fixed_state = "was rejected by {node}"
 
     node: str
     error: str
@@ -63,9 +61,6 @@ class RejectedByKubelet(Diagnosis):
         """Return whether the pod probably skipped the scheduler by setting spec.nodeName."""
         bare = evidence.pod.metadata.controller is None
         return self.error.startswith(_SCHEDULER_CHECKS) and (bare or bool(self.named_by_hand))
-
-    def state(self, evidence: Evidence) -> str:
-        return f"was rejected by {self.node}"
 
     def reason(self, evidence: Evidence) -> str:
         return rejection_reason(self.error)
@@ -127,8 +122,9 @@ class RejectedByKubelet(Diagnosis):
 class Finished(Diagnosis):
     """The pod has succeeded or failed. It is not Pending, and the scheduler ignores it."""
 
-    code: ClassVar[str] = "finished"
+    code = "finished"
     helps = "Ask about its workload to see the pods that replace it."
+    fixed_reason = "there is nothing left to schedule"
     fixed_outlook = ("A pod that has ended never runs again, and holds no capacity.",)
 
     phase: str
@@ -146,9 +142,6 @@ class Finished(Diagnosis):
     def state(self, evidence: Evidence) -> str:
         return f"has {self.phase.lower()}"
 
-    def reason(self, evidence: Evidence) -> str:
-        return "there is nothing left to schedule"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield f"It ended on {self.node}." if self.node else "It ended without a node."
         if self.error:
@@ -159,7 +152,7 @@ class Finished(Diagnosis):
 class BeingDeleted(Diagnosis):
     """The pod is being deleted. The scheduler ignores it, and the kubelet does not start it."""
 
-    code: ClassVar[str] = "being-deleted"
+    code = "being-deleted"
     helps = "Wait. If the pod stays, look at its finalizers and at its node."
 
     node: str
@@ -217,7 +210,7 @@ def placed_state(pod: Pod) -> str:
 class HasANode(Diagnosis):
     """The pod has a node and is not Pending, so the scheduler has nothing left to do."""
 
-    code: ClassVar[str] = "has-a-node"
+    code = "has-a-node"
     helps = "If its containers crash or are not ready, read their logs."
     fixed_outlook = ("It is not Pending, and needs nothing from the scheduler.",)
 
@@ -259,8 +252,9 @@ _MAX_CAUSES: Final = 2
 class NoLongerFits(Diagnosis):
     """The pod runs, but it would not fit its node if it were scheduled again."""
 
-    code: ClassVar[str] = "no-longer-fits"
+    code = "no-longer-fits"
     helps = "Before the pod is replaced, simulate its rollout or the node's drain."
+    fixed_reason = "it would no longer fit there if it were scheduled again"
 
     node: str
     causes: tuple[str, ...]
@@ -275,9 +269,6 @@ class NoLongerFits(Diagnosis):
 
     def state(self, evidence: Evidence) -> str:
         return placed_state(evidence.pod)
-
-    def reason(self, evidence: Evidence) -> str:
-        return "it would no longer fit there if it were scheduled again"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         drift = evidence.placement.drift if evidence.placement is not None else ()

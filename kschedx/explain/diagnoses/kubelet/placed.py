@@ -23,6 +23,7 @@ class PlacedDiagnosis(Diagnosis):
     """A reason why a pod that has a node is still Pending."""
 
     fixed_outlook: ClassVar[tuple[str, ...]] = (RETRIES, HAS_A_NODE)
+    fixed_state = "is Pending on {node}"
 
     node: str
 
@@ -37,9 +38,6 @@ class PlacedDiagnosis(Diagnosis):
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
         """Return the diagnosis for a Pending pod that has a node, or None if it does not apply."""
         raise NotImplementedError
-
-    def state(self, evidence: Evidence) -> str:
-        return f"is Pending on {self.node}"
 
     def need(self, kind: NeedKind, name: str) -> Need:
         """Return something that the pod needs on its node."""
@@ -87,10 +85,7 @@ def remedy_step(failure: Failure, evidence: Evidence) -> ManualStep:
 
 
 def setback_of(evidence: Evidence) -> Reported:
-    """Return the event that says why the pod's volumes or sandbox are not ready.
-
-    Call it only for a pod that has such an event.
-    """
+    """Return the event on the pod's volumes or sandbox. Call it only for a pod that has one."""
     setback = progress_of(evidence).setback
     assert setback is not None
     return setback

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.words import agree, few_names, format_count
 from kschedx.cluster.claims import bound_volumes, claim_name
@@ -38,7 +38,7 @@ from kschedx.fixes.edits.manual import ManualStep
 class VolumeNotMounted(PlacedDiagnosis):
     """The pod has a node, but one of its volumes cannot be attached to it or mounted."""
 
-    code: ClassVar[str] = "volume-not-mounted"
+    code = "volume-not-mounted"
     helps = "Read the pod's events, and the log of the volume's driver on that node."
 
     event: str
@@ -99,11 +99,12 @@ class NoIpAddress(PlacedDiagnosis):
     before that limit is reached.
     """
 
-    code: ClassVar[str] = "no-ip-address"
+    code = "no-ip-address"
     helps = (
         "Release stale reservations, add addresses, or lower maxPods to the number that a node "
         "really has."
     )
+    fixed_reason = "the network plugin has no IP address for it"
 
     phrase: str
     """The error phrase that kschedx recognized in the event, such as "no IPs available"."""
@@ -122,9 +123,6 @@ class NoIpAddress(PlacedDiagnosis):
         all_read = evidence.snapshot.complete and evidence.snapshot.only_namespace is None
         few = all_read and node is not None and len(node.pods) < _FEW_PODS
         return cls(name, phrase, plugin is not None and (few or not plugin.per_node))
-
-    def reason(self, evidence: Evidence) -> str:
-        return "the network plugin has no IP address for it"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield report_sentence(setback_of(evidence))
@@ -184,7 +182,7 @@ _UNKNOWN: Final = Failure(
 class SandboxNotCreated(PlacedDiagnosis):
     """The pod has a node, but its sandbox cannot be created there, usually because of its network."""
 
-    code: ClassVar[str] = "sandbox-not-created"
+    code = "sandbox-not-created"
     helps = "Repair the network plugin or the container runtime on that node."
 
     event: str

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.published import Hidden
 from kschedx.api.similar import meant_name
@@ -47,17 +47,15 @@ from kschedx.fixes.edits.placement import DropPodAffinity, WidenPodAffinity
 class PartnerPending(Diagnosis):
     """The pod's affinity requires it to run next to another pod, which is Pending too."""
 
-    code: ClassVar[str] = "partner-pending"
+    code = "partner-pending"
     helps = "Ask why the other pod is Pending, and fix that."
+    shows_funnel = False
 
     topology_key: str
     selector: str
     partners: tuple[str, ...]
     mutual: bool
-    """Whether the other pod also has an affinity to this pod, so that each waits for the other.
-
-    If this pod's affinity matches several pods, only the first is checked.
-    """
+    """Whether the first of `partners` has an affinity to this pod too, so that each waits."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
@@ -81,9 +79,6 @@ class PartnerPending(Diagnosis):
         yield f"Its pod affinity requires the {word} of a pod {with_labels(self.selector)}, and none has a node yet."
         if self.mutual:
             yield f"{evidence.name(self.partners[0])} must in turn run next to a pod like this one, so neither can be first."
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         waiting = f"Waiting helps once {few_names(self.partners, 'or')} has a node."
@@ -115,10 +110,11 @@ class PartnerPending(Diagnosis):
 class NoPartner(Diagnosis):
     """The pod's affinity requires it to run next to another pod, and no such pod exists."""
 
-    code: ClassVar[str] = "no-partner"
+    code = "no-partner"
     helps = (
         "Start the other workload first, or correct the selector and the namespaces of the rule."
     )
+    shows_funnel = False
     waiting = "It waits until such a pod has a node."
 
     topology_key: str
@@ -154,9 +150,6 @@ class NoPartner(Diagnosis):
             yield f"It probably means {typo.right}, not {typo.wrong}."
         elif other := _in_other_namespace(evidence):
             yield f"Pod {other} has these labels, but is in another namespace."
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         if typo := _misspelling(evidence):
@@ -224,8 +217,9 @@ class PartnerMisplaced(Diagnosis):
     The scheduler placed the other pod without regard to this one, and never moves it.
     """
 
-    code: ClassVar[str] = "partner-misplaced"
+    code = "partner-misplaced"
     helps = "Make room there, move the other pod, or widen the rule to the zone."
+    fixed_shared_reason = "must run next to a pod whose node cannot take it"
 
     topology_key: str
     selector: str
@@ -271,9 +265,6 @@ class PartnerMisplaced(Diagnosis):
             nodes = agree(len(self.nodes), "only node", "nodes")
             return f"its pod affinity ties it to {domains}, whose {nodes} {why}"
         return f"its pod affinity ties it to {domains}, where no node can take it"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "must run next to a pod whose node cannot take it"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         pods = pods_named(self.partners, evidence)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Self
+from typing import Self
 
 from kschedx.api.words import agree, few_names, format_count
 from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL
@@ -39,7 +39,7 @@ from kschedx.fixes.edits.placement import DropPodAffinity
 class MoreReplicasThanDomains(Diagnosis):
     """The workload's anti-affinity allows one replica per node or zone, and all of them are taken."""
 
-    code: ClassVar[str] = "more-replicas-than-domains"
+    code = "more-replicas-than-domains"
     helps = "Run fewer replicas, make the anti-affinity a preference, or add a node or zone."
 
     topology_key: str
@@ -95,7 +95,7 @@ class KeptApart(Diagnosis):
     Often the selector is meant for the pod's own replicas, but also matches another workload.
     """
 
-    code: ClassVar[str] = "kept-apart"
+    code = "kept-apart"
     helps = "Narrow the selector, add a node, or make the rule a preference."
 
     topology_key: str
@@ -122,10 +122,7 @@ class KeptApart(Diagnosis):
         return cls(first.topology_key, first.selector, keys, tuple(others), itself)
 
     def _too_wide(self, evidence: Evidence) -> bool:
-        """Return whether the selector matches the pod's own replicas and one other workload.
-
-        That suggests that the selector is broader than intended.
-        """
+        """Return whether the selector matches one other workload besides the pod's own replicas."""
         owned = evidence.pod.metadata.controller is not None
         others = [name for name in self.workloads if not name.startswith("pod ")]
         return self.matches_itself and owned and len(others) == 1
@@ -172,7 +169,7 @@ class Repelled(Diagnosis):
     Anti-affinity works in both directions, so it also blocks a pod that has no such rule itself.
     """
 
-    code: ClassVar[str] = "repelled"
+    code = "repelled"
     helps = "Narrow the other pods' rule, change this pod's labels, or add a node."
 
     topology_key: str
@@ -254,7 +251,7 @@ class HostPortInUse(Diagnosis):
     With hostNetwork, every containerPort is a host port.
     """
 
-    code: ClassVar[str] = "host-port-in-use"
+    code = "host-port-in-use"
     helps = "Use another port or a Service. If two installations do the same job, remove one."
 
     ports: tuple[int, ...]

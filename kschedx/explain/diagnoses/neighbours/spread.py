@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.selectors import parse
@@ -16,9 +16,8 @@ from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_selectors import RENAMED_LABELS
-from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.neighbours import AffinityLabelMissing, SkewTooLarge, SpreadLabelMissing
-from kschedx.engine.causes.placement import NodeAffinityMismatch, NodeCordoned, UntoleratedTaint
+from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.neighbours.scope import (
     GROUPS_TOLD,
@@ -28,7 +27,7 @@ from kschedx.explain.diagnoses.neighbours.scope import (
     is_sibling,
 )
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.rejections.blockers import is_cordon_taint
+from kschedx.explain.rejections.blockers import is_cordon, is_cordon_taint
 from kschedx.explain.rejections.funnel import NodeGroup, Stage
 from kschedx.explain.rejections.funnel_rows import node_sentences, phrase
 from kschedx.explain.remark import Causes, Remark, remark
@@ -44,7 +43,7 @@ class TopologyLabelMissing(Diagnosis):
     This is common with zone labels in clusters that do not run in a cloud.
     """
 
-    code: ClassVar[str] = "topology-label-missing"
+    code = "topology-label-missing"
     helps = "Label the nodes, use another topologyKey, or make the rule optional."
 
     topology_key: str
@@ -121,7 +120,7 @@ def emptiest_domain(
         for constraint in pod.pod.spec.topology_spread_constraints
         if constraint.topology_key == skew.topology_key
     }
-    cordoned = all(any(map(_is_cordon, on_node)) for on_node in others)
+    cordoned = all(any(map(is_cordon, on_node)) for on_node in others)
     tainted = all(any(isinstance(c, UntoleratedTaint) for c in on_node) for on_node in others)
     maximum = skew.minimum + skew.max_skew
     message = (
@@ -148,10 +147,6 @@ def emptiest_domain(
         closed_by=[cause.code for cause in others[0]],
         node_taints_policies=sorted(policies),
     )
-
-
-def _is_cordon(cause: Cause) -> bool:
-    return isinstance(cause, NodeCordoned) or is_cordon_taint(cause)
 
 
 def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Remark]:
@@ -199,7 +194,7 @@ class TooFewDomains(Diagnosis):
     Until there are that many, each zone or node may have at most maxSkew matching pods.
     """
 
-    code: ClassVar[str] = "too-few-domains"
+    code = "too-few-domains"
     helps = "Add a node in a new zone, or lower minDomains."
 
     topology_key: str
@@ -250,7 +245,7 @@ class SpreadBlocked(Diagnosis):
     tainted, cordoned or full.
     """
 
-    code: ClassVar[str] = "spread-blocked"
+    code = "spread-blocked"
     helps = (
         "Make a node in the emptiest zone usable, or leave tainted nodes out of the count with "
         "nodeTaintsPolicy: Honor. A higher maxSkew only helps for a while."
@@ -265,10 +260,7 @@ class SpreadBlocked(Diagnosis):
     minimum: int
     """The number of matching pods in the emptiest domain."""
     others: tuple[int, ...]
-    """The numbers of matching pods in the zones or nodes that the spread constraint excludes.
-
-    Each number appears once, in ascending order.
-    """
+    """The distinct numbers of matching pods in the excluded zones or nodes, in ascending order."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:

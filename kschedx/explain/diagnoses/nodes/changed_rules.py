@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Self
+from typing import Self
 
 from kschedx.api.scheduling import RuntimeClass
 from kschedx.api.words import as_sentence, few_names
@@ -47,10 +47,11 @@ class AddedNodeRule(Diagnosis):
     from a RuntimeClass, or from a webhook.
     """
 
-    code: ClassVar[str] = "added-node-rule"
+    code = "added-node-rule"
     helps = (
         "Change the rule at its source, and then recreate the pod. The template cannot remove it."
     )
+    shows_funnel = False
     useless = (PodEdit,)
 
     requirement: str
@@ -115,9 +116,6 @@ class AddedNodeRule(Diagnosis):
     def foreign_rule(self, evidence: Evidence) -> ForeignRule | None:
         return next((r for r in foreign_rules(evidence) if r.rule.kind not in NODE_RULES), None)
 
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
-
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         then = ", and recreate the pod" if evidence.exists else ""
         if self.annotation or self.cluster_default:
@@ -168,8 +166,10 @@ class OutdatedNodeRule(Diagnosis):
     rules, and many controllers do not replace a Pending pod.
     """
 
-    code: ClassVar[str] = "outdated-node-rule"
+    code = "outdated-node-rule"
     helps = "Delete the pod, so that its owner creates it from the present settings."
+    fixed_shared_reason = "keeps the rule {requirement}, which is probably outdated"
+    shows_funnel = False
 
     requirement: str
     by_template: bool
@@ -196,9 +196,6 @@ class OutdatedNodeRule(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         return f"it has the rule {self.requirement}, {who_fails(evidence)}"
 
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"keeps the rule {self.requirement}, which is probably outdated"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         owner = evidence.workload_of(evidence.pod)
         if self.by_template:
@@ -209,9 +206,6 @@ class OutdatedNodeRule(Diagnosis):
 
     def foreign_rule(self, evidence: Evidence) -> ForeignRule | None:
         return None  # the story tells it
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
     def allows(self, edits: Edits) -> bool:
         return not (self.by_template and any(isinstance(edit, PodEdit) for edit in edits))
@@ -252,8 +246,10 @@ class OutdatedRevision(Diagnosis):
     updates pods whose ordinal is below `partition`.
     """
 
-    code: ClassVar[str] = "outdated-revision"
+    code = "outdated-revision"
     helps = "Delete the pod. If a partition keeps it, lower the partition first."
+    fixed_shared_reason = "has an old revision that its StatefulSet does not replace"
+    shows_funnel = False
     useless = (AddNode,)
     fixed_outlook = (NOTHING_HELPS,)
 
@@ -275,9 +271,6 @@ class OutdatedRevision(Diagnosis):
             return f"partition {self.partition} keeps it at an old revision that fits no node"
         return "it still has an old revision, and its StatefulSet does not replace it"
 
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "has an old revision that its StatefulSet does not replace"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         for group in evidence.funnel.left[-1:]:
             yield node_sentences(group, evidence)[0]
@@ -287,6 +280,3 @@ class OutdatedRevision(Diagnosis):
             yield "But the rollout leaves out the pods below the partition, even if they are deleted."
         else:
             yield "But its rollout is stuck: it recreates this pod only once it is Ready or deleted."
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False

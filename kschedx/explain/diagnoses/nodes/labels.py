@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import ClassVar, Self
+from typing import Self
 
 from kschedx.api.meta import LabelSelector
 from kschedx.api.node import NO_SCHEDULE
@@ -93,10 +93,7 @@ def rule_name(requirement: FailedRequirement, spec: PodSpec) -> str:
 
 
 def what_nodes_have(key: str, evidence: Evidence) -> str:
-    """Say which values the nodes have for a label, such as "The nodes have disk=hdd".
-
-    Only the nodes that come closest to accepting the pod are considered.
-    """
+    """Say which values the closest nodes have for a label, such as "The nodes have disk=hdd"."""
     names = evidence.funnel.left_nodes
     found = {evidence.cluster.nodes[name].labels.get(key) for name in names}
     values = sorted(value or '""' for value in found if value is not None)
@@ -162,8 +159,9 @@ class InvalidComparison(Diagnosis):
     The API server accepts such a rule, but it matches no node.
     """
 
-    code: ClassVar[str] = "invalid-comparison"
+    code = "invalid-comparison"
     helps = "Compare with an integer, or list the accepted values with In."
+    fixed_reason = "its node affinity {key} {operator} {value} can match no node"
 
     key: str
     operator: str
@@ -173,9 +171,6 @@ class InvalidComparison(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         invalid = next(_invalid_comparisons(evidence.pod), None)
         return cls(*invalid) if invalid is not None and mismatches(evidence) else None
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"its node affinity {self.key} {self.operator} {self.value} can match no node"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield f"{self.operator} compares integers, and {self.value} is not an integer."
@@ -232,7 +227,7 @@ class NoMatchingNode(Diagnosis):
     Often the label has a typo, was renamed, or belongs to a node pool that is gone or empty.
     """
 
-    code: ClassVar[str] = "no-matching-node"
+    code = "no-matching-node"
     helps = "Correct or remove the rule, label a suitable node, or add such a node."
 
     unmet: tuple[str, ...]
@@ -372,16 +367,14 @@ def _similar_key(key: str, cluster: ClusterView) -> Iterator[Remark]:
 class NoNodes(Diagnosis):
     """The cluster has no nodes: its node pools are empty, or no kubelet has registered."""
 
-    code: ClassVar[str] = "no-nodes"
+    code = "no-nodes"
     helps = "Add a node pool or scale one up. If machines exist, read their kubelet's log."
+    fixed_reason = "the cluster has no nodes"
     waiting = "It waits until a node joins."
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         return cls() if evidence.situation is Situation.NO_NODES else None
-
-    def reason(self, evidence: Evidence) -> str:
-        return "the cluster has no nodes"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield "If the cluster is new, its machines may still be joining."
@@ -406,8 +399,10 @@ class NoNodes(Diagnosis):
 class NamedNodeMissing(Diagnosis):
     """The pod's selector or node affinity names a node that the cluster does not have."""
 
-    code: ClassVar[str] = "named-node-missing"
+    code = "named-node-missing"
     helps = "Remove the workload if its node is gone for good. Otherwise bring the node back, or change the rule."
+    fixed_shared_reason = "is tied to a node that does not exist"
+    shows_funnel = False
 
     names: tuple[str, ...]
     by_label: bool
@@ -437,9 +432,6 @@ class NamedNodeMissing(Diagnosis):
         exist = agree(len(self.names), "does not exist", "do not exist")
         return f"it may only run on {few_names(self.names, 'or')}, which {exist}"
 
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "is tied to a node that does not exist"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.left_over:
             kind, _, name = evidence.workload_of(evidence.pod).partition(" ")
@@ -448,9 +440,6 @@ class NamedNodeMissing(Diagnosis):
         how = f"by the label {HOSTNAME}" if self.by_label else "in its node affinity"
         yield f"The pod names {agree(len(self.names), 'that node', 'these nodes')} {how}."
         yield f"The cluster has {few_names(list(evidence.cluster.nodes))}."
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         waiting = f"Waiting helps only if {few_names(self.names, 'or')} joins the cluster."

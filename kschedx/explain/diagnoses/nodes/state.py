@@ -9,10 +9,10 @@ from typing import Final
 from kschedx.api.node import NO_NETWORK_PLUGIN, Node, NodeCondition
 from kschedx.api.words import agree, few_names
 from kschedx.ecosystem.taints import LEAVING, NOT_READY, TROUBLES, UNREACHABLE, is_startup_taint
-from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
+from kschedx.engine.causes.placement import UntoleratedTaint
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.rejections.blockers import is_cordon_taint
+from kschedx.explain.rejections.blockers import is_cordon
 from kschedx.explain.rejections.funnel import NodeGroup, Stage, stage_of, without_nodes
 from kschedx.explain.rejections.funnel_rows import node_sentences, phrase
 from kschedx.explain.situation import Situation
@@ -120,9 +120,7 @@ def _state_of(name: str, evidence: Evidence) -> State | None:
             return State.NO_NETWORK
     if troubles:
         return State.UNHEALTHY
-    causes = evidence.causes.by_node[name]
-    cordoned = any(isinstance(cause, NodeCordoned) or is_cordon_taint(cause) for cause in causes)
-    return State.CORDONED if cordoned else None
+    return State.CORDONED if any(map(is_cordon, evidence.causes.by_node[name])) else None
 
 
 def condition_of(node: Node, kind: str) -> NodeCondition | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import islice, product
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
@@ -137,11 +137,12 @@ class FargateOnly(Diagnosis):
     Fargate makes one node for each pod that a profile matches. Other pods cannot use these nodes.
     """
 
-    code: ClassVar[str] = "fargate-only"
+    code = "fargate-only"
     helps = (
         "Create a Fargate profile for the pod's namespace and labels, and then recreate the pod. "
         "Or add a node group."
     )
+    fixed_reason = "there are only Fargate nodes, and it is not a Fargate pod"
     useless = (Edit,)  # no change lets a second pod onto a Fargate node
 
     @classmethod
@@ -149,9 +150,6 @@ class FargateOnly(Diagnosis):
         pairs = left_by_taint(evidence)
         only = pairs and all((taint.key, taint.value) == FARGATE for taint, _ in pairs)
         return cls() if only and not evidence.funnel.excluded else None
-
-    def reason(self, evidence: Evidence) -> str:
-        return "there are only Fargate nodes, and it is not a Fargate pod"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield "Fargate makes a node for each pod that a Fargate profile matches, and taints it against all others."
@@ -205,8 +203,10 @@ class ControlPlaneOnly(Diagnosis):
     This is the state of a kubeadm cluster until a worker joins.
     """
 
-    code: ClassVar[str] = "control-plane-only"
+    code = "control-plane-only"
     helps = "Join a worker. In a cluster with a single node, remove the taint."
+    fixed_shared_reason = "the cluster has only control-plane nodes, which are tainted"
+    shows_funnel = False
 
     nodes: tuple[str, ...]
     taint: str
@@ -223,16 +223,10 @@ class ControlPlaneOnly(Diagnosis):
             return f"the only node, {self.nodes[0]}, has the control-plane taint"
         return "there are only control-plane nodes, and their taint keeps it out"
 
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "the cluster has only control-plane nodes, which are tainted"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         nodes = agree(len(self.nodes), "the node", f"all {len(self.nodes)} nodes")
         yield f"The taint {self.taint} reserves {nodes} for the control plane."
         yield "No worker has joined the cluster."
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         if len(self.nodes) == 1:
@@ -251,8 +245,9 @@ class SelectedNodesTainted(Diagnosis):
     Selecting a node is not enough: the pod also needs a toleration for the node's taints.
     """
 
-    code: ClassVar[str] = "selected-nodes-tainted"
+    code = "selected-nodes-tainted"
     helps = "Add the toleration that belongs to the selector."
+    fixed_shared_reason = "needs {wanted}, and does not tolerate the taint of those nodes"
 
     wanted: str
     """The label or the resource that the pod asks for, such as "pool=gpu"."""
@@ -283,9 +278,6 @@ class SelectedNodesTainted(Diagnosis):
         nodes = agree(count, "the only node", "the nodes")
         which = "that it selects" if self.by_label else f"with {self.wanted}"
         return f"{nodes} {which} {agree(count, 'has', 'have')} a taint that it does not tolerate"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"needs {self.wanted}, and does not tolerate the taint of those nodes"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         pairs, nodes = left_by_taint(evidence), evidence.funnel.left_nodes
@@ -342,7 +334,7 @@ class AllTainted(Diagnosis):
     Such taints reserve nodes for a purpose, or mark them as spot, arm64 or GPU nodes.
     """
 
-    code: ClassVar[str] = "all-tainted"
+    code = "all-tainted"
     helps = (
         "Tolerate the taint if the pod belongs on such nodes. Otherwise add a pool without taints."
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.node import Taint
 from kschedx.api.policy import PodDisruptionBudget
@@ -58,11 +58,12 @@ class DrainHeldUp(NodeStateDiagnosis):
     eviction.
     """
 
-    code: ClassVar[str] = "drain-held-up"
+    code = "drain-held-up"
     helps = (
         "Add a node for the pod, or loosen the budget so that the drain ends. Uncordoning the node "
         "also helps, but undoes the drain."
     )
+    fixed_shared_reason = "needs a cordoned node, whose drain budget {budget} holds up"
 
     budget: str
     pods: tuple[str, ...]
@@ -93,9 +94,6 @@ class DrainHeldUp(NodeStateDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         return headline_about(self.nodes, "cordoned for a drain that seems stuck", evidence)
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"needs a cordoned node, whose drain budget {self.budget} holds up"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         budget, pods = evidence.name(self.budget), name_pods(self.pods, evidence)
@@ -131,7 +129,7 @@ class UnhealthyNodes(NodeStateDiagnosis):
     Kubernetes marks such a node with a taint, and removes the taint when the node recovers.
     """
 
-    code: ClassVar[str] = "unhealthy-nodes"
+    code = "unhealthy-nodes"
     helps = (
         "Repair or replace the node. A toleration would put the pod on a node that does not work."
     )
@@ -227,8 +225,9 @@ def _removal(taint: Taint, nodes: Sequence[NodeView]) -> str:
 class CordonedNodes(NodeStateDiagnosis):
     """The nodes that could take the pod are cordoned, usually for a drain or an upgrade."""
 
-    code: ClassVar[str] = "cordoned-nodes"
+    code = "cordoned-nodes"
     helps = "Find out why the nodes were cordoned, and uncordon them when you can."
+    fixed_shared_reason = "needs nodes that are cordoned"
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
@@ -237,9 +236,6 @@ class CordonedNodes(NodeStateDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         return headline_about(self.nodes, "cordoned", evidence)
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "needs nodes that are cordoned"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         pods = (pod.pod for node in self.nodes for pod in evidence.cluster.nodes[node].pods)
@@ -263,10 +259,11 @@ class CordonedNodes(NodeStateDiagnosis):
 class LeavingNodes(NodeStateDiagnosis):
     """The nodes that could take the pod are about to be removed by an autoscaler or the cloud."""
 
-    code: ClassVar[str] = "leaving-nodes"
+    code = "leaving-nodes"
     helps = (
         "Wait for the autoscaler's replacement, or add a node. Do not tolerate or remove the taint."
     )
+    fixed_shared_reason = "needs nodes that are about to be removed"
 
     keys: tuple[str, ...]
     """Keys of the taints that announce the removal."""
@@ -279,9 +276,6 @@ class LeavingNodes(NodeStateDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         return headline_about(self.nodes, "about to be removed", evidence)
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "needs nodes that are about to be removed"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         for key in self.keys[:2]:
@@ -302,14 +296,12 @@ class NoNetworkPlugin(NodeStateDiagnosis):
     This is the normal state of a new kubeadm cluster.
     """
 
-    code: ClassVar[str] = "no-network-plugin"
+    code = "no-network-plugin"
     helps = "Install a network plugin, or repair its pod on these nodes."
+    fixed_shared_reason = "needs nodes on which no network plugin works"
 
     agent_state: str
-    """The state of the network plugin's pod on the node.
-
-    It is "pending", "not-ready", "ready", "elsewhere" (on other nodes only), "absent" or "unknown".
-    """
+    """The state of the network plugin's pod on the node, as in `Actor.facts`."""
     agent_pod: str
     works_elsewhere: Hidden[bool] = False
     """Whether the plugin is known, and another node is Ready."""
@@ -339,9 +331,6 @@ class NoNetworkPlugin(NodeStateDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         return headline_about(self.nodes, "not ready for lack of a network plugin", evidence)
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "needs nodes on which no network plugin works"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield f"The kubelet of {self.nodes[0]} reports that the network plugin (CNI) is not ready."
@@ -403,18 +392,16 @@ class StartupTaint(NodeStateDiagnosis):
     On a new node that is normal. On an older one, the agent is broken or no longer installed.
     """
 
-    code: ClassVar[str] = "startup-taint"
+    code = "startup-taint"
     helps = (
         "Wait if the node is new, and otherwise repair the agent. Remove the taint by hand only if "
         "the agent was uninstalled. Never tolerate it."
     )
+    fixed_shared_reason = "needs nodes that still have the startup taint {key}"
 
     key: str
     agent_state: str
-    """The state of the pod of the agent that the taint waits for.
-
-    It is "pending", "not-ready", "ready", "elsewhere" (on other nodes only), "absent" or "unknown".
-    """
+    """The state of the pod of the agent that the taint waits for, as in `Actor.facts`."""
     agent_pod: str
     node_age_seconds: int | None
 
@@ -446,9 +433,6 @@ class StartupTaint(NodeStateDiagnosis):
         if self._need.overdue and self._is_absent:
             state = f"blocked by a taint that {agent} left behind"
         return headline_about(self.nodes, state, evidence)
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"needs nodes that still have the startup taint {self.key}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         actor, is_old = evidence.actor(self._need), self._need.overdue

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
@@ -61,21 +61,19 @@ class SchedulerDisagrees(Diagnosis):
     scheduler has a different configuration or an outdated cache, or something refuses the binding.
     """
 
-    code: ClassVar[str] = "scheduler-disagrees"
+    code = "scheduler-disagrees"
     helps = (
         "Wait five minutes. If the pod stays Pending, pass the scheduler's configuration with "
         "`--scheduler-config`, or read the scheduler's log."
     )
+    fixed_state = "is Pending but fits now"
 
     nodes: tuple[str, ...]
     """The nodes among which the scheduler would choose."""
     recorded_node_count: int
     """The N in the scheduler's message "0/N nodes are available"; 0 if it recorded an error instead."""
     nodes_accounted_for: int
-    """The number of nodes for which the scheduler's message gives a reason.
-
-    For "2 Insufficient cpu, 1 Too many pods", it is the sum, 3.
-    """
+    """The sum of the counts in that message: 3 for "2 Insufficient cpu, 1 Too many pods"."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
@@ -112,9 +110,6 @@ class SchedulerDisagrees(Diagnosis):
             recorded_node_count=recorded.node_count,
             nodes_accounted_for=rejecting,
         )
-
-    def state(self, evidence: Evidence) -> str:
-        return "is Pending but fits now"
 
     def reason(self, evidence: Evidence) -> str:
         if _lost_api_server(evidence.pod):
@@ -256,8 +251,10 @@ class SchedulerOutdated(Diagnosis):
     Its cache has probably missed a change, for example of a node that rejoined under the same name.
     """
 
-    code: ClassVar[str] = "scheduler-outdated"
+    code = "scheduler-outdated"
     helps = "Restart the scheduler. On a managed cluster, ask the provider."
+    fixed_state = "is Pending but fits now"
+    fixed_reason = "the scheduler's view of the nodes is probably out of date"
     fixed_outlook = (
         "Waiting will probably not help, and neither will recreating the pod.",
         "It needs no preemption.",
@@ -300,12 +297,6 @@ class SchedulerOutdated(Diagnosis):
         seconds = min(changed) - tried
         return cls(differs.nodes, taint, seconds) if seconds > RETRY_SECONDS else None
 
-    def state(self, evidence: Evidence) -> str:
-        return "is Pending but fits now"
-
-    def reason(self, evidence: Evidence) -> str:
-        return "the scheduler's view of the nodes is probably out of date"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         long = format_age(self.seconds)
         if self.taint:
@@ -330,7 +321,7 @@ class SchedulerSilent(Diagnosis):
     has handled newer pods, it has overlooked this one, or a plugin holds it for some minutes.
     """
 
-    code: ClassVar[str] = "scheduler-silent"
+    code = "scheduler-silent"
     helps = (
         "Check that the scheduler runs, and read its log. Recreate a pod that it has overlooked."
     )
@@ -436,7 +427,7 @@ def _was_handled(pod: Pod) -> bool:
 class FitsNow(Diagnosis):
     """The pod fits a node. A Pending pod should get it at the scheduler's next attempt."""
 
-    code: ClassVar[str] = "fits-now"
+    code = "fits-now"
     helps = "Nothing is needed. Ask again if the pod stays Pending for minutes."
 
     nodes: tuple[str, ...]

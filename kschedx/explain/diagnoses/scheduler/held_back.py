@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup
@@ -18,7 +18,7 @@ from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import early_causes, fitting_nodes, if_tried
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS
-from kschedx.explain.gangs.queue_wording import CONSEQUENCES, Wording, no_node_wording, wording_of
+from kschedx.explain.gangs import CONSEQUENCES, Wording, no_node_wording, wording_of
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.reported.recorded import quoted_reason
@@ -35,7 +35,7 @@ class Gated(Diagnosis):
     that controller, but does not simulate it.
     """
 
-    code: ClassVar[str] = "scheduling-gated"
+    code = "scheduling-gated"
     helps = (
         "Find out what the gate's controller waits for. Removing the gate by hand bypasses its "
         "quota or its checks."
@@ -43,10 +43,7 @@ class Gated(Diagnosis):
 
     gates: tuple[str, ...]
     holders: tuple[str, ...]
-    """The controllers that remove the gates.
-
-    For an unknown gate, the domain of its name is given.
-    """
+    """The controllers that remove the gates; for an unknown gate, the domain of its name."""
     queue: str = ""
     """The queue that the pod's labels name, such as a Kueue LocalQueue; empty if there is none."""
     missing_label: str = ""
@@ -167,8 +164,9 @@ class GangIncomplete(Diagnosis):
     is held back, it gets no event and no condition.
     """
 
-    code: ClassVar[str] = "gang-incomplete"
+    code = "gang-incomplete"
     helps = "Create the group or the missing pods, or lower the group's `minCount`."
+    shows_funnel = False
     useless = (Edit,)  # no change lets a pod fit that the scheduler does not try
 
     group: str
@@ -202,9 +200,6 @@ class GangIncomplete(Diagnosis):
         yield f"The scheduler does not try the pod until {until}, and reports nothing."
         yield "Whether the gang would then fit was not checked."
 
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
-
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         missing = "the missing pods are" if self.min_count else "the group is"
         yield f"It waits until {missing} created. Preemption cannot help."
@@ -237,7 +232,7 @@ class GangWaits(Diagnosis):
     The queue is missing, closed or at its limit, or another pod of the gang fits no node.
     """
 
-    code: ClassVar[str] = "gang-waits"
+    code = "gang-waits"
     helps = "Ask about the PodGroup with `why pg/NAME`, which also tests fixes."
 
     group: str
@@ -299,10 +294,7 @@ class GangWaits(Diagnosis):
 
 
 def _deciding_cause(evidence: Evidence, key: str) -> Cause:
-    """Return the reason why Volcano does not place the pod.
-
-    If the pod only waits because another pod of its gang is blocked, return that pod's problem.
-    """
+    """Return why Volcano does not place the pod, or the other pod of its gang that blocks it."""
     batch, verdict = evidence.attempt.batch, evidence.attempt.prefilter
     assert batch is not None
     assert verdict is not None
@@ -323,8 +315,9 @@ class GangNotChecked(Diagnosis):
     kube-scheduler places the gang only if enough of its pods fit at the same time.
     """
 
-    code: ClassVar[str] = "gang-not-checked"
+    code = "gang-not-checked"
     helps = "Read the group's condition, and make room for all of its pods."
+    fixed_shared_reason = "fits alone, but its gang was not checked"
     fixed_outlook = ("Whether waiting or preemption helps the gang was not checked.",)
 
     group: str
@@ -338,9 +331,6 @@ class GangNotChecked(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         return f"alone it fits {fitting_nodes(evidence)}, but its gang was not checked"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "fits alone, but its gang was not checked"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         gang = gang_of(evidence.pod, evidence.snapshot)

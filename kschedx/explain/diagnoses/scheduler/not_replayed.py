@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
@@ -139,7 +139,7 @@ class NodesNotRead(NotReplayed):
     Either the files contain no nodes, or the user may not list them.
     """
 
-    code: ClassVar[str] = "nodes-not-read"
+    code = "nodes-not-read"
     helps = (
         "Add the nodes and the pods of all namespaces to the files, or ask for the rights in "
         "docs/rbac.yaml."
@@ -186,7 +186,7 @@ class FieldsNotRead(NotReplayed):
     For example, `kubectl describe` does not print a pod's affinity.
     """
 
-    code: ClassVar[str] = "fields-not-read"
+    code = "fields-not-read"
     helps = "Save the objects with `kubectl get -o json`, and read them with another `-f`."
 
     lacking: tuple[str, ...]

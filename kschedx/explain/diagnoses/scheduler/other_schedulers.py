@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from itertools import islice
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
@@ -55,10 +55,11 @@ class FargateRefuses(Diagnosis):
     Fargate has no EBS volumes, DaemonSets, GPUs, privileged containers, host ports or hostNetwork.
     """
 
-    code: ClassVar[str] = "fargate-refuses"
+    code = "fargate-refuses"
     helps = (
         "Run the pod on EC2 nodes, outside of the Fargate profiles. For storage, Fargate has EFS."
     )
+    shows_funnel = False
     fixed_outlook = (NOTHING_HELPS,)
 
     restrictions: tuple[str, ...]
@@ -94,9 +95,6 @@ class FargateRefuses(Diagnosis):
 
     def foreign_rule(self, evidence: Evidence) -> ForeignRule | None:
         return None  # the webhook that sets the scheduler and the priority is part of EKS
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         found = [RESTRICTIONS[code] for code in self.restrictions]
@@ -165,7 +163,7 @@ class OtherScheduler(Diagnosis):
     The answer quotes that scheduler's message, and says what kube-scheduler would do.
     """
 
-    code: ClassVar[str] = "other-scheduler"
+    code = "other-scheduler"
     helps = (
         "Follow that scheduler's message. If it is a kube-scheduler, pass its configuration with "
         "`--scheduler-config`."
@@ -290,7 +288,7 @@ class UnknownScheduler(Diagnosis):
     any name, and reports nothing.
     """
 
-    code: ClassVar[str] = "unknown-scheduler"
+    code = "unknown-scheduler"
     helps = "Correct or remove `schedulerName`, or start that scheduler."
 
     scheduler_name: str

@@ -49,10 +49,7 @@ def fitting_nodes(evidence: Evidence) -> str:
 
 
 def if_tried(evidence: Evidence, condition: str) -> Iterator[str]:
-    """Yield a sentence on what would happen if the scheduler tried a pod that it now skips.
-
-    It begins with `condition`, as in "Without the gate, it would fit n1."
-    """
+    """Yield what a try of a skipped pod would give, as in "Without the gate, it would fit n1"."""
     tried = evidence.if_tried
     if tried is None or (tried.situation is Situation.NOT_CHECKED and not tried.attempt.winners):
         return

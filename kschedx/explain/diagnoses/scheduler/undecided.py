@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplate, ResourceSlice
 from kschedx.api.volcano import PodGroup, Queue
@@ -37,10 +37,7 @@ _READ_TOGETHER: Final = tuple(
 )
 """Sets of kinds that refer to each other. If one is missing, the user is told to fetch them all."""
 _STORAGE: Final = frozenset(("PersistentVolumeClaim", "PersistentVolume", "StorageClass"))
-"""The storage kinds, which the user is told to fetch together.
-
-The simulation stops at the first one that is missing, so it would report them one at a time.
-"""
+"""The storage kinds. They are fetched together, as a replay stops at the first that is missing."""
 
 
 class KindsNotRead(Diagnosis):
@@ -49,7 +46,7 @@ class KindsNotRead(Diagnosis):
     These objects may well exist in the cluster, so kschedx does not assume that they are missing.
     """
 
-    code: ClassVar[str] = "kinds-not-read"
+    code = "kinds-not-read"
     helps = (
         "Save the missing objects and read them with another `-f`. If the files have all objects "
         "of the cluster, pass `--complete`."
@@ -134,7 +131,7 @@ class SchedulerError(Diagnosis):
     The cause is usually an invalid field in the pod, or in an object that it refers to.
     """
 
-    code: ClassVar[str] = "scheduler-error"
+    code = "scheduler-error"
     helps = "Correct the field or object that the error names."
     fixed_outlook = (NOTHING_HELPS,)
 
@@ -185,7 +182,7 @@ class RuleNotReplayed(Diagnosis):
     Examples are an extender, a plugin of a third-party scheduler, and a Volcano plugin.
     """
 
-    code: ClassVar[str] = "rule-not-replayed"
+    code = "rule-not-replayed"
     helps = "Read the pod's events. The scheduler names there the rule that refuses."
     fixed_outlook = ("Whether waiting or preemption helps was not checked.",)
 

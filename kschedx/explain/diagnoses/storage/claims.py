@@ -38,6 +38,7 @@ class ClaimDiagnosis(Diagnosis):
 
     fixed_outlook: ClassVar[tuple[str, ...]] = (NOTHING_HELPS,)
     useless: ClassVar[tuple[type[Edit], ...]] = (AddNode,)
+    shows_funnel = False
 
     claim: str
     """The PersistentVolumeClaim, as "namespace/name"."""
@@ -47,13 +48,14 @@ class ClaimDiagnosis(Diagnosis):
         """The claim's name without its namespace, which is always the pod's."""
         return self.claim.partition("/")[2]
 
+    def item(self, evidence: Evidence) -> PersistentVolumeClaim:
+        """Return the claim itself. Call it only if the claim exists."""
+        return evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
+
     @property
     def describe(self) -> str:
         """The command that shows the claim with its events."""
         return kubectl("describe", "pvc", self.name, "-n", self.claim.partition("/")[0])
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
 
 def claims_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVolumeClaim]]:
@@ -123,10 +125,7 @@ def class_step(action: str, claim: str, storage_class: str, evidence: Evidence) 
 
 
 def start_empty(claim: str, evidence: Evidence, *notes: str) -> ManualStep:
-    """Return the advice to delete and recreate a claim, as a last resort that loses its data.
-
-    The advice deliberately includes no command to copy.
-    """
+    """Return the advice to recreate a claim. That loses its data, so it has no command to copy."""
     name = evidence.name(claim)
     action = f"As a last resort, delete the claim {name} and create it again."
     if is_from_template(claim, evidence):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
@@ -75,7 +75,7 @@ class ClassDiagnosis(ClaimDiagnosis):
         return super().allows(edits) and all(name in self.usable_classes for name in classes)
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        claim = evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
+        claim = self.item(evidence)
         return label_existing_volume(claim, evidence)
 
     def unreplayed_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
@@ -126,7 +126,7 @@ _DEFAULT: Final = "storageclass.kubernetes.io/is-default-class"
 class NoDefaultClass(ClassDiagnosis):
     """The pod's claim has no StorageClass, not even a default one, so nothing creates its volume."""
 
-    code: ClassVar[str] = "no-default-class"
+    code = "no-default-class"
     helps = (
         "Mark a StorageClass as the default: waiting claims then get it. A cluster without classes "
         "needs a provisioner, or PersistentVolumes that are created by hand."
@@ -186,7 +186,7 @@ class NoDefaultClass(ClassDiagnosis):
             yield f"The claim names no class, and is probably older than the default class {self.default_class}."
         else:
             yield from self.tell_classes(snapshot)
-        claim = snapshot.all(PersistentVolumeClaim)[self.claim]
+        claim = self.item(evidence)
         if nearest := next(nearest_sentences(claim, evidence), ""):
             yield nearest
         elif snapshot.read(PersistentVolume):
@@ -195,7 +195,7 @@ class NoDefaultClass(ClassDiagnosis):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if default := evidence.snapshot.get(StorageClass, self.default_class):
-            claim = evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
+            claim = self.item(evidence)
             yield controller_need(evidence, claim, default)
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
@@ -212,7 +212,7 @@ class NoDefaultClass(ClassDiagnosis):
                 action = f"If it lasts, set storageClassName to {self.default_class} in the claim."
                 yield class_step(action, self.claim, self.default_class, evidence)
             return
-        yield from use_existing_volume(snapshot.all(PersistentVolumeClaim)[self.claim], evidence)
+        yield from use_existing_volume(self.item(evidence), evidence)
         drivers = list(self.provide_storage(evidence))
         yield from drivers
         dynamic = sorted(c.name for c in snapshot.all(StorageClass).values() if not is_static(c))
@@ -227,17 +227,19 @@ class NoDefaultClass(ClassDiagnosis):
             "Install a storage provisioner, and mark its StorageClass as the default.",
             approach=Approach.JOIN,
         )
-        yield create_volume(snapshot.all(PersistentVolumeClaim)[self.claim])
+        yield create_volume(self.item(evidence))
 
 
 class ClassMissing(ClassDiagnosis):
     """The pod's claim names a StorageClass that the cluster does not have."""
 
-    code: ClassVar[str] = "class-missing"
+    code = "class-missing"
     helps = (
         "Create the class, or recreate the claim with one that exists. The class of a claim cannot "
         "be changed."
     )
+    fixed_reason = "its claim {name} needs StorageClass {storage_class}, which does not exist"
+    fixed_shared_reason = "needs StorageClass {storage_class}, which does not exist"
 
     storage_class: str
 
@@ -275,14 +277,6 @@ class ClassMissing(ClassDiagnosis):
                     class_count=len(snapshot.all(StorageClass)),
                 )
 
-    def reason(self, evidence: Evidence) -> str:
-        return (
-            f"its claim {self.name} needs StorageClass {self.storage_class}, which does not exist"
-        )
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"needs StorageClass {self.storage_class}, which does not exist"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield from self.tell_classes(evidence.snapshot)
         if self._similar:
@@ -296,8 +290,7 @@ class ClassMissing(ClassDiagnosis):
             yield (ProvideClaim.of(self.claim, self._closest, evidence.cluster),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        snapshot = evidence.snapshot
-        yield from use_existing_volume(snapshot.all(PersistentVolumeClaim)[self.claim], evidence)
+        yield from use_existing_volume(self.item(evidence), evidence)
         yield from self.unreplayed_steps(evidence)
         if self._closest:
             action = f"Create StorageClass {self.storage_class} as a copy of {self._closest}."
@@ -310,7 +303,7 @@ class ClassMissing(ClassDiagnosis):
             f"Create StorageClass {self.storage_class}, with a provisioner that runs in the cluster.",
             approach=Approach.JOIN,
         )
-        yield create_volume(snapshot.all(PersistentVolumeClaim)[self.claim])
+        yield create_volume(self.item(evidence))
 
     @property
     def _similar(self) -> str:
@@ -338,11 +331,12 @@ def _reports_unbound_claim(attempt: Attempt) -> bool:
 class ClassTopology(Diagnosis):
     """The claim's StorageClass only creates volumes for certain nodes, and none of them can take the pod."""
 
-    code: ClassVar[str] = "class-topology"
+    code = "class-topology"
     helps = (
         "Add a node within the allowedTopologies, or recreate the class with others. That does not "
         "affect existing volumes."
     )
+    fixed_reason = "StorageClass {storage_class} creates no volume for a node that could take it"
 
     claim: str
     """The PersistentVolumeClaim, as "namespace/name"."""
@@ -355,9 +349,6 @@ class ClassTopology(Diagnosis):
         for cause in decisive(evidence, TopologyNotAllowed).values():
             return cls(cause.claim, cause.storage_class, cause.wanted)
         return None
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"StorageClass {self.storage_class} creates no volume for a node that could take it"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         allowed = few_names(self.allowed, "or") or "no node"
@@ -384,7 +375,7 @@ _MAX_VOLUMES: Final = 3
 class NoMatchingVolume(ClassDiagnosis):
     """The pod's claim needs an existing volume, because no provisioner creates one, but none matches."""
 
-    code: ClassVar[str] = "no-matching-volume"
+    code = "no-matching-volume"
     helps = (
         "Create a PersistentVolume that matches the claim, on a node that can take the pod. A "
         "Released volume is only used again once its claimRef is removed."
@@ -431,7 +422,7 @@ class NoMatchingVolume(ClassDiagnosis):
             return f"no node that could take it has a volume for its claim {self.name}"
         if self._binds_soon(evidence) or not evidence.snapshot.read(PersistentVolume):
             return f"its claim {self.name} is not bound to a volume yet"
-        claim = self._claim(evidence)
+        claim = self.item(evidence)
         if named := claim.spec.volume_name:
             return f"its claim {self.name} cannot bind to PersistentVolume {named}"
         for volume, _ in nearest_volumes(claim, evidence.snapshot)[:1]:
@@ -445,7 +436,7 @@ class NoMatchingVolume(ClassDiagnosis):
         return f"waits for a PersistentVolume {of_class}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        claim, snapshot = self._claim(evidence), evidence.snapshot
+        claim, snapshot = self.item(evidence), evidence.snapshot
         if claim.spec.volume_name:
             yield f"The claim's volumeName is {claim.spec.volume_name}, {self._named_volume(evidence)}."
         else:
@@ -466,7 +457,7 @@ class NoMatchingVolume(ClassDiagnosis):
         if self._binds_soon(evidence):
             volumes = evidence.snapshot.all(PersistentVolume).values()
             free = (volume for volume in volumes if volume.status.phase != "Bound")
-            yield controller_need(evidence, self._claim(evidence), *free)
+            yield controller_need(evidence, self.item(evidence), *free)
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         if needs := list(self.needs(evidence)):
@@ -477,7 +468,7 @@ class NoMatchingVolume(ClassDiagnosis):
             yield from default_outlook(evidence) if self.nodes_with_volume else (NOTHING_HELPS,)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        claim, snapshot = self._claim(evidence), evidence.snapshot
+        claim, snapshot = self.item(evidence), evidence.snapshot
         if self._binds_soon(evidence) or not snapshot.read(PersistentVolume):
             yield ManualStep(
                 "If it lasts, read the claim's events.", confirm=self.describe, changes=False
@@ -518,12 +509,9 @@ class NoMatchingVolume(ClassDiagnosis):
             and not free_volume(claim, snapshot)
         ]
 
-    def _claim(self, evidence: Evidence) -> PersistentVolumeClaim:
-        return evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
-
     def _binds_soon(self, evidence: Evidence) -> bool:
         """Return whether a volume matches the claim, and Kubernetes binds them without the scheduler."""
-        claim = self._claim(evidence)
+        claim = self.item(evidence)
         if claim not in unbound_claims(evidence):
             return False
         if claim.spec.volume_name:
@@ -532,7 +520,7 @@ class NoMatchingVolume(ClassDiagnosis):
         return bool(free_volume(claim, evidence.snapshot))
 
     def _named_volume(self, evidence: Evidence) -> str:
-        claim = self._claim(evidence)
+        claim = self.item(evidence)
         volume = evidence.snapshot.get(PersistentVolume, claim.spec.volume_name)
         if volume is None:
             return (
@@ -543,7 +531,7 @@ class NoMatchingVolume(ClassDiagnosis):
         return f"which {mismatch(claim, volume) or 'matches it'}"
 
     def _existing_volumes(self, evidence: Evidence) -> Iterator[str]:
-        claim, snapshot = self._claim(evidence), evidence.snapshot
+        claim, snapshot = self.item(evidence), evidence.snapshot
         if self.nodes_with_volume:
             groups = other_groups(evidence, decisive(evidence, NoVolumeToBind))
             yield f"Only {few_names([node for group in groups for node in group.nodes])} can get one."

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.record import replace
 from kschedx.api.storage import (
@@ -15,7 +15,6 @@ from kschedx.api.storage import (
 )
 from kschedx.api.words import agree, few_names, join_names
 from kschedx.cluster.claims import class_of
-from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.claims import VolumeOutOfReach
 from kschedx.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
 from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
@@ -28,7 +27,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.blockers import is_cordon_taint
 from kschedx.explain.rejections.funnel import NodeGroup, Stage
 from kschedx.explain.rejections.funnel_rows import group_sentence, obstacle, phrase
-from kschedx.explain.remark import NAMED_OBJECTS, Causes, Remark, remark
+from kschedx.explain.remark import NAMED_OBJECTS, Remark, remark
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.claims import RecreateClaim
@@ -43,17 +42,15 @@ _MAX_SENTENCES: Final = 4
 class VolumeInZone(Diagnosis):
     """The pod's volume can only be used in one zone, and the nodes there reject the pod."""
 
-    code: ClassVar[str] = "volume-in-zone"
+    code = "volume-in-zone"
     helps = "Make a node in that zone usable, or add one there. Nodes in other zones do not help."
+    fixed_shared_reason = "its volume is {place}, where no node can take it"
 
     claim: str
     """The PersistentVolumeClaim, as "namespace/name"."""
     volume: str
     label: str
-    """The node label, such as the zone label, that restricts where the volume can be used.
-
-    Empty if the volume's node affinity names no label values.
-    """
+    """The node label, such as the zone, that confines the volume; empty if it names no values."""
     values: tuple[str, ...]
     local: bool
     """Whether the volume is tied to individual nodes, rather than to a zone."""
@@ -74,7 +71,48 @@ class VolumeInZone(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        return _inaccessible_volumes(evidence.causes, evidence.cluster)
+        """Yield remarks on which nodes can access a volume, and why the pod does not fit them."""
+        volumes: dict[str, tuple[VolumeOutOfReach, set[str]]] = {}
+        for name, cause in evidence.causes.on_nodes(VolumeOutOfReach):
+            volumes.setdefault(cause.volume, (cause, set()))[1].add(name)
+        by_node = evidence.causes.by_node
+        excluded = {name for name, _ in evidence.causes.on_nodes(NodeAffinityMismatch)}
+        allowed = [name for name in by_node if name not in excluded]
+        for volume, (cause, without) in volumes.items():
+            accessible = [name for name in by_node if name not in without]
+            objects = (
+                evidence.snapshot.get(PersistentVolume, volume),
+                evidence.snapshot.get(PersistentVolumeClaim, cause.claim),
+            )
+            others = [c for name in accessible for c in by_node[name] if not is_cordon_taint(c)]
+            if excluded and not set(allowed) & set(accessible):
+                yield remark(
+                    "no-common-node",
+                    f"the pod's own rules allow {join_names(allowed) or 'no node'}, but the volume of claim "
+                    f"{cause.claim} is only accessible from {join_names(accessible) or 'no node'}",
+                    *objects,
+                    volume=volume,
+                    claim=cause.claim,
+                    allowed_by_pod=allowed[:NAMED_OBJECTS],
+                    allowed_by_pod_count=len(allowed),
+                    allowed_by_volume=accessible[:NAMED_OBJECTS],
+                    allowed_by_volume_count=len(accessible),
+                )
+            elif any(not isinstance(other, VolumeOutOfReach) for other in others):
+                reject = agree(len(accessible), "rejects", "reject")
+                subjects = join_names(sorted({other.subject() for other in others}))
+                yield remark(
+                    "volume-place-closed",
+                    f"the volume of claim {cause.claim} is accessible from {join_names(accessible)}, which "
+                    f"{reject} the pod: {subjects}",
+                    *objects,
+                    *(evidence.cluster.nodes[name].node for name in accessible),
+                    volume=volume,
+                    claim=cause.claim,
+                    node_count=len(accessible),
+                    closed_by=sorted({other.code for other in others}),
+                )
+            yield from _immediate_class(cause.claim, evidence.snapshot)
 
     @property
     def place(self) -> Place:
@@ -90,9 +128,6 @@ class VolumeInZone(Diagnosis):
             self.node_count, f"none of the {self.node_count} nodes there can"
         )
         return f"its volume is {self.place}, and {nodes} take it"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"its volume is {self.place}, where no node can take it"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         groups = evidence.funnel.left
@@ -110,54 +145,6 @@ class VolumeInZone(Diagnosis):
             return tell_groups(groups, evidence, limit)
         subject = {1: "That node", 2: "Both"}.get(self.node_count, f"All {self.node_count}")
         return [f"{subject} {phrase(groups[0], evidence)}."]
-
-
-def _inaccessible_volumes(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield remarks about volumes that only some nodes can access.
-
-    The remarks name these nodes, and say why the pod does not fit on them.
-    """
-    volumes: dict[str, tuple[VolumeOutOfReach, set[str]]] = {}
-    for name, cause in causes.on_nodes(VolumeOutOfReach):
-        volumes.setdefault(cause.volume, (cause, set()))[1].add(name)
-    by_node = causes.by_node
-    excluded = {name for name, _ in causes.on_nodes(NodeAffinityMismatch)}
-    allowed = [name for name in by_node if name not in excluded]
-    for volume, (cause, without) in volumes.items():
-        accessible = [name for name in by_node if name not in without]
-        objects = (
-            cluster.snapshot.get(PersistentVolume, volume),
-            cluster.snapshot.get(PersistentVolumeClaim, cause.claim),
-        )
-        others = [c for name in accessible for c in by_node[name] if not is_cordon_taint(c)]
-        if excluded and not set(allowed) & set(accessible):
-            yield remark(
-                "no-common-node",
-                f"the pod's own rules allow {join_names(allowed) or 'no node'}, but the volume of claim "
-                f"{cause.claim} is only accessible from {join_names(accessible) or 'no node'}",
-                *objects,
-                volume=volume,
-                claim=cause.claim,
-                allowed_by_pod=allowed[:NAMED_OBJECTS],
-                allowed_by_pod_count=len(allowed),
-                allowed_by_volume=accessible[:NAMED_OBJECTS],
-                allowed_by_volume_count=len(accessible),
-            )
-        elif any(not isinstance(other, VolumeOutOfReach) for other in others):
-            reject = agree(len(accessible), "rejects", "reject")
-            subjects = join_names(sorted({other.subject() for other in others}))
-            yield remark(
-                "volume-place-closed",
-                f"the volume of claim {cause.claim} is accessible from {join_names(accessible)}, which "
-                f"{reject} the pod: {subjects}",
-                *objects,
-                *(cluster.nodes[name].node for name in accessible),
-                volume=volume,
-                claim=cause.claim,
-                node_count=len(accessible),
-                closed_by=sorted({other.code for other in others}),
-            )
-        yield from _immediate_class(cause.claim, cluster.snapshot)
 
 
 def _immediate_class(key: str, snapshot: Snapshot) -> Iterator[Remark]:
@@ -188,7 +175,7 @@ _DOWN: Final = (
 class VolumeOnNode(VolumeInZone):
     """The pod's volume is on a disk of one node, and that node rejects the pod."""
 
-    code: ClassVar[str] = "volume-on-node"
+    code = "volume-on-node"
     helps = (
         "Make that node usable, or free capacity on it. A new node does not help, and recreating "
         "the claim loses its data."
@@ -196,10 +183,7 @@ class VolumeOnNode(VolumeInZone):
     useless = (AddNode,)
 
     last_resort: bool = False
-    """Whether recreating the claim, which loses its data, may be the only fix.
-
-    That is so if the volume's node is down, or if anti-affinity keeps the pod off it.
-    """
+    """Whether only a new claim may help: the node is down, or anti-affinity keeps the pod off it."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolumeClaim
@@ -36,11 +36,13 @@ class VolumeElsewhere(ClaimDiagnosis):
     The scheduler does not check this. The pod's events show a Multi-Attach error.
     """
 
-    code: ClassVar[str] = "volume-elsewhere"
+    code = "volume-elsewhere"
     helps = (
         "Stop the pod that holds the volume: a Deployment needs maxSurge 0 or the strategy "
         "Recreate. Pods that share a volume need one node, or ReadWriteMany."
     )
+    fixed_reason = "its volume is attached to {node}"
+    fixed_shared_reason = "its volume is attached to another node"
 
     node: str
     """The node that the volume is attached to."""
@@ -76,12 +78,6 @@ class VolumeElsewhere(ClaimDiagnosis):
         if not node:
             return f"fits {best_names(evidence.attempt.winners)}, but could not start there"
         return f"{'probably ' if self.unchecked_driver else ''}cannot start on {node}"
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"its volume is attached to {self.node}"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "its volume is attached to another node"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.unchecked_driver:
@@ -194,11 +190,12 @@ def _on_all_winners(evidence: Evidence) -> AttachedElsewhere | None:
 class VolumeInUse(Diagnosis):
     """Another pod uses the pod's ReadWriteOncePod claim, or a disk that two pods cannot share."""
 
-    code: ClassVar[str] = "volume-in-use"
+    code = "volume-in-use"
     helps = (
         "Stop the other pod first: a Deployment needs maxSurge 0 or the strategy Recreate. "
         "Replicas need a claim each, as in a StatefulSet."
     )
+    fixed_shared_reason = "its {volume} is in use by another pod"
 
     volume: str
     """The claim or disk, such as "claim data"."""
@@ -219,9 +216,6 @@ class VolumeInUse(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         return f"its {self.volume} is in use by {self._users(evidence)}"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"its {self.volume} is in use by another pod"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.exclusive_claim:

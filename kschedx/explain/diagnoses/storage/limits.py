@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Self
+from typing import Self
 
 from kschedx.api.quantity import STORAGE, show_bytes, show_each
 from kschedx.api.storage import CSINode, PersistentVolumeClaim, StorageClass
@@ -24,7 +24,7 @@ from kschedx.explain.diagnoses.storage.places import (
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS, default_outlook
 from kschedx.explain.needs import Need, NeedKind
-from kschedx.explain.remark import Causes, Remark, remark
+from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
@@ -33,11 +33,12 @@ from kschedx.fixes.edits.manual import ManualStep
 class CapacityNotPublished(ClaimDiagnosis):
     """The claim's CSI driver has storageCapacity enabled, but publishes no CSIStorageCapacity for it."""
 
-    code: ClassVar[str] = "storage-capacity-not-published"
+    code = "storage-capacity-not-published"
     helps = (
         "Let the driver's provisioner publish CSIStorageCapacity objects, or turn off "
         "storageCapacity in the CSIDriver."
     )
+    fixed_shared_reason = "no CSIStorageCapacity is published for class {storage_class}"
 
     storage_class: str
     driver: str
@@ -57,11 +58,8 @@ class CapacityNotPublished(ClaimDiagnosis):
     def reason(self, evidence: Evidence) -> str:
         return f"its storage driver publishes no CSIStorageCapacity for {'its nodes' if self.needs_funnel(evidence) else 'any node'}"
 
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"no CSIStorageCapacity is published for class {self.storage_class}"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
-        size = size_of(evidence.snapshot.all(PersistentVolumeClaim)[self.claim])
+        size = size_of(self.item(evidence))
         yield f"Claim {self.name} needs {size} of class {self.storage_class}, and {self.driver} tells the scheduler to check the free storage first."
         nodes = few_names(list(decisive(evidence, StorageExhausted)))
         yield f"Without a figure for {nodes}, the scheduler assumes that there is none."
@@ -93,7 +91,7 @@ class DriverNotOnNode(Diagnosis):
     The driver's CSIDriver object tells the scheduler to avoid nodes without the driver.
     """
 
-    code: ClassVar[str] = "driver-not-on-node"
+    code = "driver-not-on-node"
     helps = "Get the driver's pod running on those nodes. Check the selector and tolerations of its DaemonSet."
     waiting = "It waits until the driver registers on one of them."
 
@@ -130,10 +128,11 @@ class DriverNotOnNode(Diagnosis):
 class StorageFull(Diagnosis):
     """The claim's CSI driver reports too little free storage for every node that the pod may use."""
 
-    code: ClassVar[str] = "storage-full"
+    code = "storage-full"
     helps = (
         "Add disks, delete volumes that nobody needs, or recreate the claim with a smaller size."
     )
+    fixed_shared_reason = "too little storage of class {storage_class} is free"
     waiting = "It waits until other volumes are deleted or disks are added."
 
     claim: str
@@ -157,14 +156,33 @@ class StorageFull(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        return _capacity(evidence.causes, evidence.cluster)
+        for cause in dict.fromkeys(evidence.causes.all(StorageExhausted)):
+            code = "capacity-as-published"
+            message = (
+                f"the driver of StorageClass {cause.storage_class} reports this capacity; a snapshot "
+                "does not show the disks themselves"
+            )
+            if not cause.capacities:
+                code = "capacity-not-published"
+                message = (
+                    f"the driver of StorageClass {cause.storage_class} enables storageCapacity but "
+                    "publishes no CSIStorageCapacity for the node: the disk is not necessarily full"
+                )
+            yield remark(
+                code,
+                message,
+                evidence.snapshot.get(StorageClass, cause.storage_class),
+                evidence.snapshot.get(PersistentVolumeClaim, cause.claim),
+                claim=cause.claim,
+                storage_class=cause.storage_class,
+                wanted_bytes=cause.size_bytes,
+                largest_bytes=cause.largest_bytes,
+                capacity_count=cause.capacities,
+            )
 
     def reason(self, evidence: Evidence) -> str:
         nodes = "no node that it may use" if len(evidence.funnel.groups) > 1 else "no node"
         return f"{nodes} has enough free storage for its claim {evidence.name(self.claim)}"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"too little storage of class {self.storage_class} is free"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         wanted, largest = show_each(STORAGE, self.wanted_bytes, self.largest_bytes)
@@ -187,39 +205,14 @@ class StorageFull(Diagnosis):
             yield ManualStep(action, ("It has no data yet.",), approach=Approach.GIVE_UP)
 
 
-def _capacity(causes: Causes, cluster: ClusterView) -> Iterator[Remark]:
-    for cause in dict.fromkeys(causes.all(StorageExhausted)):
-        code = "capacity-as-published"
-        message = (
-            f"the driver of StorageClass {cause.storage_class} reports this capacity; a snapshot "
-            "does not show the disks themselves"
-        )
-        if not cause.capacities:
-            code = "capacity-not-published"
-            message = (
-                f"the driver of StorageClass {cause.storage_class} enables storageCapacity but "
-                "publishes no CSIStorageCapacity for the node: the disk is not necessarily full"
-            )
-        yield remark(
-            code,
-            message,
-            cluster.snapshot.get(StorageClass, cause.storage_class),
-            cluster.snapshot.get(PersistentVolumeClaim, cause.claim),
-            claim=cause.claim,
-            storage_class=cause.storage_class,
-            wanted_bytes=cause.size_bytes,
-            largest_bytes=cause.largest_bytes,
-            capacity_count=cause.capacities,
-        )
-
-
 class VolumeLimit(Diagnosis):
     """The pod's volumes would exceed the limit of attached volumes on the nodes that it may use."""
 
-    code: ClassVar[str] = "volume-limit"
+    code = "volume-limit"
     helps = (
         "Add a node, or move a pod with volumes away. Larger machines often attach more volumes."
     )
+    fixed_shared_reason = "exceeds the nodes' volume limit of {driver}"
 
     driver: str
     node: str
@@ -251,9 +244,6 @@ class VolumeLimit(Diagnosis):
         nodes = "no node that it may use" if len(evidence.funnel.groups) > 1 else "no node"
         return f"{nodes} can attach {agree(self.needed, 'another volume', f'{self.needed} more volumes')} of {self.driver}"
 
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"exceeds the nodes' volume limit of {self.driver}"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.needed > self.limit:
             yield f"Even without other pods, {self.node} can attach only {self.limit}."
@@ -279,10 +269,7 @@ class VolumeLimit(Diagnosis):
 
 
 def _unregistered_drivers(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark if a CSI driver that the pod needs is not registered on a chosen node.
-
-    The scheduler then knows no volume limit for that node.
-    """
+    """Yield a remark if a chosen node lacks the pod's CSI driver, and so has no volume limit."""
     snapshot = cluster.snapshot
     registered = {
         (driver.name, entry.name)

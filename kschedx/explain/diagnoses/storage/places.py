@@ -70,10 +70,7 @@ def tell_groups(groups: Sequence[NodeGroup], evidence: Evidence, limit: int) -> 
 
 
 class Place(Record):
-    """The location of a volume, such as a node or a zone, according to its node affinity.
-
-    If the affinity has several requirements, the most specific one is used.
-    """
+    """The location of a volume, such as a zone: the most specific rule of its node affinity."""
 
     key: str = ""
     """The node label that defines the location; empty if the affinity names no label values."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
@@ -188,11 +188,12 @@ _PASSING: Final = (Meaning.RATE_LIMITED, Meaning.OUT_OF_STOCK)
 class ProvisioningFailed(ClaimDiagnosis):
     """The claim's events, or the scheduler's message, report that creating its volume has failed."""
 
-    code: ClassVar[str] = "provisioning-failed"
+    code = "provisioning-failed"
     helps = (
         "Correct what the claim's events report. Missing permissions of the provisioner, a quota "
         "and an unsupported access mode are common."
     )
+    fixed_reason = "creating the volume for its claim {name} fails"
 
     driver: str
     """The provisioner; empty if the claim's StorageClass is not in the snapshot."""
@@ -214,9 +215,6 @@ class ProvisioningFailed(ClaimDiagnosis):
                     key_of(claim), driver_of(storage_class, snapshot) if storage_class else ""
                 )
         return None
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"creating the volume for its claim {self.name} fails"
 
     def shared_reason(self, evidence: Evidence) -> str:
         return f"{self.driver or 'Kubernetes'} fails to create its volume"
@@ -253,7 +251,7 @@ class ProvisioningFailed(ClaimDiagnosis):
             yield ManualStep(action, confirm=self.describe, changes=False)
 
     def _failure(self, evidence: Evidence) -> Reported | None:
-        return _failure(evidence.snapshot.all(PersistentVolumeClaim)[self.claim], evidence)
+        return _failure(self.item(evidence), evidence)
 
 
 def _failure(claim: PersistentVolumeClaim, evidence: Evidence) -> Reported | None:
@@ -275,8 +273,10 @@ class ProvisionerAbsent(ClaimDiagnosis):
     kubernetes.io/aws-ebs, needs the CSI driver too.
     """
 
-    code: ClassVar[str] = "provisioner-absent"
+    code = "provisioner-absent"
     helps = "Install the driver, or recreate the claim with a class whose driver runs."
+    fixed_reason = "the volume for its claim has not been created"
+    fixed_shared_reason = "needs the storage driver {driver}, which no node has"
 
     storage_class: str
     driver: str
@@ -305,12 +305,6 @@ class ProvisionerAbsent(ClaimDiagnosis):
                     storage_class=storage_class.name,
                     driver=driver,
                 )
-
-    def reason(self, evidence: Evidence) -> str:
-        return "the volume for its claim has not been created"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"needs the storage driver {self.driver}, which no node has"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         awaited = awaited_claim(self.claim, evidence)
@@ -345,11 +339,12 @@ _BIND_TIMEOUT_SECONDS: Final = 600
 class VolumeNotCreated(ClaimDiagnosis):
     """The provisioner has been asked for the volume of the pod's claim, and has not created it yet."""
 
-    code: ClassVar[str] = "volume-not-created"
+    code = "volume-not-created"
     helps = (
         "This normally takes less than a minute. If it lasts, check that the provisioner's "
         "controller runs, and read its log."
     )
+    fixed_shared_reason = "waits for {driver} to create a volume"
 
     storage_class: str
     driver: str
@@ -368,9 +363,6 @@ class VolumeNotCreated(ClaimDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         return f"the volume for its claim has not been created{'' if self.overdue else ' yet'}"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return f"waits for {self.driver} to create a volume"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         awaited = awaited_claim(self.claim, evidence)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
-from typing import ClassVar, Self
+from typing import Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.storage import (
@@ -43,7 +43,7 @@ from kschedx.fixes.edits.nodes import AddNode
 class ClaimTiedToNode(ClaimDiagnosis):
     """The pod's unbound claim has a selected node, but that node is gone or cannot take the pod."""
 
-    code: ClassVar[str] = "claim-tied-to-node"
+    code = "claim-tied-to-node"
     helps = "Remove the claim's annotation volume.kubernetes.io/selected-node. It has no data yet."
 
     node: str
@@ -86,7 +86,7 @@ class VolumeNodeGone(ClaimDiagnosis):
     The node was removed, or a volume that was made by hand has a wrong node name.
     """
 
-    code: ClassVar[str] = "volume-node-gone"
+    code = "volume-node-gone"
     helps = (
         "Bring the node back with its disk and its name. Otherwise delete the claim and then the "
         "pod, which loses the data. A new node does not help. If the name is wrong, recreate the "
@@ -201,7 +201,7 @@ def _missing_nodes(
 class VolumeUnreachable(ClaimDiagnosis):
     """No node matches the node affinity of the pod's volume, usually because its zone has no node."""
 
-    code: ClassVar[str] = "volume-unreachable"
+    code = "volume-unreachable"
     helps = (
         "Add a node in the volume's zone. If there is one, the storage driver has not labelled it: "
         "check its pod on that node."
@@ -210,10 +210,7 @@ class VolumeUnreachable(ClaimDiagnosis):
 
     volume: str
     label: str
-    """The node label, such as the zone label, that restricts where the volume can be used.
-
-    Empty if the volume's node affinity names no label values.
-    """
+    """The node label, such as the zone, that confines the volume; empty if it names no values."""
     values: tuple[str, ...]
     unlabelled: tuple[str, ...]
     """The first few nodes that are in the right place for the volume, but lack a label that it needs.
@@ -298,8 +295,10 @@ class VolumeUnreachable(ClaimDiagnosis):
 class VolumeLabelConflict(Diagnosis):
     """The pod's volume has a zone label and a node affinity, and no node satisfies both."""
 
-    code: ClassVar[str] = "volume-label-conflict"
+    code = "volume-label-conflict"
     helps = "Find out where the disk is, and correct the PersistentVolume."
+    fixed_reason = "no node satisfies both the zone label and the node affinity of its volume"
+    shows_funnel = False
     fixed_outlook = (NOTHING_HELPS,)
 
     claim: str
@@ -326,18 +325,12 @@ class VolumeLabelConflict(Diagnosis):
                 return cls(cause.claim, volume, cause.label, cause.wanted, str(place))
         return None
 
-    def reason(self, evidence: Evidence) -> str:
-        return "no node satisfies both the zone label and the node affinity of its volume"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield f"Claim {evidence.name(self.claim)} is bound to PersistentVolume {self.volume}."
         yield (
             f"Its label {self.label} says {few_names(self.values, 'or')}, but its node affinity "
             f"places it {self.affinity}."
         )
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep(
@@ -351,11 +344,13 @@ class VolumeLabelConflict(Diagnosis):
 class VolumesApart(Diagnosis):
     """The pod's volumes are in different zones or on different nodes, so no node can reach them all."""
 
-    code: ClassVar[str] = "volumes-apart"
+    code = "volumes-apart"
     helps = (
         "Copy the data of one volume to a new one beside the others. A class with "
         "WaitForFirstConsumer creates all volumes of a pod in one place."
     )
+    fixed_reason = "no node can reach all of its volumes"
+    shows_funnel = False
     useless = (AddNode,)
     fixed_outlook = (NOTHING_HELPS,)
 
@@ -375,18 +370,12 @@ class VolumesApart(Diagnosis):
         places = tuple(str(Place.of(cause, evidence.snapshot)) for cause in by_claim.values())
         return cls(tuple(by_claim), places) if len(set(places)) > 1 else None
 
-    def reason(self, evidence: Evidence) -> str:
-        return "no node can reach all of its volumes"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         first: dict[str, str] = {}
         for claim, place in zip(self.claims, self.places, strict=True):
             first.setdefault(place, f"{evidence.name(claim)} {place}")
         yield f"Its claims have their volumes in different places: {few_names(list(first.values()))}."
         yield "A pod mounts all of its volumes on one node, and a volume cannot move."
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return False
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         place = max(self.places, key=self.places.count)

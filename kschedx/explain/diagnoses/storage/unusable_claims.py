@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import ClassVar, Final, Self
+from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
@@ -71,11 +71,12 @@ _OF_ALL_CLAIMS: Final = (
 class ClaimMissing(ClassDiagnosis):
     """The pod mounts a PersistentVolumeClaim that does not exist in its namespace."""
 
-    code: ClassVar[str] = "claim-missing"
+    code = "claim-missing"
     helps = (
         "Create the claim, or correct its name in the pod. If a controller should create it, "
         "its events say why it does not."
     )
+    fixed_reason = "its claim {name} does not exist"
 
     creator: str
     """The controller that should create the claim; empty if people create it."""
@@ -96,9 +97,6 @@ class ClaimMissing(ClassDiagnosis):
             creator = evidence.workload_of(evidence.pod)
         quota, _ = next(_full_quotas(cause.claim, evidence), ("", ""))
         return cls(cause.claim, usable_classes(evidence.snapshot), creator, quota)
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"its claim {self.name} does not exist"
 
     def shared_reason(self, evidence: Evidence) -> str:
         return (
@@ -201,17 +199,16 @@ def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
 class ClaimTerminating(ClaimDiagnosis):
     """The pod's claim is being deleted. It remains while pods use it, but no new pod may use it."""
 
-    code: ClassVar[str] = "claim-terminating"
+    code = "claim-terminating"
     helps = (
         "A deletion cannot be undone. Save the data first, let the deletion finish, and create "
         "the claim again."
     )
+    fixed_reason = "its claim {name} is being deleted"
+    fixed_shared_reason = "its claim is being deleted"
 
     users: tuple[str, ...]
-    """The pods that keep the claim from being deleted, as "namespace/name".
-
-    These are all scheduled pods that use the claim, including finished ones.
-    """
+    """The scheduled pods that use the claim, even finished ones, as "namespace/name"."""
     data_lost: bool
     """Whether the volume is deleted with the claim, because its reclaim policy is Delete."""
 
@@ -237,12 +234,6 @@ class ClaimTerminating(ClaimDiagnosis):
                     data_lost=_loses_data(claim, evidence),
                 )
 
-    def reason(self, evidence: Evidence) -> str:
-        return f"its claim {self.name} is being deleted"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "its claim is being deleted"
-
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self._all_finished(evidence):
             has, it = (
@@ -255,9 +246,7 @@ class ClaimTerminating(ClaimDiagnosis):
             use = agree(len(self.users), "uses", "use")
             yield f"The claim only stays while {self._users(evidence)} {use} it, and no new pod may mount it."
         else:
-            finalizers = evidence.snapshot.all(PersistentVolumeClaim)[
-                self.claim
-            ].metadata.finalizers
+            finalizers = self.item(evidence).metadata.finalizers
             held = f" It has the finalizer {few_names(finalizers)}." if finalizers else ""
             yield f"No pod on a node uses the claim, and no new pod may mount it.{held}"
         if self.data_lost:
@@ -265,7 +254,7 @@ class ClaimTerminating(ClaimDiagnosis):
         yield from further_obstacle(evidence)
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
-        return finalizer_needs(evidence.snapshot.all(PersistentVolumeClaim)[self.claim], evidence)
+        return finalizer_needs(self.item(evidence), evidence)
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         if is_from_template(self.claim, evidence):
@@ -332,8 +321,10 @@ def _loses_data(claim: str, evidence: Evidence) -> bool:
 class ForeignClaim(ClaimDiagnosis):
     """The claim for the pod's ephemeral volume exists already, but was not created for this pod."""
 
-    code: ClassVar[str] = "foreign-claim"
+    code = "foreign-claim"
     helps = "Rename the pod or its volume, or remove the other claim if nobody needs its data."
+    fixed_reason = "claim {name} exists, but was not created for this pod"
+    fixed_shared_reason = "the name for the claim of its ephemeral volume is taken"
 
     owner: str
     """The kind and name of the claim's controller; empty if it has none."""
@@ -345,12 +336,6 @@ class ForeignClaim(ClaimDiagnosis):
             return None
         owner = evidence.snapshot.all(PersistentVolumeClaim)[cause.claim].metadata.controller
         return cls(cause.claim, f"{owner.kind} {owner.name}" if owner is not None else "")
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"claim {self.name} exists, but was not created for this pod"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "the name for the claim of its ephemeral volume is taken"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield "An ephemeral volume needs a claim of its own, which is named after the pod and the volume."
@@ -388,11 +373,13 @@ class ForeignClaim(ClaimDiagnosis):
 class VolumeLost(ClaimDiagnosis):
     """The pod's claim is bound to a PersistentVolume that no longer exists or belongs to another claim."""
 
-    code: ClassVar[str] = "volume-lost"
+    code = "volume-lost"
     helps = (
         "If the disk still exists, create the PersistentVolume again. Otherwise recreate the claim, "
         "and restore its data."
     )
+    fixed_reason = "its claim {name} has lost its volume"
+    fixed_shared_reason = "its claim has lost its volume"
 
     volume: str
 
@@ -403,12 +390,6 @@ class VolumeLost(ClaimDiagnosis):
             return None
         unbound = (key_of(claim) for claim in unbound_claims(evidence))
         return None if cause.claim in unbound else cls(cause.claim, cause.volume)
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"its claim {self.name} has lost its volume"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "its claim has lost its volume"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         state = "is no longer bound to it" if self._exists(evidence) else "no longer exists"
@@ -435,8 +416,10 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
     A WaitForFirstConsumer claim is bound only after the scheduler has chosen a node.
     """
 
-    code: ClassVar[str] = "claim-needs-scheduler"
+    code = "claim-needs-scheduler"
     helps = "Select the node with a nodeSelector on kubernetes.io/hostname instead of nodeName."
+    fixed_reason = "its claim {name} gets no volume, because the pod sets nodeName"
+    fixed_shared_reason = "sets nodeName, so its claim gets no volume"
 
     storage_class: str
 
@@ -471,12 +454,6 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
 
     def state(self, evidence: Evidence) -> str:
         return f"cannot start on {evidence.pod.spec.node_name}"
-
-    def reason(self, evidence: Evidence) -> str:
-        return f"its claim {self.name} gets no volume, because the pod sets nodeName"
-
-    def shared_reason(self, evidence: Evidence) -> str:
-        return "sets nodeName, so its claim gets no volume"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield f"StorageClass {self.storage_class} binds a claim only when the scheduler chooses a node (WaitForFirstConsumer)."

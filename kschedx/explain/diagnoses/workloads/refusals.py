@@ -283,6 +283,7 @@ class RefusalNotRead(WorkloadDiagnosis):
 
     code = "refusal-not-read"
     helps = "Save the workload and its events with `kubectl get -o json`, and read them too."
+    fixed_reason = "its controller has reported a refusal of the API server"
     is_fault = True
     fixed_outlook = ("Whether the refusal still lasts was not checked.",)
 
@@ -292,9 +293,6 @@ class RefusalNotRead(WorkloadDiagnosis):
         return (
             cls() if recorded and not recorded.text and evidence.snapshot.unknown_of(item) else None
         )
-
-    def reason(self, evidence: Evidence) -> str:
-        return "its controller has reported a refusal of the API server"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if recorded := _recorded(evidence):
@@ -326,13 +324,11 @@ class RefusalEnded(WorkloadDiagnosis):
 
     code = ENDED
     helps = "Wait for the next try, which comes within 17 minutes, or restart the workload."
+    fixed_reason = "its controller has not tried again since a refusal ended"
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         return None if cause_of(evidence, cls.code) is None else cls()
-
-    def reason(self, evidence: Evidence) -> str:
-        return "its controller has not tried again since a refusal ended"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if own := cause_of(evidence, self.code):

@@ -92,9 +92,6 @@ class WorkloadDiagnosis(Diagnosis):
             return f"has {format_count(state.pending, 'Pending pod')}"
         return "has no Pending pod" if state.existing else "has no pods"
 
-    def story(self, evidence: Evidence) -> Iterable[str]:
-        return ()
-
     def outlook(self, evidence: Evidence) -> Iterable[str]:
         return ()
 
@@ -471,13 +468,11 @@ class HasPendingPods(WorkloadDiagnosis):
 
     code = "has-pending-pods"
     helps = "See the diagnoses of these pods, in `explanations`."
+    fixed_reason = "none is missing"
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         return cls() if subject_of(evidence).state.pending else None
-
-    def reason(self, evidence: Evidence) -> str:
-        return "none is missing"
 
 
 class NoPendingPod(WorkloadDiagnosis):

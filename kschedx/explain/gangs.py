@@ -1,4 +1,4 @@
-"""The explanation of why a PodGroup is pending: its queue, its pods and possible evictions."""
+"""Why a batch scheduler, such as Volcano, does not start a group of pods."""
 
 from __future__ import annotations
 
@@ -10,23 +10,181 @@ from kschedx.api.meta import Object
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
 from kschedx.api.volcano import PodGroup
-from kschedx.api.words import agree, few_names, format_count, join_names
+from kschedx.api.words import agree, as_sentence, few_names, format_count, join_names
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.names import relative_name
+from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.batch import Batch, BatchVictim, Group, GroupMember
+from kschedx.engine.causes import queues
+from kschedx.engine.causes.cause import Cause
+from kschedx.engine.causes.never_tried import SchedulingGated
 from kschedx.engine.causes.queues import GroupIncomplete, GroupNotAdmitted
+from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS
-from kschedx.explain.gangs.queue_wording import CONSEQUENCES, Wording, no_node_wording, wording_of
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.needs import RETRY_SECONDS
 from kschedx.explain.rejections.blockers import Blocker, ReportedCause, blockers
+from kschedx.explain.rejections.funnel import Stage
+from kschedx.explain.rejections.funnel_rows import group_sentence, phrase
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.manual import ManualStep
+
+CONSEQUENCES: Final = (queues.GroupIncomplete, queues.GroupNotAdmitted, queues.OtherMemberFailed)
+"""Causes that are only symptoms of another problem in the PodGroup, such as a failed member."""
+_QUEUE_HAS_ROOM: Final = "It waits until its queue has room for the whole gang."
+
+
+class Wording(Record):
+    """The sentences that explain one reason why a gang of pods does not start."""
+
+    reason: str
+    """A short clause for the headline, such as "its queue q1 does not exist"."""
+    story: tuple[str, ...]
+    waiting: str = ""
+    """A sentence on what the gang waits for; empty if waiting does not help."""
+
+
+def wording_of(cause: Cause, pod: str = "the pod") -> Wording:
+    """Return the sentences that explain a cause. `pod` is how they refer to the blocked pod."""
+    return _of_shortage(cause, pod) or _of_queue(cause) or _of_members(cause, pod)
+
+
+def no_node_wording(pod: str, evidence: Evidence) -> Wording:
+    """Return the sentences that explain why one pod of a gang fits no node."""
+    groups, by_node = evidence.funnel.groups, evidence.causes.by_node
+    short = evidence.funnel.causes(InsufficientResource, evidence.funnel.left)
+    if not short or groups[-1].stage is not Stage.CAPACITY:
+        *others, last = groups
+        reason = f"{pod} fits no node, as {few_names(last.nodes)} {phrase(last, evidence)}"
+        story = tuple(group_sentence(group, evidence) for group in others[-2:])
+        waiting = "" if last.stage.permanent else "It waits until a node can take that pod."
+        return Wording(reason, story, waiting)
+
+    def distance(node: str) -> tuple[bool, int, float]:
+        lacking = [each for each in by_node[node] if isinstance(each, InsufficientResource)]
+        too_small = any(each.requested > each.allocatable for each in lacking)
+        return too_small, len(by_node[node]), short[node].short_by() / max(1, short[node].requested)
+
+    node = min(short, key=distance)
+    cause, others = short[node], [group for group in groups if node not in group.causes]
+    unit, usable = evidence.unit(cause.resource), " that it may use" if others else ""
+    amounts = (
+        f"That pod requests {unit.amount(cause.requested, needed=True)}, and the closest node, {node}, "
+        f"would have {unit.number(max(0, cause.allocatable - cause.used))} free."
+    )
+    reason = f"no node{usable} has enough free {unit.noun} for {pod}"
+    if any(not group.stage.permanent for group in others):
+        reason = f"{pod} finds too {'few' if unit.noun == 'GPUs' else 'little'} free {unit.noun}"
+    story = (amounts, *(group_sentence(group, evidence) for group in others[-2:]))
+    waiting = "" if distance(node)[0] else "It waits until the nodes have room for the whole gang."
+    return Wording(reason, story, waiting)
+
+
+def _of_shortage(cause: Cause, pod: str) -> Wording | None:
+    match cause:
+        case queues.QueueFull(queue=queue, shortages=shortages):
+            text = "The queue may use {limit}, with {taken} taken, and the gang needs {asked}."
+            reason = f"queue {queue} has {_too_little(shortages)} left to admit it"
+            hopeless = any(each.asked > each.limit for each in shortages)
+            return Wording(reason, _amounts(text, shortages), "" if hopeless else _QUEUE_HAS_ROOM)
+        case queues.ClusterOvercommitted(shortages=shortages):
+            text = (
+                "Volcano can promise {limit} more, admitted gangs that still wait ask for "
+                "{taken}, and this one needs {asked}."
+            )
+            reason = f"the cluster has {_too_little(shortages)} left to promise it"
+            return Wording(reason, _amounts(text, shortages), "It waits until other gangs end.")
+        case queues.BeyondDeserved(queue=queue, shortages=shortages):
+            limit = f"{'limit' if cause.at_most else 'fair share'} of {_limit(shortages[0])}"
+            text = "The queue would already have {used}, and {pod} requests {asked} more."
+            reason = f"queue {queue} would exceed its {limit}"
+            return Wording(reason, _amounts(text, shortages, pod), _QUEUE_HAS_ROOM)
+        case queues.ClusterFull(shortages=shortages):
+            text = "Of the cluster's {limit}, {taken} would be taken, and {pod} requests {asked}."
+            reason = f"the cluster has {_too_little(shortages, 'free ')}"
+            waiting = "It waits until the cluster has room for the whole gang."
+            return Wording(reason, _amounts(text, shortages, pod), waiting)
+    return None
+
+
+def _of_queue(cause: Cause) -> Wording | None:
+    match cause:
+        case queues.QueueMissing(queue=queue):
+            story = "Volcano ignores a gang whose queue is missing."
+            return Wording(f"its queue {queue} does not exist", (story,))
+        case queues.QueueNotOpen(queue=queue, state=state):
+            story = "Only an open queue admits new gangs."
+            waiting = "It waits until someone opens the queue."
+            return Wording(f"its queue {queue} is {state or 'not open'}", (story,), waiting)
+        case queues.QueueOverused(queue=queue):
+            reason = f"queue {queue} already has its share of every resource"
+            return Wording(reason, ("Volcano skips the gangs of such a queue.",), _QUEUE_HAS_ROOM)
+        case queues.GroupMissing(group=""):
+            story = "Volcano ignores the pod until its controller has created one."
+            waiting = "That takes seconds if Volcano's controller runs."
+            return Wording("it has no PodGroup yet", (story,), waiting)
+        case queues.GroupMissing(group=group):
+            story = "Volcano ignores a pod whose PodGroup is missing."
+            return Wording(f"its PodGroup {group.rpartition('/')[2]} does not exist", (story,))
+    return None
+
+
+def _of_members(cause: Cause, pod: str) -> Wording:
+    match cause:
+        case queues.TooFewPods(pods=pods, needed=needed, role=role):
+            who = f"task {role}" if role else "the gang"
+            exist = f"only {pods} {agree(pods, 'exists', 'exist')}" if pods else "none exists"
+            return Wording(
+                f"{who} needs {format_count(needed, 'pod')}, and {exist}",
+                ("Volcano places none of them until enough have been created.",),
+                "It waits until its controller creates the missing pods.",
+            )
+        case SchedulingGated(gates=gates):
+            named = f"{agree(len(gates), 'gate', 'gates')} {few_names(gates)}"
+            return Wording(
+                f"{pod} has the scheduling {named}",
+                ("Volcano does not try a pod with a gate.",),
+                "It waits until the controller that set the gate removes it.",
+            )
+        case queues.RoomNotFreeYet(node=node):
+            story = "Volcano has reserved their room for it."
+            waiting = "It gets a node once they have terminated."
+            return Wording(f"it waits for pods that are leaving {node}", (story,), waiting)
+    first, *more = cause.sentence().split("; ")
+    return Wording(first, tuple(map(as_sentence, more)), "It waits until the whole gang can start.")
+
+
+def _unit(shortage: queues.Shortage) -> Unit:
+    return Unit.of(shortage.resource, shortage.asked, (shortage.taken, shortage.limit))
+
+
+def _limit(shortage: queues.Shortage) -> str:
+    return _unit(shortage).amount(shortage.limit)
+
+
+def _too_little(shortages: Iterable[queues.Shortage], adjective: str = "") -> str:
+    nouns = [_unit(shortage).noun for shortage in shortages]
+    return f"too {'few' if nouns[0] == 'GPUs' else 'little'} {adjective}{few_names(nouns)}"
+
+
+def _amounts(text: str, shortages: tuple[queues.Shortage, ...], pod: str = "") -> tuple[str, ...]:
+    """Return sentences that give the limit, use and request of each resource that a gang lacks."""
+    return tuple(
+        text.format(
+            pod=pod,
+            limit=_limit(each),
+            used=_unit(each).amount(each.taken),
+            taken=_unit(each).number(each.taken),
+            asked=_unit(each).number(each.asked, needed=True),
+        )
+        for each in shortages[:2]
+    )
+
 
 _MAX_GROUPS_LISTED: Final = 8
 """The maximum number of lines in the list of pods that are protected from eviction."""
@@ -105,10 +263,7 @@ def _nodes(blocker: Blocker) -> str:
 
 
 class ProtectedPods(Record):
-    """Running pods that hold resources that a pending PodGroup needs, but cannot be evicted.
-
-    All of these pods are protected for the same reason.
-    """
+    """Running pods that hold what a PodGroup needs, and that one rule protects from eviction."""
 
     reason: str
     pods: tuple[str, ...]
@@ -150,10 +305,7 @@ class GroupExplanation(Record):
     leads: tuple[Lead, ...] = ()
     """A broken scheduler, and what the group's objects report. Empty in a report on a queue."""
     asked: Hidden[str] = ""
-    """The job or pod that the user asked about.
-
-    Empty if the user asked about the PodGroup directly.
-    """
+    """The job or pod that the user asked about; empty if that was the PodGroup itself."""
     obstacle: Hidden[Wording | None] = None
     """The explanation of what blocks the whole PodGroup, or else its first blocked pod."""
     leaving: Hidden[tuple[str, ...]] = ()

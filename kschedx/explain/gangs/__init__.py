@@ -1,1 +1,0 @@
-"""Why a batch scheduler does not start a group of pods."""
