@@ -130,16 +130,15 @@ def test_no_module_has_a_generic_name() -> None:
 
 
 def reason_codes() -> list[tuple[str, str]]:
-    """Every `code: ClassVar[str] = "..."` below kschedx, with its place."""
+    """Every `code = "..."` of a class below kschedx, with its place."""
     return [
         (statement.value.value, place(path))
         for path in modules(PACKAGE)
         for node in ast.walk(ast.parse(path.read_text()))
         if isinstance(node, ast.ClassDef)
         for statement in node.body
-        if isinstance(statement, ast.AnnAssign)
-        and isinstance(statement.target, ast.Name)
-        and statement.target.id == "code"
+        if isinstance(statement, ast.AnnAssign | ast.Assign)
+        and re.match(r"code\b", ast.unparse(statement))
         and isinstance(statement.value, ast.Constant)
         and isinstance(statement.value.value, str)
     ]
