@@ -1,4 +1,4 @@
-"""Helpers to copy, hash and convert immutable API values."""
+"""Helpers to hash and merge immutable API values."""
 
 from __future__ import annotations
 
@@ -12,19 +12,10 @@ T = TypeVar("T")
 
 
 def fingerprint(item: Struct) -> str:
-    """Return a short hash of the value.
-
-    Fields that are set to their default do not affect the hash.
-    """
+    """Return a short hash of the value. Fields that have their default do not affect it."""
     import hashlib  # it loads OpenSSL, which most commands do not need
 
     return hashlib.sha256(msgspec.json.encode(item, order="sorted")).hexdigest()[:10]
-
-
-def to_plain_values(value: msgspec.Struct) -> dict[str, Any]:
-    """Convert the value to its JSON form: dicts, lists and scalars."""
-    decoded: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(value))
-    return decoded
 
 
 def carry_over(before: T, after: T, own: T) -> T:

@@ -10,10 +10,7 @@ from typing import Final
 from kschedx.api.meta import Struct
 
 STATUS_MAP: Final = "cluster-autoscaler-status"
-"""Name of the ConfigMap in which Cluster Autoscaler stores its status.
-
-The status is in the ConfigMap's data, under the key "status".
-"""
+"""The ConfigMap in which Cluster Autoscaler stores its status, under the key "status"."""
 
 
 class BackoffInfo(Struct, frozen=True):
@@ -22,10 +19,7 @@ class BackoffInfo(Struct, frozen=True):
 
 class ScaleUpStatus(Struct, frozen=True):
     status: str = ""
-    """State of the node group's scale-up.
-
-    It is "NoActivity" (idle), "InProgress" (adding nodes) or "Backoff" (waiting after a failure).
-    """
+    """"NoActivity" (idle), "InProgress" (adding nodes) or "Backoff" (waiting after a failure)."""
     backoff_info: BackoffInfo = BackoffInfo()
 
 
@@ -33,7 +27,6 @@ class GroupHealth(Struct, frozen=True):
     status: str = ""
     """Health of the node group: "Healthy" or "Unhealthy"."""
     cloud_provider_target: int = 0
-    """Target number of nodes in the group."""
     min_size: int = 0
     max_size: int = 0
 

@@ -22,10 +22,7 @@ ALL_DEVICES: Final = "All"
 IMPLICIT_PREFIX: Final = "deviceclass.resource.kubernetes.io/"
 """Prefix of the extended resource that every DeviceClass provides implicitly."""
 EXTENDED_RESOURCE_CLAIM: Final = "resource.kubernetes.io/extended-resource-claim"
-"""Annotation that marks a ResourceClaim as created by the scheduler.
-
-The scheduler creates such a claim for the extended resources that a pod requests.
-"""
+"""The annotation of a claim that the scheduler has created for a pod's extended resources."""
 
 
 class CELDeviceSelector(Struct, frozen=True):
@@ -111,10 +108,7 @@ class DeviceRequestAllocationResult(Struct, frozen=True):
     """One allocated device, or a share of it."""
 
     request: str = ""
-    """Name of the device request in the ResourceClaim that this device was allocated for.
-
-    For an entry of a `firstAvailable` list, it has the form "<request>/<subrequest>".
-    """
+    """The claim's request; "<request>/<subrequest>" for an entry of `firstAvailable`."""
     driver: str = ""
     pool: str = ""
     device: str = ""

@@ -62,10 +62,7 @@ NOT_REPLAYED: Final[Mapping[str, bool]] = {
     "StatefulSetAutoDeletePVC": False,
     "VolumeCapacityPriority": True,
 }
-"""Feature gate settings that kschedx does not support.
-
-Each entry maps the name of a gate to the unsupported value.
-"""
+"""The value that kschedx does not support, for each gate that has one."""
 
 _HISTORY: Final = """
 --------. AllocatorPoolBufferCap CertificateSigningRequestMLDSA ClientsAllowConnectionPool
@@ -238,8 +235,4 @@ HISTORIES: Final[Mapping[str, str]] = {
     for columns, gates in re.findall(r"(?m)^([-.tf]+)((?: .+\n)+)", _HISTORY)
     for gate in gates.split()
 }
-"""The state of each feature gate over time, as a string with one character per version.
-
-"." means that the gate can be set. "t" means that it is locked to true, and "f" that it is locked
-to false. "-" means that it does not exist in that version.
-"""
+"""The columns of `_HISTORY` for each feature gate: one character per version."""

@@ -20,15 +20,9 @@ Amounts = dict[str, Quantity]
 
 READY_CONDITIONS: Final = ("ValidationSucceeded", "NodeClassReady", "Ready")
 REGISTRATION_HEALTHY: Final = "NodeRegistrationHealthy"
-"""The NodePool condition that says whether new instances join the cluster.
-
-It is False if the pool's latest instances failed to register as nodes.
-"""
+"""The condition that is False if a NodePool's latest instances failed to register as nodes."""
 REGISTRATION_FAILED: Final = "RegistrationFailed"
-"""The `reason` of the condition NodeRegistrationHealthy=False on a NodePool.
-
-It means that instances started but never joined the cluster.
-"""
+"""The reason of that condition if instances started but never joined the cluster."""
 
 
 class NodeClassReference(Struct, frozen=True):
@@ -38,10 +32,7 @@ class NodeClassReference(Struct, frozen=True):
 
 
 class FlexibleRequirement(NodeSelectorRequirement, frozen=True):
-    """A node selector requirement with Karpenter's optional `minValues` field.
-
-    Upstream: NodeSelectorRequirementWithMinValues.
-    """
+    """A requirement with `minValues`. Upstream: NodeSelectorRequirementWithMinValues."""
 
     min_values: Int32 | None = None
 

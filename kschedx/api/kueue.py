@@ -43,7 +43,6 @@ class KueueStatus(Struct, frozen=True):
     conditions: tuple[KueueCondition, ...] = ()
 
     def condition(self, kind: str, status: str = "") -> KueueCondition | None:
-        """Return the condition of this type. If `status` is given, it must have that status."""
         for own in self.conditions:
             if own.type == kind and status in ("", own.status):
                 return own

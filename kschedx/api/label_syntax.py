@@ -139,10 +139,7 @@ def _escape_character(character: str) -> str:
 
 
 def join_errors(complaints: Sequence[str]) -> str:
-    """Join several error messages into one line, without duplicates.
-
-    Upstream: apimachinery pkg/util/errors/errors.go, Aggregate.
-    """
+    """Join error messages into one line, without duplicates. Upstream: errors.Aggregate."""
     different = list(dict.fromkeys(complaints))
     return different[0] if len(different) == 1 else f"[{', '.join(different)}]"
 

@@ -118,3 +118,7 @@ class Object(Struct, frozen=True, kw_only=True):
     @property
     def namespace(self) -> str:
         return self.metadata.namespace
+
+    @property
+    def labels(self) -> StringMap:
+        return self.metadata.labels

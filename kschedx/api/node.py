@@ -23,9 +23,8 @@ class Taint(Struct, frozen=True):
 
     def __str__(self) -> str:
         """Format the taint as kubectl does: "key=value:Effect" or "key:Effect"."""
-        return (
-            f"{self.key}={self.value}:{self.effect}" if self.value else f"{self.key}:{self.effect}"
-        )
+        value = f"={self.value}" if self.value else ""
+        return f"{self.key}{value}:{self.effect}"
 
 
 UNSCHEDULABLE: Final = Taint(key="node.kubernetes.io/unschedulable", effect=NO_SCHEDULE)
@@ -61,6 +60,7 @@ def short_name(image: str) -> str:
 
 
 NO_NETWORK_PLUGIN: Final = "NetworkPluginNotReady"
+"""The text that a kubelet puts in the node's Ready condition if the CNI plugin is missing."""
 _NOT_READY_PHRASES: Final = (
     "container runtime is down",
     "PLEG is not healthy",
@@ -69,7 +69,6 @@ _NOT_READY_PHRASES: Final = (
     NO_NETWORK_PLUGIN,
 )
 """Why a kubelet is not Ready, the gravest first. Upstream: pkg/kubelet/runtime.go (v1.35.4)."""
-"""The text that a kubelet puts in the node's Ready condition if the CNI plugin is missing."""
 
 
 class NodeCondition(Struct, frozen=True):
@@ -105,19 +104,12 @@ class Node(Object, frozen=True, kw_only=True):
     status: NodeStatus = NodeStatus()
 
     @property
-    def labels(self) -> StringMap:
-        return self.metadata.labels
-
-    @property
     def readiness(self) -> str:
         """The status of the condition Ready: "True", "False", "Unknown", or empty without it."""
         return next((own.status for own in self.status.conditions if own.type == "Ready"), "")
 
     def with_cordon(self, *, unschedulable: bool) -> Self:
-        """Return a cordoned or uncordoned copy of the node.
-
-        The taint node.kubernetes.io/unschedulable is added or removed accordingly.
-        """
+        """Return a cordoned or uncordoned copy of the node, with or without the taint for that."""
         taints = tuple(taint for taint in self.spec.taints if taint.key != UNSCHEDULABLE.key)
         if unschedulable:
             taints += (UNSCHEDULABLE,)
@@ -132,29 +124,16 @@ class Node(Object, frozen=True, kw_only=True):
         return replace(self, metadata=replace(self.metadata, labels=labels))
 
     def with_capacity(self, resource: str, quantity: Quantity) -> Self:
-        """Return a copy of the node that has `quantity` of the resource.
-
-        Both `status.capacity` and `status.allocatable` are set.
-        """
-        status = self.status
-        return replace(
-            self,
-            status=replace(
-                status,
-                capacity={**status.capacity, resource: quantity},
-                allocatable={**status.allocatable, resource: quantity},
-            ),
-        )
+        """Return a copy that has `quantity` of the resource, as capacity and as allocatable."""
+        status = replace(self.status, capacity={**self.status.capacity, resource: quantity})
+        return replace(self, status=status).with_allocatable(resource, quantity)
 
     def with_allocatable(self, resource: str, quantity: Quantity) -> Self:
         allocatable = {**self.status.allocatable, resource: quantity}
         return replace(self, status=replace(self.status, allocatable=allocatable))
 
     def labels_with_hostname(self, name: str) -> StringMap:
-        """Return the node's labels, with the hostname label changed to `name`.
-
-        If the node has no hostname label, none is added.
-        """
+        """Return the node's labels. The hostname label, if it has one, is changed to `name`."""
         labels = {**self.metadata.labels}
         if "kubernetes.io/hostname" in labels:
             labels["kubernetes.io/hostname"] = name

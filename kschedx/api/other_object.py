@@ -24,7 +24,6 @@ class OtherObject(Object, frozen=True, kw_only=True):
 
     @staticmethod
     def name_of(api_version: str, kind: str, name: str) -> str:
-        """Return the name under which a snapshot has this object."""
         return f"{kind}.{api_version.rpartition('/')[0]}/{name}"
 
     @property

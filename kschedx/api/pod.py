@@ -155,22 +155,19 @@ class Affinity(Struct, frozen=True):
     pod_anti_affinity: PodAffinity | None = None
 
     def without_required_nodes(self) -> Self:
-        return replace(self, node_affinity=_only_preferred(self.node_affinity))
+        own = self.node_affinity
+        return replace(self, node_affinity=own and replace(own, required=None))
 
     def with_accepted_value(self, key: str, value: str) -> Self:
         """Return a copy whose required node affinity also accepts this value for `key`."""
         own = self.node_affinity
         if own is None or own.required is None:
             return self
-        return replace(
-            self, node_affinity=replace(own, required=own.required.with_accepted_value(key, value))
-        )
+        required = own.required.with_accepted_value(key, value)
+        return replace(self, node_affinity=replace(own, required=required))
 
     def without_required_pods(self, topology_key: str, *, anti: bool) -> Self:
-        """Return a copy without the required pod affinity terms that use `topology_key`.
-
-        If `anti` is set, the terms are removed from the pod anti-affinity instead.
-        """
+        """Return a copy without the required affinity or anti-affinity terms for this key."""
         side = self.pod_anti_affinity if anti else self.pod_affinity
         if side is None:
             return self
@@ -188,10 +185,6 @@ class Affinity(Struct, frozen=True):
             for term in side.required
         )
         return replace(self, pod_affinity=replace(side, required=terms))
-
-
-def _only_preferred(affinity: NodeAffinity | None) -> NodeAffinity | None:
-    return None if affinity is None else replace(affinity, required=None)
 
 
 class TopologySpreadConstraint(Struct, frozen=True):
@@ -343,6 +336,15 @@ class PodSpec(Struct, frozen=True):
         if self.tolerations:
             force_setattr(self, "tolerations", _intern_tolerations(self.tolerations))
 
+    @property
+    def node_affinity(self) -> NodeAffinity | None:
+        return self.affinity.node_affinity if self.affinity else None
+
+    @property
+    def required_nodes(self) -> NodeSelector | None:
+        """The required part of the node affinity."""
+        return self.node_affinity.required if self.node_affinity else None
+
 
 class PodCondition(Struct, frozen=True):
     type: str = ""
@@ -394,10 +396,7 @@ class ContainerExtendedResourceRequest(Struct, frozen=True):
 
 
 class PodExtendedResourceClaimStatus(Struct, frozen=True):
-    """The ResourceClaim that was generated for the extended resources that a pod requests.
-
-    It covers only the extended resources that a DeviceClass provides.
-    """
+    """The claim for those extended resources of a pod that a DeviceClass provides."""
 
     request_mappings: tuple[ContainerExtendedResourceRequest, ...] = ()
     resource_claim_name: str = ""
@@ -424,10 +423,7 @@ class PodStatus(Struct, frozen=True):
     extended_resource_claim_status: PodExtendedResourceClaimStatus | None = None
 
     def __post_init__(self) -> None:
-        """Drop redundant conditions, such as Initialized, if the pod is Ready.
-
-        Being Ready implies them. This saves memory, because most pods are Ready.
-        """
+        """Drop the conditions that Ready implies. That saves memory, as most pods are Ready."""
         for own in self.conditions:
             if own.type == "Ready" and own.status == "True":
                 kept = [other for other in self.conditions if other.type not in _PART_OF_READY]
@@ -445,10 +441,6 @@ class Pod(Object, frozen=True, kw_only=True):
         return f"{self.metadata.namespace}/{self.metadata.name}"
 
     @property
-    def labels(self) -> StringMap:
-        return self.metadata.labels
-
-    @property
     def priority(self) -> int:
         """The pod's priority, or 0 if it is unset. Upstream: corev1helpers.PodPriority."""
         return self.spec.priority or 0
@@ -460,11 +452,7 @@ class Pod(Object, frozen=True, kw_only=True):
 
     @property
     def holding_finalizers(self) -> tuple[str, ...]:
-        """The finalizers that can block the pod's deletion after its containers have stopped.
-
-        The Job tracking finalizer is left out, because the Job controller removes it from stopped
-        pods.
-        """
+        """The finalizers that can block its deletion. A Job removes its own from stopped pods."""
         return tuple(name for name in self.metadata.finalizers if name != _JOB_FINALIZER)
 
     @property

@@ -23,10 +23,7 @@ NAMED: Final = "named"
 HIDDEN: Final = "hidden"
 
 NodeNames = Annotated[tuple[str, ...], SHORTENED]
-"""Type marker for a list of node names that is shortened in JSON reports.
-
-The reports show only the first few names and the total count.
-"""
+"""A list of node names, of which JSON reports show only the first few and the count."""
 Facts = Annotated[Mapping[str, Any], NAMED]
 """A map with snake_case keys. JSON reports convert the keys to camelCase."""
 Hidden = Annotated[T, HIDDEN]

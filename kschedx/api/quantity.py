@@ -13,6 +13,8 @@ from typing import Annotated, Final
 
 import msgspec
 
+from kschedx.api.numbers import MAX_INT64
+
 _SYNTAX: Final = (
     r"^\s*[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)"
     r"(?:[KMGTPE]i|[numkMGTPE]|[eE][+-]?0*[0-9]{1,9})?\s*$"
@@ -36,7 +38,6 @@ _MAX_DIGITS: Final = 100
 The API server accepts more digits, but they make no difference once the value is rounded and cut to
 64 bits.
 """
-_MAX_INT64: Final = 2**63 - 1
 _MIN_INT64: Final = -(2**63)
 _SMALL_DIGITS: Final = 18
 """Number of decimal digits that always fit into 64 bits."""
@@ -95,7 +96,7 @@ def nano(quantity: Quantity) -> int:
         value <<= _BINARY[suffix]
     value = value * 10**exponent if exponent >= 0 else -(-value // 10**-exponent)
     if suffix in _BINARY:
-        value = min(value, _MAX_INT64 * 10**_NANO_DIGITS)
+        value = min(value, MAX_INT64 * 10**_NANO_DIGITS)
     return -value if negative else value
 
 
@@ -178,7 +179,7 @@ def amount(resource: str, quantity: Quantity) -> int:
     the low 64 bits.
     """
     value = milli(quantity) if resource == CPU else whole(quantity)
-    if _MIN_INT64 <= value <= _MAX_INT64:
+    if _MIN_INT64 <= value <= MAX_INT64:
         return value
     return 0 if _stored_as_int64(quantity) else wrap_int64(value)
 
@@ -190,7 +191,7 @@ def _stored_as_int64(quantity: Quantity) -> bool:
         return len(digits) <= _SMALL_DIGITS
     shift = _BINARY[suffix]
     enough_room = len(digits) + shift * 3 // 10 <= _BINARY_DIGITS
-    return not fraction and enough_room and int(digits or "0") << shift <= _MAX_INT64
+    return not fraction and enough_room and int(digits or "0") << shift <= MAX_INT64
 
 
 def wrap_int64(value: int) -> int:
@@ -240,10 +241,7 @@ def round_down(resource: str, value: int) -> int:
 
 
 def show_each(resource: str, *values: int) -> list[str]:
-    """Format several amounts of a resource for display.
-
-    If rounding would make different amounts look equal, they are shown exactly.
-    """
+    """Format amounts for display, exactly if rounding would make different ones look equal."""
     shown = [show(resource, value) for value in values]
     if len(set(shown)) < len(set(values)):
         return [_exact_bytes(value) for value in values]  # only bytes are rounded
@@ -251,20 +249,14 @@ def show_each(resource: str, *values: int) -> list[str]:
 
 
 def show_shortfall(resource: str, missing: int, of: int) -> str:
-    """Format a missing amount of a resource, such as "2Gi".
-
-    A shortfall below 1% of the total, `of`, is shown in exact bytes, such as "512 bytes".
-    """
+    """Format a missing amount, such as "2Gi". Below 1% of the total it is in exact bytes."""
     if _in_bytes(resource) and missing * 100 < of:
         return f"{missing} bytes"
     return show(resource, missing)
 
 
 def show_bytes(value: int) -> str:
-    """Format a number of bytes with a binary suffix, such as "Gi".
-
-    If the exact text would be long, the number is rounded to one decimal.
-    """
+    """Format bytes with a binary suffix, rounded to one decimal if the exact text is long."""
     text = _exact_bytes(value)
     if len(text) <= _MAX_EXACT_LENGTH or abs(value) < 1 << 20:
         return text

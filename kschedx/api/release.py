@@ -28,16 +28,10 @@ class Release(Record):
     """Patch version. None means the newest patch release."""
     overrides: Mapping[str, bool] = field(default_factory=dict)
     instead_of: str = ""
-    """The version that was requested, if kschedx does not support it and uses this one instead.
-
-    Empty if the requested version is supported.
-    """
+    """The requested version, if kschedx does not support it and uses this one; else empty."""
 
     def enabled(self, gate: str) -> bool:
-        """Return whether a feature gate is on.
-
-        Raises KeyError if the gate does not affect scheduling.
-        """
+        """Return whether a gate is on. Raises KeyError if it does not affect scheduling."""
         return self.overrides.get(gate, self.minor >= ON_FROM[gate])
 
     def since(self, minor: int, patch: int = 0) -> bool:
@@ -79,21 +73,14 @@ def parse_release(
 
 
 def _validate_gate(gate: str, minor: int, *, on: bool) -> None:
-    """Check that a feature gate can be set to the value `on` in Kubernetes 1.<minor>.
-
-    Raises UsageError if that version rejects the setting, or if kschedx does not support it.
-    """
+    """Raise UsageError if Kubernetes 1.<minor> or kschedx does not accept the gate's value."""
     setting = f"{gate}={str(on).lower()}"
     history = HISTORIES.get(gate)
     if history is None:
         near = closest_names(gate, sorted(HISTORIES))
-        raise UsageError(
-            "unknown-feature-gate",
-            f"unknown feature gate {gate!r}",
-            hint=f"did you mean {' or '.join(near)}?"
-            if near
-            else f"gates that affect scheduling: {', '.join(sorted(ON_FROM))}",
-        )
+        known = f"gates that affect scheduling: {', '.join(sorted(ON_FROM))}"
+        hint = f"did you mean {' or '.join(near)}?" if near else known
+        raise UsageError("unknown-feature-gate", f"unknown feature gate {gate!r}", hint=hint)
     state = history[minor - OLDEST]
     if state not in (".", "t" if on else "f"):
         locked = f"feature is locked to {str(not on).lower()}"

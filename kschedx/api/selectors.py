@@ -48,24 +48,16 @@ class NodeSelector(Struct, frozen=True):
 
     def with_accepted_value(self, key: str, value: str) -> Self:
         """Return a copy with `value` added to every "key in (...)" requirement for `key`."""
+
+        def widen(own: NodeSelectorRequirement) -> NodeSelectorRequirement:
+            lacks = (own.key, own.operator) == (key, IN) and value not in own.values
+            return replace(own, values=(*own.values, value)) if lacks else own
+
         terms = tuple(
-            replace(
-                term,
-                match_expressions=tuple(
-                    replace(own, values=(*own.values, value))
-                    if can_add_value(own, key, value)
-                    else own
-                    for own in term.match_expressions
-                ),
-            )
+            replace(term, match_expressions=tuple(map(widen, term.match_expressions)))
             for term in self.node_selector_terms
         )
         return replace(self, node_selector_terms=terms)
-
-
-def can_add_value(requirement: NodeSelectorRequirement, key: str, value: str) -> bool:
-    """Return whether the requirement is "key in (...)" and does not list `value` yet."""
-    return requirement.key == key and requirement.operator == IN and value not in requirement.values
 
 
 class PreferredSchedulingTerm(Struct, frozen=True):
@@ -102,11 +94,9 @@ def _operator_errors(operator: str, values: tuple[str, ...]) -> list[str]:
         return [] if values else [invalid_value_error("values", None, _NEEDS_VALUES)]
     if operator in (EXISTS, DOES_NOT_EXIST):
         return [invalid_value_error("values", values, _TAKES_NO_VALUES)] if values else []
-    complaints = (
-        [invalid_value_error("values", values or None, _NEEDS_ONE_VALUE)]
-        if len(values) != 1
-        else []
-    )
+    complaints = []
+    if len(values) != 1:
+        complaints.append(invalid_value_error("values", values or None, _NEEDS_ONE_VALUE))
     return complaints + [
         invalid_value_error(f"values[{index}]", value, _NEEDS_INTEGER)
         for index, value in enumerate(values)
@@ -218,9 +208,7 @@ def parse(selector: LabelSelector | None) -> Selector:
         complaints = _requirement_errors(key, IN, (value,))
         if complaints:
             raise SelectorError(join_errors(complaints))
-    return Selector(
-        selector.match_labels, tuple(_expression(e) for e in selector.match_expressions)
-    )
+    return Selector(selector.match_labels, tuple(map(_expression, selector.match_expressions)))
 
 
 def _expression(expression: LabelSelectorRequirement) -> Requirement:
@@ -231,10 +219,7 @@ def _expression(expression: LabelSelectorRequirement) -> Requirement:
 
 
 def from_labels(labels: Mapping[str, str]) -> Selector:
-    """Return a selector that requires all these labels, without validating them.
-
-    Upstream: labels.SelectorFromSet.
-    """
+    """Return a selector for these labels, which are not validated. Upstream: SelectorFromSet."""
     return Selector(labels, ())
 
 
@@ -248,10 +233,7 @@ class NodeTerm:
         self.labels: tuple[Requirement, ...] = ()
         self.valid = bool(term.match_expressions or term.match_fields)
         self.fields: tuple[tuple[str, bool, str], ...] = ()
-        """The term's `matchFields`, as (field, must_equal, value) tuples.
-
-        `must_equal` is true for the operator In, and false for NotIn.
-        """
+        """The term's `matchFields`, as (field, whether the operator is In, value)."""
         try:
             self.labels = tuple(
                 Requirement(e.key, e.operator, e.values) for e in term.match_expressions

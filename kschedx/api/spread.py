@@ -8,10 +8,7 @@ from typing import Final, Protocol, TypeVar
 from kschedx.api.words import OnProgress
 
 PARTS: Final = 4
-"""Number of parts into which work is split for parallel processing.
-
-It is fixed, so that results do not depend on the number of processors.
-"""
+"""The number of parts. It is fixed, so that results do not depend on the processors."""
 
 Item = TypeVar("Item")
 Part = TypeVar("Part")
@@ -28,10 +25,7 @@ class ParallelMap(Protocol):
 
 
 def split_into_parts(items: Sequence[Item], min_items: int) -> list[Sequence[Item]]:
-    """Split the items evenly into `PARTS` lists, for parallel processing.
-
-    If there are fewer than `min_items` items, return them all in one part.
-    """
+    """Split the items evenly into `PARTS` lists, or into one if they are fewer than `min_items`."""
     count = PARTS if len(items) >= min_items else 1
     return [items[part::count] for part in range(count)]
 

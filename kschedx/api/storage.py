@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from kschedx.api.meta import LabelSelector, Object, ObjectMeta, StringMap, Struct
+from kschedx.api.meta import LabelSelector, Object, ObjectMeta, Struct
 from kschedx.api.numbers import Int64
 from kschedx.api.quantity import Quantity
 from kschedx.api.selectors import NodeSelector
@@ -120,10 +120,6 @@ class PersistentVolumeStatus(Struct, frozen=True):
 class PersistentVolume(Object, frozen=True, kw_only=True):
     spec: PersistentVolumeSpec = PersistentVolumeSpec()
     status: PersistentVolumeStatus = PersistentVolumeStatus()
-
-    @property
-    def labels(self) -> StringMap:
-        return self.metadata.labels
 
 
 class TopologySelectorLabelRequirement(Struct, frozen=True):

@@ -217,7 +217,6 @@ def _clause(value: object, letter: str, precision: str | None) -> str:
 
 
 def _string(value: object) -> str:
-    """Format a value as %s does."""
     if value is None:
         return "null"
     if isinstance(value, list):

@@ -41,15 +41,9 @@ class Accounting(Record):
     """The version-dependent rules for counting a pod's resources."""
 
     pod_level: bool = True
-    """Whether a pod's `spec.resources` overrides the sum of its containers' resources.
-
-    The feature gate is PodLevelResources.
-    """
+    """Whether `spec.resources` overrides the sum of the containers (gate PodLevelResources)."""
     resize_status: bool = True
-    """Whether the resources in container statuses count, in addition to those in the spec.
-
-    The feature gate is InPlacePodVerticalScaling.
-    """
+    """Whether the resources in container statuses count too (InPlacePodVerticalScaling)."""
     pod_level_resize_status: bool = False
     """Whether the pod-level resources in the status count, in addition to those in the spec.
 
@@ -68,10 +62,7 @@ class Accounting(Record):
     The overhead is then subtracted from them, so that it is not counted twice.
     """
     allocated_counts_alone: bool = False
-    """Whether `status.allocatedResources` counts even if `status.resources` is not set.
-
-    This is true since Kubernetes 1.38.
-    """
+    """Whether `status.allocatedResources` counts without `status.resources` (since 1.38)."""
     scoring_defaults_always: bool = False
     """Whether scoring uses default container requests even if the pod has pod-level requests.
 
@@ -79,10 +70,7 @@ class Accounting(Record):
     `spec.resources` does not request.
     """
     nonzero_counts_sidecars: bool = True
-    """Whether scoring counts the sidecars and pod-level requests of pods already on a node.
-
-    This is true since Kubernetes 1.32.
-    """
+    """Whether scoring counts the sidecars and pod-level requests of placed pods (since 1.32)."""
     ports_of_sidecars: bool = True
     """Whether the host ports of sidecars count (since 1.33)."""
     like_1_11: bool = False
@@ -136,18 +124,12 @@ def is_scalar(resource: str) -> bool:
 
 @lru_cache(maxsize=4096)
 def is_tracked(resource: str) -> bool:
-    """Return whether the scheduler tracks this resource.
-
-    Upstream: framework Resource.Add.
-    """
+    """Return whether the scheduler tracks this resource. Upstream: framework Resource.Add."""
     return resource in (CPU, MEMORY, EPHEMERAL_STORAGE) or is_scalar(resource)
 
 
 def supported_at_pod_level(resource: str) -> bool:
-    """Return whether spec.resources may set this resource.
-
-    Upstream: IsSupportedPodLevelResource.
-    """
+    """Return whether spec.resources may set this. Upstream: IsSupportedPodLevelResource."""
     return resource in (CPU, MEMORY) or resource.startswith(_HUGEPAGES)
 
 
@@ -246,10 +228,7 @@ class _Sum(Record):
     statuses: Mapping[str, ContainerStatus] = field(default_factory=dict)
     infeasible: bool = False
     init_statuses: bool = False
-    """Whether the resources in the statuses of all init containers count (since 1.37).
-
-    If false, the only init containers whose status counts are sidecars.
-    """
+    """Whether the statuses of all init containers count, and not only sidecars' (since 1.37)."""
 
     def _need(
         self,
@@ -324,16 +303,8 @@ def _differs(report: ContainerStatus, containers: Iterable[Container]) -> bool:
     return True
 
 
-def _statuses(pod: Pod) -> Iterable[ContainerStatus]:
-    return (*pod.status.container_statuses, *pod.status.init_container_statuses)
-
-
 def _reported_for_pod(pod: Pod, accounting: Accounting) -> dict[str, int]:
-    """Return the pod-level requests that the pod's status reports, in thousandths.
-
-    For each resource, the larger of `status.resources.requests` and `status.allocatedResources`
-    counts.
-    """
+    """Return the larger of the pod's actuated and allocated requests, in thousandths."""
     status = pod.status
     total = thousandths(status.resources.requests) if status.resources is not None else {}
     _take_maximum(total, thousandths(status.allocated_resources))
@@ -351,7 +322,7 @@ def _with_statuses(pod: Pod, accounting: Accounting, default_requests: Amounts) 
     """
     status = pod.status
     infeasible = resize_infeasible(pod)
-    statuses = {s.name: s for s in _statuses(pod)}
+    statuses = {s.name: s for s in (*status.container_statuses, *status.init_container_statuses)}
     sums = _Sum(default_requests, statuses, infeasible, accounting.resize_by_pod_sums)
     if not accounting.resize_by_pod_sums:
         return sums.of(pod, _largest)
@@ -431,10 +402,7 @@ def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
 
 
 SCORING_DEFAULTS: Final[Amounts] = {CPU: DEFAULT_MILLI_CPU, MEMORY: DEFAULT_MEMORY * 1000}
-"""The requests that scoring assumes if a container does not request cpu or memory.
-
-The amounts are in thousandths of a core or of a byte.
-"""
+"""The requests that scoring assumes for a container without any, in thousandths."""
 
 _MAX_CACHED_SHAPES: Final = 16384
 _requests_cache: Final[dict[tuple[object, ...], tuple[Amounts, PodSpec]]] = {}

@@ -44,10 +44,7 @@ class AffinityTerm:
         ) and self.selector.matches(labels)
 
     def may_match(self, namespace: str, labels: Mapping[str, str]) -> bool:
-        """Return whether the term could select a pod with these labels in this namespace.
-
-        If the term has a namespaceSelector, it is assumed to match the namespace.
-        """
+        """Return whether the term selects such a pod, if any namespaceSelector matches."""
         named = namespace in self.namespaces or self.namespace_selector is not NOTHING
         return named and self.selector.matches(labels)
 
@@ -63,10 +60,7 @@ class AffinityTerms(Record, eq=False):
     preferred: tuple[AffinityTerm, ...] = ()
     preferred_anti: tuple[AffinityTerm, ...] = ()
     error: str = ""
-    """The error message that Kubernetes gives for invalid terms; empty if all are valid.
-
-    Upstream: framework.NewPodInfo.
-    """
+    """Kubernetes' message for invalid terms, or empty. Upstream: framework.NewPodInfo."""
 
 
 NO_TERMS: Final = AffinityTerms()

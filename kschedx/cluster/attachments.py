@@ -62,11 +62,7 @@ def _is_exclusive(volume: PersistentVolume) -> bool:
         spec.fc,
     )
     modes = spec.access_modes
-    return (
-        any(source is not None for source in sources)
-        and bool(modes)
-        and not (SHARED_MODES & set(modes))
-    )
+    return any(sources) and bool(modes) and SHARED_MODES.isdisjoint(modes)
 
 
 def holds_volumes(pod: Pod) -> bool:
@@ -91,9 +87,7 @@ class AttachedElsewhere(Record):
     claim: str
     """The PersistentVolumeClaim, as "namespace/name"."""
     volume: str
-    """Name of the PersistentVolume."""
     node: str
-    """Name of the node that the volume is attached to."""
     pods: tuple[str, ...]
     """The first few pods that use the volume on its current node, as "namespace/name"."""
     pod_count: int
@@ -110,10 +104,7 @@ class AttachedElsewhere(Record):
         return self.sentence()
 
     def sentence(self, namespace: str = "") -> str:
-        """Describe where the volume is attached and which pods use it, in one sentence.
-
-        Names in `namespace` are shown without their "namespace/" prefix.
-        """
+        """Return `message`, with the names in `namespace` shown without it."""
         claim, *pods = (key.removeprefix(f"{namespace}/") for key in (self.claim, *self.pods))
         text = f"the volume of claim {claim} is attached to {self.node}"
         if pods:
@@ -141,7 +132,6 @@ def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, At
     }
 
     def attachment_rank(volume: str, pod: Pod) -> tuple[object, ...]:
-        """Return a sort key for a pod that uses the volume."""
         return (
             (volume, pod.spec.node_name) not in recorded,
             not pod.reports_ready,
@@ -179,10 +169,7 @@ def attached_elsewhere(
 def unattachable_nodes(
     pod: Pod, nodes: Iterable[str], cluster: ClusterView
 ) -> Mapping[str, AttachedElsewhere]:
-    """Return the nodes on which the pod cannot start because a volume is attached elsewhere.
-
-    The result maps the name of each such node to the blocking volume.
-    """
+    """Return the volume that is attached elsewhere, for each node that this closes to the pod."""
     if next(disks_of(pod, cluster.snapshot), None) is None:
         return {}
     users = (
@@ -191,12 +178,9 @@ def unattachable_nodes(
         for other in there
         if other.key != pod.key
     )
-    where = find_attachments(cluster.snapshot, users)
-    found = (
-        (
-            node,
-            next(attached_elsewhere(pod.with_spec(node_name=node), cluster.snapshot, where), None),
-        )
+    where = find_attachments(snapshot := cluster.snapshot, users)
+    return {
+        node: volume
         for node in nodes
-    )
-    return {node: volume for node, volume in found if volume is not None}
+        for volume in islice(attached_elsewhere(pod.with_spec(node_name=node), snapshot, where), 1)
+    }

@@ -67,10 +67,7 @@ def volume_class(volume: PersistentVolume) -> str:
 
 
 def storage_nano(amounts: Mapping[str, Quantity]) -> int:
-    """Return the "storage" entry of `amounts`, converted to billionths of a byte.
-
-    This unit keeps comparisons exact.
-    """
+    """Return the "storage" amount in billionths of a byte, which keeps comparisons exact."""
     return nano(amounts.get(STORAGE, 0))
 
 
@@ -139,14 +136,8 @@ class Matches(Record):
         for volume in self.reserved:
             if volume.name not in taken:
                 return volume if reaches(volume.terms, labels) else None
-        return next(
-            (
-                volume
-                for volume in self.free.candidates(labels)
-                if volume.name not in taken and reaches(volume.terms, labels)
-            ),
-            None,
-        )
+        free = (volume for volume in self.free.candidates(labels) if volume.name not in taken)
+        return next((volume for volume in free if reaches(volume.terms, labels)), None)
 
     def volume_for_any_node(self, taken: Collection[str]) -> StaticVolume | None:
         """Return the volume that the claim would bind to if node affinity is ignored, or None."""

@@ -46,26 +46,16 @@ def format_age(seconds: int) -> str:
 
 
 class Timing(Record):
-    """The time settings of a simulation.
-
-    They say how long pods take to start and to stop, and how long the simulation continues if
-    nothing changes.
-    """
+    """How long pods take to start and to stop in a simulation, and when that ends."""
 
     stop_seconds: Seconds | None = None
-    """Seconds from deleting a pod until its containers stop.
-
-    If None, each pod takes its full termination grace period.
-    """
+    """Seconds from deleting a pod until its containers stop; None for its whole grace period."""
     gone_seconds: Seconds = 1
     """Seconds from the stop of a pod's containers until the pod object is removed."""
     start_seconds: Seconds = 10
     """Seconds from binding a pod to a node until the pod is Ready."""
     still_seconds: Seconds | None = None
-    """The simulation ends if nothing changes for this many seconds.
-
-    If None, it runs until no event is left.
-    """
+    """Seconds without a change after which the simulation ends; None to run all events."""
 
     def stop(self, pod: Pod) -> Seconds:
         if self.stop_seconds is not None:
@@ -91,10 +81,7 @@ class Calendar(Record):
 
     @classmethod
     def of(cls, snapshot: Snapshot) -> Calendar:
-        """Return a calendar that starts at the time when the snapshot was taken.
-
-        If that time is unknown, the latest timestamp of any pod is used.
-        """
+        """Return a calendar that starts at the snapshot's time, or else at the pods' latest one."""
         start = snapshot.taken_at or max(timestamps_of(snapshot.all(Pod).values()), default=_EPOCH)
         try:
             return cls(datetime.fromisoformat(start), snapshot.taken_at is not None)

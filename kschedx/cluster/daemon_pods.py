@@ -80,10 +80,8 @@ def why_excluded(item: DaemonSet, node: NodeView) -> tuple[str, str] | None:
             found = "no such label" if has is None else f"the value {has}"
             return f"selects {key}={value}, and {node.name} has {found}", remedy
     if not RequiredNodeAffinity.of(Pod(spec=item.template.spec)).matches(node):
-        return (
-            f"has a node affinity that excludes {node.name}",
-            "Label the node, or correct that affinity.",
-        )
+        remedy = "Label the node, or correct that affinity."
+        return f"has a node affinity that excludes {node.name}", remedy
     for taint in untolerated_taints(node.node.spec.taints, all_tolerations(item)):
         remedy = f"Let it tolerate the taint {taint.key}, or remove that taint."
         return f"does not tolerate the taint {taint} of {node.name}", remedy
@@ -122,14 +120,10 @@ def misspelled_selector(item: Object, cluster: ClusterView) -> str:
 
 
 def pin_to_node(node: str, affinity: Affinity | None) -> Affinity:
-    """Return the affinity changed so that the pod can run only on this node.
-
-    The required node affinity is replaced by a match on the node's name.
-    """
+    """Return the affinity with a match on the node's name as its required node affinity."""
     match = NodeSelectorRequirement("metadata.name", "In", (node,))
     required = NodeSelector((NodeSelectorTerm(match_fields=(match,)),))
-    if affinity is None:
-        return Affinity(node_affinity=NodeAffinity(required=required))
+    affinity = affinity or Affinity()
     node_affinity = affinity.node_affinity or NodeAffinity()
     return replace(affinity, node_affinity=replace(node_affinity, required=required))
 
@@ -138,8 +132,7 @@ def target_node_of(pod: Pod) -> str:
     """Return the node that a pod runs on or is pinned to. Upstream: GetTargetNodeName."""
     if pod.spec.node_name:
         return pod.spec.node_name
-    affinity = pod.spec.affinity
-    required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
+    required = pod.spec.required_nodes
     for term in required.node_selector_terms if required else ():
         for match in term.match_fields:
             if match.key == "metadata.name" and match.operator == "In" and match.values:

@@ -29,10 +29,7 @@ _WRAPPING: Final = lazy_compile(
 )
 """Matches boilerplate around the real error in an event, such as "rpc error: code = Unknown"."""
 _GO_VALUE: Final = lazy_compile(r"(?<![^\s:,({])[&*\w.\[\]]*[.\]]\w+\{[^{}]*\}")
-"""Matches a Go value dumped into an error message, such as `net.IP{0xa, 0x28}`.
-
-If values are nested, only the innermost one matches.
-"""
+"""Matches the innermost Go value in an error message, such as `net.IP{0xa, 0x28}`."""
 
 
 class Reported(Record):
@@ -43,17 +40,13 @@ class Reported(Record):
     phrases: tuple[Phrase, ...]
     """The error phrases that kschedx recognizes in the message, the most specific first."""
     text: str
-    """The message, with credentials removed.
-
-    A saved snapshot keeps only the phrases that kschedx recognizes, not the full message.
-    """
+    """The message without credentials. A saved snapshot keeps only its known phrases."""
     component: str = ""
     """The component that sent the event, such as "cluster-autoscaler"; empty if unknown."""
     times: int = 1
     seen_at: str = ""
     """Timestamp of the last occurrence; empty if unknown."""
     warning: bool = False
-    """Whether the event's type is Warning."""
 
     @classmethod
     def of(cls, reason: str, message: str) -> Reported:
@@ -74,25 +67,16 @@ class Reported(Record):
 
     @property
     def meaning(self) -> Meaning | None:
-        """The kind of problem that the message describes, such as MISSING_SECRET or RATE_LIMITED.
-
-        If several apply, this is the most specific. None if kschedx does not recognize the message.
-        """
+        """The most specific kind of problem in the message, such as MISSING_SECRET; else None."""
         return self.phrases[0].meaning if self.phrases else None
 
     def phrase(self, *meanings: Meaning) -> Phrase | None:
-        """Return the phrase in the message that indicates one of these problems, or None.
-
-        `meanings` are kinds of problems, such as MISSING_SECRET. The most specific phrase wins.
-        """
+        """Return the most specific phrase in the message with one of these meanings, or None."""
         return next((own for own in self.phrases if own.meaning in meanings), None)
 
     @property
     def is_verbatim(self) -> bool:
-        """Whether the full message is available.
-
-        A saved snapshot keeps only known error phrases.
-        """
+        """Whether the full message is available. A saved snapshot keeps only known phrases."""
         return self.text != without_credentials(only_phrases(self.text))
 
     @property
@@ -138,10 +122,7 @@ def _without_go_values(text: str) -> str:
 
 
 def _is_short(text: str, share: int = 1) -> bool:
-    """Return whether the text is within the word and character limits for quoting an event.
-
-    Both limits are divided by `share`, so 2 halves them.
-    """
+    """Return whether the text is within the limits of a quote, divided by `share`."""
     words, characters = len(text.split()) * share, len(text) * share
     return words <= _MAX_QUOTED_WORDS and characters <= _MAX_QUOTED_CHARACTERS
 

@@ -41,11 +41,7 @@ class HostPorts:
             self._first.setdefault(("", protocol, number), (order, key, address))
 
     def holder(self, wanted: HostPort) -> tuple[str, str] | None:
-        """Find the first pod that uses a host port which conflicts with `wanted`.
-
-        Return the pod's "namespace/name" and the IP address of its port, or None if there is no
-        conflict.
-        """
+        """Return the key and IP address of the first pod whose port conflicts with it, or None."""
         address, protocol, number = wanted
         held_on = ("",) if address == EVERY_ADDRESS else (address, EVERY_ADDRESS)
         found = [self._first.get((each, protocol, number)) for each in held_on]

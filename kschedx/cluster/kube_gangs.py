@@ -27,10 +27,7 @@ class KubeGang(Record):
 
 
 def gang_of(pod: Pod, snapshot: Snapshot) -> KubeGang | None:
-    """Return the gang that the pod belongs to.
-
-    Return None if the pod is in no group, or if its group has the policy `basic` (no gang).
-    """
+    """Return the pod's gang; None if it is in no group, or in one with the policy `basic`."""
     group, workload = pod.spec.scheduling_group, pod.spec.workload_ref
     policy: GroupPolicy | None = None
     condition = ""

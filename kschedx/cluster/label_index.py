@@ -24,10 +24,7 @@ def narrowest(pins: Iterable[RequiredLabel]) -> RequiredLabel | None:
 
 
 def required_label_of(selector: Selector) -> RequiredLabel | None:
-    """Return the selector's `=` or `in` requirement that allows the fewest values.
-
-    LabelIndex uses it as the key for the selector. Return None if there is no such requirement.
-    """
+    """Return the selector's `=` or `in` requirement with the fewest values, or None."""
     pins = [(key, frozenset((value,))) for key, value in selector.exact]
     pins += [(r.key, r.values) for r in selector.requirements or () if r.operator == IN]
     return narrowest(pins)
@@ -61,11 +58,7 @@ class LabelIndex(Generic[T]):
         return iter(self._items)
 
     def candidates(self, labels: Mapping[str, str]) -> Iterator[T]:
-        """Yield, in their original order, the items that may match these labels.
-
-        Only one required label is checked for each item, so the caller must check the full
-        selector.
-        """
+        """Yield in order the items that may match. The caller must check the full selector."""
         met = [self._anywhere] if self._anywhere else []
         for key, places in self._by_label.items():
             value = labels.get(key)

@@ -40,9 +40,7 @@ class RequiredNodeAffinity(Record):
 
     @classmethod
     def of(cls, pod: Pod) -> RequiredNodeAffinity:
-        affinity = pod.spec.affinity
-        node_affinity = affinity.node_affinity if affinity is not None else None
-        required = node_affinity.required if node_affinity is not None else None
+        required = pod.spec.required_nodes
         return cls(
             tuple(pod.spec.node_selector.items()),
             None if required is None else node_terms(required),

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from kschedx.api.caching import cached_for_last
-from kschedx.api.change import to_plain_values
 from kschedx.api.credentials import without_credentials
+from kschedx.api.json_patch import as_document
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Struct
 from kschedx.api.numbers import parse_integer
@@ -187,7 +187,7 @@ def template_changes(before: PodTemplate, after: PodTemplate) -> tuple[FieldChan
     """Compare the fields of two templates that kschedx reads. An unknown template has none."""
     if not before.spec.containers:
         return ()
-    return _changes(_fields(to_plain_values(before)), _fields(to_plain_values(after)))
+    return _changes(_fields(as_document(before)), _fields(as_document(after)))
 
 
 def with_template_facts(saved: Snapshot, source: Snapshot, *, with_messages: bool) -> Snapshot:

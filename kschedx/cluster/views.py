@@ -285,7 +285,6 @@ class ClusterView:
             yield "required_anti_affinities"
 
     def _copy_cache_to(self, new: ClusterView, names: Iterable[str]) -> ClusterView:
-        """Copy the cached properties in `names` to the view `new`, and return `new`."""
         for name in self.__dict__.keys() & names:
             new.__dict__[name] = self.__dict__[name]
         return new

@@ -253,5 +253,4 @@ class PodByPodScheduler(Scheduler):
     def _try(
         self, pod: PodView, cluster: ClusterView, *, every_rule: bool, dry_runs: bool
     ) -> Attempt:
-        """Run one scheduling cycle for the pod."""
         raise NotImplementedError

@@ -33,10 +33,7 @@ from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_WORDS: Final = 25
-"""Maximum number of words in a sentence that joins a fix's effect and its drawback.
-
-An example is "It then completes, but web is down while its only pod restarts."
-"""
+"""Maximum number of words in a sentence that joins a fix's effect and its drawback."""
 _ONE_NODE: Final = lazy_compile(r"^Add a ((?:worker )?node) (?!pool)")
 _NEXT_RUN: Final = "Also delete its waiting Jobs, as only new Jobs get the change."
 

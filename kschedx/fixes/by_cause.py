@@ -94,20 +94,11 @@ from kschedx.fixes.owners import followers_of
 
 _MAX_DELETED_PODS: Final = 3
 _MAX_CONTAINERS: Final = 10
-"""Maximum number of containers for which the search tries a lower resource request.
-
-The containers with the largest requests are chosen.
-"""
+"""The search tries a lower request only for this many of the largest containers."""
 _MAX_YOUNGEST_PODS: Final = 2
-"""Maximum number of pods that the search tries to delete to satisfy `maxSkew`.
-
-The pods are tried one at a time. They come from a topology domain that has too many pods.
-"""
+"""The search tries to delete this many pods, one at a time, to satisfy `maxSkew`."""
 _MAX_LABEL_VALUES: Final = 8
-"""Maximum number of distinct values in an edit that adds a missing label to nodes.
-
-The limit keeps the edit readable.
-"""
+"""An edit that labels nodes with more distinct values would be hard to read."""
 _FIRST_USER_PORT: Final = 1024
 _LAST_PORT: Final = 65535
 _WIDER_KEYS: Final = {HOSTNAME: (ZONE,), ZONE: (REGION,), REGION: ()}
@@ -185,7 +176,6 @@ def _taint_edits(cause: UntoleratedTaint, on: PodAndRejectingNode) -> Iterator[E
 
 
 def _node_affinity_edits(cause: NodeAffinityMismatch, on: PodAndRejectingNode) -> Iterator[Edit]:
-    """Yield edits for a node affinity or nodeSelector mismatch, one for each label that fails."""
     pod = on.pod.pod
     selector = pod.spec.node_selector
     if _has_data_on_node(pod):
@@ -214,14 +204,9 @@ def _has_data_on_node(pod: Pod) -> bool:
 
 def without_node_affinity(pod: Pod) -> Iterator[Edit]:
     """Yield the edit that removes the required node affinity, unless the pod is tied to its node."""
-    affinity = pod.spec.affinity
-    node_affinity = affinity.node_affinity if affinity is not None else None
-    if (
-        node_affinity is not None
-        and node_affinity.required is not None
-        and not (is_one_per_node(pod) or _has_data_on_node(pod))
-    ):
-        terms = node_affinity.required.node_selector_terms
+    required = pod.spec.required_nodes
+    if required is not None and not (is_one_per_node(pod) or _has_data_on_node(pod)):
+        terms = required.node_selector_terms
         keys = tuple(each.key for term in terms for each in term.match_expressions)
         yield DropNodeAffinity(" or ".join(map(show_node_term, terms)), keys)
 
@@ -230,7 +215,6 @@ def without_node_affinity(pod: Pod) -> Iterator[Edit]:
 
 
 def _largest_containers(pod: Pod, resource: str) -> list[Container]:
-    """Return the containers with the largest requests for a resource, in the pod's order."""
     containers = (*pod.spec.containers, *pod.spec.init_containers)
     requested = [
         amount(resource, container.resources.requests.get(resource, 0)) for container in containers
@@ -243,15 +227,12 @@ def _resource_edits(cause: InsufficientResource, on: PodAndRejectingNode) -> Ite
     free = cause.allocatable - cause.used
     pod = on.pod.pod
     yield from _device_class_edits(cause.resource, on)
-    steps_first = InitStepsFirst.of(pod)
-    if steps_first is not None:
-        yield steps_first
-    whole = LowerPodRequest.of(pod, cause.resource, free, on.cluster)
-    if whole is not None:
-        yield whole
-    overhead = LowerOverhead.of(pod, cause.resource, cause.short_by() or 0)
-    if overhead is not None:
-        yield overhead
+    edits = (
+        InitStepsFirst.of(pod),
+        LowerPodRequest.of(pod, cause.resource, free, on.cluster),
+        LowerOverhead.of(pod, cause.resource, cause.short_by() or 0),
+    )
+    yield from filter(None, edits)
     if free > 0:
         for container in _largest_containers(pod, cause.resource):
             edit = largest_request(
@@ -394,7 +375,6 @@ def _disk_in_use_edits(cause: DiskInUse, on: PodAndRejectingNode) -> Iterator[Ed
 def _delete_only_conflict(
     pods: Sequence[str], count: int, on: PodAndRejectingNode
 ) -> Iterator[Edit]:
-    """Yield an edit that deletes the pod which conflicts with the pending pod."""
     pod = on.cluster.find(pods[0]) if count == 1 else None
     if pod is not None and pod.priority <= on.pod.priority:
         yield DeletePods(pod.pod.spec.node_name or on.node.name, (pod.key,))
@@ -412,11 +392,8 @@ def _unreachable_volume_edits(cause: VolumeOutOfReach, on: PodAndRejectingNode) 
         for pod in pods
         for volume in pod.pod.spec.volumes
     )
-    edit = (
-        RecreateClaim.of(claim, on.pod.pod, on.cluster) if claim is not None and not used else None
-    )
-    if edit is not None:
-        yield edit
+    if claim is not None and not used:
+        yield from filter(None, [RecreateClaim.of(claim, on.pod.pod, on.cluster)])
 
 
 def _selected_node_edits(cause: ProvisionedElsewhere, on: PodAndRejectingNode) -> Iterator[Edit]:

@@ -48,15 +48,9 @@ from kschedx.fixes.order import Order
 MAX_USER_PRIORITY: Final = 1_000_000_000
 """Maximum value of a user-defined PriorityClass. Higher values are reserved for the system."""
 _MAX_CAUSES: Final = 3
-"""Maximum number of reasons for which a node may reject the pod and still be considered.
-
-The search tries no fixes on a node with more reasons.
-"""
+"""The search tries no fixes on a node that rejects the pod for more reasons."""
 _MAX_GROUPS: Final = 12
-"""Maximum number of node sets on which the search tries fixes.
-
-Each set holds the nodes that reject the pod for the same reasons.
-"""
+"""The search tries fixes on this many groups of nodes with the same reasons."""
 _MAX_NODES_PER_GROUP: Final = 3
 _MAX_SETS_PER_NODE: Final = 8
 _MAX_CLASSES: Final = 3
@@ -129,7 +123,7 @@ def _rank(edits: Edits) -> tuple[object, ...]:
     return (
         max(edit.cost for edit in edits),
         len(edits),
-        sum(map(_count_deleted, edits)),
+        sum(len(edit.pods) for edit in edits if isinstance(edit, DeletePods)),
         round(lowered, 6),
         sum(edit.differences for edit in edits if isinstance(edit, AddNode)),
         sum(edit.gives_up for edit in edits),
@@ -145,10 +139,6 @@ def _enters_reserved_node(edit: Edit) -> bool:
         return False
     purpose = purpose_of(edit.key, edit.value)
     return purpose is None or not purpose.proviso
-
-
-def _count_deleted(edit: Edit) -> int:
-    return len(edit.pods) if isinstance(edit, DeletePods) else 0
 
 
 # Edits that remove all causes of one node
@@ -211,10 +201,7 @@ def only_cordoned(trace: NodeTrace) -> bool:
 
 
 def _groups(attempt: Attempt) -> list[dict[str, AlikeNodes]]:
-    """Group the nodes by the reasons why they reject the pod.
-
-    Groups with fewer reasons come first. If that ties, the larger group comes first.
-    """
+    """Group the nodes by their reasons: fewer reasons first, then the larger group."""
     groups: dict[tuple[tuple[str, str], ...], dict[str, AlikeNodes]] = {}
     for alike in attempt.grouped.alike:
         causes = tuple((cause.code, cause.subject()) for cause in _causes(alike.example))
@@ -324,12 +311,6 @@ def _device_edits(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
 # Priorities
 
 
-def _user_classes(cluster: ClusterView) -> Iterator[PriorityClass]:
-    for item in cluster.snapshot.all(PriorityClass).values():
-        if not item.name.startswith("system-"):
-            yield item
-
-
 def _priority_edits(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
     """Yield edits that raise the pod's priority or allow it to preempt.
 
@@ -338,7 +319,8 @@ def _priority_edits(pod: PodView, cluster: ClusterView) -> Iterator[Edits]:
     """
     classes = sorted(
         (item.value, item.name)
-        for item in _user_classes(cluster)
+        for item in cluster.snapshot.all(PriorityClass).values()
+        if not item.name.startswith("system-")
         if item.preemption_policy != PREEMPT_NEVER and item.value >= pod.priority
     )
     if pod.pod.spec.preemption_policy == PREEMPT_NEVER:

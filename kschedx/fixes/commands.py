@@ -74,10 +74,7 @@ def source_options(arguments: Sequence[str]) -> Iterator[str]:
 
 
 def with_source(command: str, arguments: Sequence[str]) -> str:
-    """Make a kschedx command read the cluster or snapshot that the user's `arguments` name.
-
-    Other commands are returned unchanged.
-    """
+    """Make a kschedx command, and no other, read the source that the user's `arguments` name."""
     if not command.startswith("kschedx "):
         return command
     words = shlex.split(command)

@@ -85,11 +85,8 @@ def _for_resources(refusal: ResourceRefusal, pod: Pod) -> Candidates:
     container = next((own for own in others if own.name == refusal.container), first)
     request = amount(name, container.resources.requests.get(name, 0))
     for side, quantity in refusal.accepted.items() if refusal.container or not others else ():
-        if side == "requests" and amount(name, quantity) < request:
-            yield (
-                Approach.GIVE_UP,
-                LowerRequest(container.name, name, request, amount(name, quantity)),
-            )
+        if side == "requests" and (lower := amount(name, quantity)) < request:
+            yield Approach.GIVE_UP, LowerRequest(container.name, name, request, lower)
         else:
             yield Approach.JOIN, SetResources(side, name, ((container.name, quantity),))
 

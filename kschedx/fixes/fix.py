@@ -1,7 +1,4 @@
-"""The Fix type, and the steps to make a fix.
-
-A fix is a set of edits that solved the problem in a simulation.
-"""
+"""The Fix type, a set of edits that solved a problem in a simulation, and the steps to make it."""
 
 from __future__ import annotations
 
@@ -49,10 +46,7 @@ class Fix(Record):
     placed_count: int | None = None
     """Number of the controller's pending pods that get a node with this fix."""
     needed_nodes: Hidden[int] = 0
-    """For a fix that adds a node: how many such nodes it takes to schedule all pending pods.
-
-    It is 0 if that is unknown or one node is enough.
-    """
+    """How many of its new nodes all pending pods need; 0 if unknown, or if one is enough."""
     estimated_nodes: Hidden[int] = 0
     """An estimate of `needed_nodes`, if the pods are too many to be replayed."""
     uncounted_pods: Hidden[int] = 0

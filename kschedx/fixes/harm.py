@@ -80,8 +80,8 @@ def harm(edits: Sequence[Edit], pod: Pod, cluster: ClusterView, forced: Sequence
 
     The `forced` ones are unavoidable, and only count if an operator refuses them.
     """
-    chosen = (edit for edit in edits if edit not in forced)
-    reasons = (r for edit in chosen for r in _RULES.get(type(edit), _no_harm)(edit, pod, cluster))
+    judged = (edit for edit in edits if edit not in forced and type(edit) in _RULES)
+    reasons = (reason for edit in judged for reason in _RULES[type(edit)](edit, pod, cluster))
     cuts = (own.after for own in edits if isinstance(own, LowerRequest) and own.resource == MEMORY)
     return _join((*(refusal_of_memory(own, pod, cluster) for own in cuts), *reasons))
 
@@ -216,12 +216,8 @@ def drain_harm(
         if each.recreated and each.after < min(each.before, ready_anyway.get(name, each.before)):
             reasons.append(f"{name} would end with {each.after} of {each.before} Ready pods")
     if down:
-        who = (
-            f"{down[0]} and {format_count(len(down) - 1, 'other workload')}"
-            if down[1:]
-            else down[0]
-        )
-        reasons.insert(0, f"{who} would have no Ready pod for a while")
+        others = f" and {format_count(len(down) - 1, 'other workload')}" if down[1:] else ""
+        reasons.insert(0, f"{down[0]}{others} would have no Ready pod for a while")
     return _join(reasons)
 
 
@@ -230,10 +226,6 @@ def _join(reasons: Iterable[str]) -> str:
 
 
 # Rules for single edits
-
-
-def _no_harm(edit: Edit, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    return iter(())
 
 
 def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
@@ -334,11 +326,8 @@ def _overhead_harm(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Itera
 def _pod_affinity_harm(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
     waiting = () if edit.anti else cluster.waiting_partners(cluster.view(pod))
     if waiting:
-        yield f"{join_names(waiting)} should run beside it, and only {_wait(waiting)} for a node"
-
-
-def _wait(pods: Sequence[str]) -> str:
-    return agree(len(pods), "waits", "wait")
+        waits = agree(len(waiting), "waits", "wait")
+        yield f"{join_names(waiting)} should run beside it, and only {waits} for a node"
 
 
 def _platform_label_harm(edit: DropNodeSelector | WidenNodeAffinity, *_: object) -> Iterator[str]:

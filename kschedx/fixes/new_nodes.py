@@ -119,10 +119,7 @@ def _distinct_models(pod: PodView, cluster: ClusterView) -> list[NodeView]:
     nodes = models(cluster)
     needs_devices = pod.pod.spec.resource_claims or any("/" in name for name in pod.spec_requests)
     devices = _devices_by_node(cluster) if needs_devices else {}
-    unique = {
-        HOSTNAME,
-        *(per_node_labels(nodes[0].node, cluster.snapshot) if nodes else ()),
-    }
+    unique = {HOSTNAME, *(per_node_labels(nodes[0].node, cluster.snapshot) if nodes else ())}
     by_shape: dict[object, NodeView] = {}
     for node in nodes:
         amounts = frozenset(node.allocatable.items())
@@ -153,9 +150,7 @@ def _needed_labels(pod: Pod, cluster: ClusterView) -> dict[str, str] | None:
 
     Return None if a new node cannot have them, such as when the pod requires a certain hostname.
     """
-    affinity = pod.spec.affinity
-    required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
-    selectors = [required, *_volume_affinities(pod, cluster)]
+    selectors = [pod.spec.required_nodes, *_volume_affinities(pod, cluster)]
     needed = dict(pod.spec.node_selector)
     for selector in filter(None, selectors):
         for term in selector.node_selector_terms[:1]:

@@ -7,6 +7,7 @@ that includes all queues.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from itertools import chain, islice
 from typing import Final
 
@@ -92,27 +93,20 @@ def fixes_for_group(
     return advise(replace(fixes, replays=problem.work), problem.member(), cluster)
 
 
+@dataclass
 class _GroupProblem(FixProblem[Trial]):
-    """The search for fixes for a pod group that does not start.
+    """The search for fixes for a pod group. Its work is counted in scheduling sessions."""
 
-    Its effort is counted in scheduling sessions.
-    """
+    group: Group
+    batch: Batch
+    cluster: ClusterView
+    scheduler: Scheduler
+    server: Release
 
-    def __init__(
-        self,
-        group: Group,
-        batch: Batch,
-        cluster: ClusterView,
-        scheduler: Scheduler,
-        server: Release,
-    ) -> None:
-        self.group = group
-        self.batch = batch
-        self.cluster = cluster
-        self.scheduler = scheduler
-        self.server = server
-        size = max(1, len(cluster.waiting) * len(cluster.nodes))
-        self.max_sessions = max(_MIN_SESSIONS, min(_MAX_SESSIONS, _MAX_POD_NODE_PAIRS // size))
+    @property
+    def max_sessions(self) -> int:
+        size = max(1, len(self.cluster.waiting) * len(self.cluster.nodes))
+        return max(_MIN_SESSIONS, min(_MAX_SESSIONS, _MAX_POD_NODE_PAIRS // size))
 
     def trials(self) -> Iterator[Trial]:
         return (Trial(self._copies(edit)) for edit in self._candidates())
@@ -172,15 +166,10 @@ class _GroupProblem(FixProblem[Trial]):
                     limits = _raised_limits(self._scale_to_all_members(cause.shortages))
                     yield RaiseDeserved(queue.name, limits)
             case BeyondDeserved() | QueueOverused():
-                weight = self._find_weight(queue)
-                if weight is not None:
-                    yield weight
+                yield from filter(None, [self._find_weight(queue)])
 
     def _scale_to_all_members(self, shortages: tuple[Shortage, ...]) -> tuple[Shortage, ...]:
-        """Scale the resource shortages of one pod up to the whole pod group.
-
-        Each requested amount is multiplied by the number of the group's pods that have no node.
-        """
+        """Scale the shortages of one pod up to all pods of the group that have no node."""
         waiting = [m for m in self.group.members if not m.has_node]
         return tuple(replace(each, asked=each.asked * max(1, len(waiting))) for each in shortages)
 
@@ -262,10 +251,7 @@ class _GroupProblem(FixProblem[Trial]):
             ).name
 
     def _min_member_edits(self, causes: Iterable[Cause]) -> Iterator[Edit]:
-        """Yield edits that lower the PodGroup's `minMember`.
-
-        The new value is the number of its pods that fit, or the number of its pods that exist.
-        """
+        """Yield edits that lower `minMember` to the number of pods that fit, or that exist."""
         group = self.group
         if group.min_member <= 1:
             return
@@ -278,20 +264,14 @@ class _GroupProblem(FixProblem[Trial]):
                 yield from self._min_member_that_fits(cause.shortages)
 
     def _min_member_that_fits(self, shortages: tuple[Shortage, ...]) -> Iterator[Edit]:
-        """Yield an edit that lowers `minMember` to the number of pods that fit.
-
-        All pods of the group are assumed to have equal requests.
-        """
+        """Yield an edit that lowers `minMember` to what fits if all requests are equal."""
         least = self.group.min_member
         fits = min((s.limit - s.taken) * least // s.asked for s in shortages if s.asked > 0)
         if 0 < fits < least:
             yield LowerMinMember(self.group.key, least, fits)
 
     def _suspension_edits(self) -> Iterator[Edit]:
-        """Yield edits that each suspend another job in the same queue.
-
-        Only jobs that are admitted but have not started are considered.
-        """
+        """Yield edits that each suspend another admitted job of the queue that has not started."""
         found = 0
         for key, other in self.batch.groups.items():
             item = self.cluster.snapshot.get(PodGroup, key)
@@ -371,10 +351,7 @@ class _GroupProblem(FixProblem[Trial]):
 
 
 def _capability_edits(queue: Queue, shortages: tuple[Shortage, ...]) -> Iterator[Edit]:
-    """Yield an edit that raises the queue's `capability` enough to remove the shortages.
-
-    Nothing is yielded unless `capability` limits every resource that is short.
-    """
+    """Yield an edit that raises the queue's `capability`, if that limits all that is short."""
     if all(each.resource in queue.spec.capability for each in shortages):
         yield RaiseCapability(queue.name, _raised_limits(shortages))
 

@@ -45,10 +45,7 @@ _MAX_FIXES: Final = 3
 _MAX_HARMFUL: Final = 2
 _MAX_FIXES_IF_THOROUGH: Final = 15
 _LARGE_CLUSTER_NODES: Final = 1000
-"""Number of nodes above which a cluster counts as large.
-
-Simulations are slow in a large cluster, so the search looks for fewer fixes.
-"""
+"""With more nodes, simulations are slow, so the search looks for fewer fixes."""
 _MAX_FIXES_IN_LARGE_CLUSTER: Final = 2
 _MAX_COUNTED_PODS: Final = 300
 _MAX_COUNTED_PAIRS: Final = 15_000
@@ -73,10 +70,7 @@ class Hints(Record):
     allows: Callable[[Edits], bool] = lambda _: True
     """A function that says whether a set of edits is worth simulating."""
     rolls_out: Callable[[Edits], bool | None] = lambda _: True
-    """A function that says whether the workload's rollout completes with a set of edits.
-
-    It returns None if that is unknown.
-    """
+    """Whether the workload's rollout completes with a set of edits; None if that is unknown."""
     adds_node_for: Callable[[Pod], bool] = lambda _: False
     """The function that says whether an autoscaler would add a node for a pod's replacement."""
     never_met: frozenset[str] = frozenset()
@@ -146,10 +140,7 @@ def _siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
 
 
 class _PodProblem(FixProblem[Trial]):
-    """The search for fixes for a pending pod that fits no node.
-
-    Its effort is counted in scheduling attempts.
-    """
+    """The search for fixes for a pending pod. Its work is counted in scheduling attempts."""
 
     def __init__(
         self,
@@ -330,10 +321,8 @@ class _PodProblem(FixProblem[Trial]):
         after = self.scheduler.bind(cluster.view(pod), after, best.node)
         if reason := preemption_harm(self.pod, best, partial(self._get_nodes, cluster=after)):
             return Fix(edits, harm=reason)
-        moved = (
-            f"The evicted {agree(len(evicts), 'pod gets another node', 'pods get other nodes')}."
-        )
-        return Fix(edits, nodes=(best.node,), evicts=evicts, prices=(moved,))
+        moved = agree(len(evicts), "pod gets another node", "pods get other nodes")
+        return Fix(edits, nodes=(best.node,), evicts=evicts, prices=(f"The evicted {moved}.",))
 
     def _get_nodes(self, pods: Sequence[Pod], cluster: ClusterView) -> bool:
         """Return whether each pod's replacement fits a node, or gets one from an autoscaler."""
@@ -370,11 +359,7 @@ class _PodProblem(FixProblem[Trial]):
         return self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
 
     def _evicts_sibling(self, victims: Sequence[PodView]) -> bool:
-        """Return whether a preemption victim has the same controller as the pending pod.
-
-        A higher priority cannot help in that case. It is set in their shared template, so the
-        victim would get it too.
-        """
+        """Return whether a victim shares the pod's template, and so would get its priority too."""
         owner = self.pod.metadata.controller
         return owner is not None and any(
             (victim.namespace, victim.pod.metadata.controller) == (self.pod.namespace, owner)
@@ -395,9 +380,7 @@ class _PodProblem(FixProblem[Trial]):
         if pods and all(pod.terminating for pod in pods):
             return EndDeletion(edit.node, edit.pods, tuple(p.pod.metadata.finalizers for p in pods))
         owned = [pod.pod.metadata.controller is not None for pod in pods]
-        if not any(
-            has_owner and not pod.terminating for has_owner, pod in zip(owned, pods, strict=True)
-        ):
+        if not any(pod.pod.metadata.controller and not pod.terminating for pod in pods):
             return edit
         if not all(owned):
             return None

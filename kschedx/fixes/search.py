@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from kschedx.api.record import Record, replace
 from kschedx.fixes.edits.edit import Edit, Edits
@@ -23,20 +23,14 @@ class Trial(Record):
 
     edits: Edits
     depth: int = 0
-    """Number of times that the search has added edits to the first set of edits.
-
-    `search` sets it.
-    """
+    """How often the search has added edits to the first set. `search` sets it."""
 
 
 T = TypeVar("T", bound=Trial)
 
 
 class FixProblem(Generic[T]):
-    """Base class of a problem to find fixes for, such as a pending pod.
-
-    Each instance is used for only one search.
-    """
+    """Base class of a problem to find fixes for, such as a pending pod. It serves one search."""
 
     work: int = 0
     """Cost of the replays so far, in the unit of `SearchLimits.max_work`."""
@@ -182,13 +176,8 @@ def _same_request(edit: Edit, other: Edit) -> bool:
     )
 
 
-def _lowers_more(edit: Edit, other: Edit) -> bool:
-    return (
-        isinstance(edit, LowerRequest)
-        and isinstance(other, LowerRequest)
-        and _same_request(edit, other)
-        and edit.after <= other.after
-    )
+def _lowers_more(edit: Any, other: Any) -> bool:
+    return _same_request(edit, other) and edit.after <= other.after
 
 
 def _covers(other: Fix, fix: Fix) -> bool:

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from kschedx.api.change import to_plain_values
 from kschedx.api.core import HEADLESS, Service, ServiceSpec
+from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import Record, replace
@@ -60,7 +60,7 @@ class _Update(Record):
 
     def changes(self, remedy: str, *names: str) -> Iterator[InvalidField]:
         """Yield a refusal for each of these fields of the spec that changes."""
-        old, new = to_plain_values(self.old.spec), to_plain_values(self.new.spec)
+        old, new = as_document(self.old.spec), as_document(self.new.spec)
         for name in names:
             if old.get(name) != new.get(name):
                 field = InvalidField.changed(("spec", name), old.get(name), new.get(name), remedy)
@@ -96,7 +96,7 @@ def refused_in(manifest: Object, delivery: Delivery) -> Iterator[InvalidField]:
         yield from _service(_Update(old, new, is_stored), has_base=last is not None)
         yield from _node_ports(manifest, delivery)
     elif old is not None and kind in _OF_CLASSES:
-        was, now = to_plain_values(old), to_plain_values(manifest)
+        was, now = as_document(old), as_document(manifest)
         remedy = "Keep the old value, or delete the class first. What uses it keeps running."
         for name in _OF_CLASSES[kind]:
             if name in was and name in now and was[name] != now[name]:
@@ -119,7 +119,7 @@ def _maybe_dropped(
     """Yield a doubt for a field that the manifest lacks, if an older snapshot hides who has set it."""
     if not delivery.before.may_lack_fields or delivery.applier.owners(stored).own is not None:
         return
-    was, now = to_plain_values(stored.spec), to_plain_values(manifest.spec)
+    was, now = as_document(stored.spec), as_document(manifest.spec)
     if was.get("volumeMode") == "Filesystem":
         del was["volumeMode"]
     if stored.spec.volume_name.startswith("pvc-"):  # a provisioner has named it

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from kschedx.api.change import to_plain_values
+from kschedx.api.json_patch import as_document
 from kschedx.api.pod import PodSpec, PodTemplate
 from kschedx.api.quantity import nano
 from kschedx.api.record import replace
@@ -33,7 +33,7 @@ def changed_template(own: PodTemplate, old: PodSet | None, new: PodSet) -> PodTe
 
     Without `old`, a setting counts as changed if `new` states it and the pod lacks it.
     """
-    spec = to_plain_values(own.spec)
+    spec = as_document(own.spec)
     if old is not None:  # else a default could not be told from another one of the operator
         old, new = old.completed, new.completed
     for setting in (*PLACEMENT, *_OTHER_SETTINGS):
@@ -55,7 +55,7 @@ def changed_fields(
     before: PodTemplate, after: PodTemplate, pods: PodSet
 ) -> Iterator[ResourceField]:
     """Yield the resource's fields that make two templates differ, and so start a rollout."""
-    old, new = to_plain_values(before.spec), to_plain_values(after.spec)
+    old, new = as_document(before.spec), as_document(after.spec)
     for setting in PLACEMENT:
         if value_at(old, setting) != value_at(new, setting):
             yield from pods.translate(tuple(setting.split(".")))

@@ -244,7 +244,7 @@ def _mismatch(name: str, flavor: ResourceFlavorSpec, pod: PodSpec) -> Misfit | N
     labels = flavor.node_labels
     if any(labels.get(key, value) != value for key, value in pod.node_selector.items()):
         return FlavorLabels(name)
-    required = pod.affinity and pod.affinity.node_affinity and pod.affinity.node_affinity.required
+    required = pod.required_nodes
     if not required or not required.node_selector_terms:
         return None
     for term in required.node_selector_terms:

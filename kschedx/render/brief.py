@@ -30,25 +30,14 @@ from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.reports.why import WhyReport, workload_headline
 
 MAX_ANSWER_LENGTH: Final = 6000
-"""Maximum length of an answer for an AI agent, in characters.
-
-This keeps the answer below 2,000 tokens, even if it contains object names that take many tokens.
-"""
+"""In characters: below 2,000 tokens, even with object names that take many tokens."""
 _MAX_TEXT_LENGTH: Final = 600
 _MAX_COMMAND_LENGTH: Final = 1200
-"""Maximum total length of the shell commands of one fix in an answer for an AI agent.
-
-The length is in characters. Longer commands are omitted, because a truncated command is unsafe to
-run.
-"""
+"""If a fix's commands have more characters, they are omitted: a cut command is unsafe."""
 _MAX_CAUSES: Final = 6
 _MAX_FIXES: Final = 3
 _LENGTHS: Final = (20, 10, 5, 3, 1)
-"""The maximum list lengths to try when shortening part of a report for an AI agent.
-
-All lists in that part are cut to the first length. If the result is still too long, the next length
-is tried.
-"""
+"""The lengths to which the lists of a proof are cut, one after the other, until it fits."""
 
 BriefReport = (
     WhyReport
@@ -316,11 +305,7 @@ def _of_queue(report: QueueReport) -> Iterator[BriefStatement]:
 def _of_fixes(
     fixes: Sequence[Fix], avoid: Sequence[Fix], parent: str, key: str
 ) -> Iterator[BriefStatement]:
-    """Yield statements for the first few of `fixes`, and for the harmful fixes in `avoid`.
-
-    Each statement has a JSON Pointer to its fix in the report. For one of `fixes`, the pointer is
-    "<parent>/<key>/<index>". For a harmful fix, it is "<parent>/avoid/<index>".
-    """
+    """Yield statements for the first fixes, at "<parent>/<key>", and for the harmful ones."""
     for index, fix in enumerate(fixes[:_MAX_FIXES]):
         commands = (*fix.commands, *fix.confirm_commands)
         yield BriefStatement("fix", fix.text, f"{parent}/{key}/{index}", commands)
@@ -364,7 +349,6 @@ _PREEMPT_PROOFS: Final = {
 
 
 def _of_paragraphs(paragraphs: Iterable[TopicParagraph], proof: str) -> Iterator[BriefStatement]:
-    """Yield one statement for each paragraph. The paragraph's topic gives the statement's code."""
     for topic, text in paragraphs:
         yield BriefStatement(topic.code, text, proof)
 

@@ -36,12 +36,8 @@ class PublishedField(NamedTuple):
 
     name: str
     key: str
-    """The member's key in JSON."""
     marker: str
-    """A marker that says how the field is written to JSON, such as SHORTENED; "" for none.
-
-    The markers are defined in kschedx.api.published.
-    """
+    """One of the markers in kschedx.api.published, such as SHORTENED; "" for none."""
 
 
 @cache

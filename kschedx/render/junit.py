@@ -19,10 +19,7 @@ _NOT_XML: Final = lazy_compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U001
 
 
 def render_junit(report: CheckReport) -> str:
-    """Render the report as JUnit XML, with one test case per Kubernetes object.
-
-    Each finding that fails the check becomes a test failure.
-    """
+    """Render one test case per object. Each finding that fails the check is a failure."""
     by_object: dict[ObjectName, list[Finding]] = {c.object: [] for c in report.checked}
     places: dict[ObjectName, Source | None] = {c.object: c.place for c in report.checked}
     for finding in report.findings:

@@ -87,9 +87,6 @@ def _text(text: str) -> str:
 
 
 def _code(text: str) -> str:
-    """Format text as Markdown inline code.
-
-    Characters that would end the inline code or the surrounding table cell are replaced.
-    """
+    """Format text as inline code, without characters that would end it or its table cell."""
     plain = " ".join(text.split()).replace("`", "'").replace("|", "\\|")
     return f"`{plain}`"

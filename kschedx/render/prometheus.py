@@ -42,10 +42,8 @@ def _lines(report: WatchReport, read_at: float, errors: int) -> Iterator[str]:
     for name, (text, value) in _GAUGES.items():
         yield from _head(name, "gauge", text)
         for each in report.workloads:
-            number = value(each)
-            if number is None:
-                continue  # alerts must not take it for 0
-            yield _sample(name, each, number)
+            if (number := value(each)) is not None:  # alerts must not take None for 0
+                yield _sample(name, each, number)
     name = "kschedx_missing_pods"
     yield from _head(name, "gauge", "Pods of a workload that are not created, by the diagnosis.")
     yield from (_sample(name, each, each.pods) for each in report.faulty if each.pods)

@@ -51,13 +51,8 @@ def _kustomize_patch(step: Step) -> dict[str, Any] | None:
     """Return the step as an item of `patches`; None if it changes no workload or custom resource."""
     change: object
     if (own := step.resource_patch) is not None:
-        group, kind, name, namespace, change = (
-            own.group,
-            own.kind,
-            own.name,
-            own.namespace,
-            own.change,
-        )
+        group, kind, name, namespace = own.group, own.kind, own.name, own.namespace
+        change = own.change
         if not isinstance(own.change, tuple):
             # With a target, kustomize needs a kind and a name in a merge patch, but no API version.
             change = {"kind": kind, "metadata": {"name": name}, **own.change}

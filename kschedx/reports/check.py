@@ -81,10 +81,7 @@ class Problem(Record):
 
     @property
     def paragraph(self) -> str:
-        """The notes as one paragraph.
-
-        It also names the Helm template that produced the faulty field.
-        """
+        """The notes as one paragraph, and the Helm template that produced the faulty field."""
         field = self.objects[0].field if len(self.objects) == 1 else None
         source = [f"It is rendered from {field.template}."] if field and field.template else []
         return " ".join((*self.notes, *source))

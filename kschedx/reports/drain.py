@@ -42,10 +42,8 @@ class DrainReport(SimulationReport, kw_only=True):
 
     @property
     def title(self) -> str:
-        what = (
-            f"Upgrade of {_nodes(self.nodes)}" if self.upgrade else f"Drain of {_nodes(self.nodes)}"
-        )
-        return f"{what} ({self.upgrade})" if self.upgrade else what
+        nodes = _nodes(self.nodes)
+        return f"Upgrade of {nodes} ({self.upgrade})" if self.upgrade else f"Drain of {nodes}"
 
     @published
     def message(self) -> str:

@@ -23,6 +23,7 @@ from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.reports.report import PodReport, not_replayed
 
 COMPARISON: Final = "Compared from left to right; the first difference decides"
+CRITERIA: Final = ("PDB violations", "top priority", "sum, each + 2^31", "pods", "latest start")
 _MAX_GROUPS: Final = 6
 _PRIORITY_OFFSET: Final = 2**31
 """The offset that the scheduler adds to each victim's priority before summing the priorities.
@@ -55,11 +56,7 @@ class RankedCandidate(Record):
     started: str
     """The earliest start time among the victims with the highest priority; empty if unknown."""
     rank: Hidden[tuple[float, ...]]
-    """The values by which the scheduler ranks this node for preemption.
-
-    There is one value per criterion, in the order in which the criteria are compared. Higher is
-    better.
-    """
+    """The scheduler's values for this node, in the order of its criteria. Higher is better."""
 
     @classmethod
     def of(cls, candidate: Candidate, *, chosen: bool) -> RankedCandidate:
@@ -201,10 +198,7 @@ class PreemptReport(PodReport, kw_only=True):
     error: Hidden[str] = ""
     """The error with which the scheduler gives up on the pod; empty if there is none."""
     usable: Hidden[tuple[str, ...]] = ()
-    """The nodes that the pod's fixed rules, such as its node selector and tolerations, allow.
-
-    If the rules allow no node, these are the nodes that come closest.
-    """
+    """The nodes that the pod's fixed rules allow, or else those that come closest."""
 
     @property
     def solved(self) -> bool:
@@ -218,21 +212,16 @@ class PreemptReport(PodReport, kw_only=True):
         """The headline of the answer, in one sentence."""
         key = self.pod.key
         if (queued := self.admission) is not None:
-            name, reason = (
-                queued.subject.replace("A pod", "a pod") or queued.workloads[0],
-                queued.diagnosis.reason,
-            )
+            name = queued.subject.replace("A pod", "a pod") or queued.workloads[0]
             if queued.evicts:
                 victims = few_names([self._holder(each) for each in queued.evicts])
-                verb = (
-                    "has evicted"
-                    if queued.diagnosis.code == "victims-not-leaving"
-                    else "would evict"
+                has_evicted = queued.diagnosis.code == "victims-not-leaving"
+                return (
+                    f"Kueue {'has evicted' if has_evicted else 'would evict'} {victims} for {name}."
                 )
-                return f"Kueue {verb} {victims} for {name}."
             if not queued.replayed_with or queued.diagnosis.code == "admission-not-checked":
                 return queued.message
-            return f"Kueue would evict nothing for {name}: {reason}."
+            return f"Kueue would evict nothing for {name}: {queued.diagnosis.reason}."
         if self.held:
             return f"Preemption cannot help {key}: {self.diagnosis}."
         if self.not_checked:
@@ -256,6 +245,12 @@ class PreemptReport(PodReport, kw_only=True):
         """The priority, name and ClusterQueue of each workload that Kueue evicts."""
         victims = self.admission.evicts if self.admission is not None else ()
         return tuple((str(v.priority), self._holder(v), v.cluster_queue) for v in victims)
+
+    def figures(self, candidate: RankedCandidate) -> tuple[str, ...]:
+        """Return a candidate's value for each of the `CRITERIA`."""
+        violations = str(candidate.violations) if self.budgets_read else "not known"
+        numbers = candidate.highest_priority, candidate.priority_sum, len(candidate.victims)
+        return violations, *map(str, numbers), candidate.started or "not known"
 
     def _obstacle(self) -> str:
         """Return why preemption does not help, such as "no pod on n1 has a lower priority".
@@ -339,12 +334,10 @@ class PreemptReport(PodReport, kw_only=True):
         broken = sorted({self._name(key) for each in victims for key in each.budgets_violated})
         if not broken:
             return ("This breaks no disruption budget.",)
-        return (
-            f"This breaks the disruption {agree(len(broken), 'budget', 'budgets')} {few_names(broken)}.",
-        )
+        budgets = agree(len(broken), "budget", "budgets")
+        return (f"This breaks the disruption {budgets} {few_names(broken)}.",)
 
     def dry_run(self) -> Iterator[TopicParagraph]:
-        """Yield paragraphs that describe the dry run of preemption."""
         if self.unchecked:
             yield Topic.NOT_CHECKED, "; ".join(cause.message for cause in self.unchecked)
         if self.winners or self.held or self.not_checked or not (self.eligible and self.node_count):
@@ -506,19 +499,12 @@ def may_nominate(
 
 
 def _grouping_text(cause: ReportedCause) -> str:
-    """Return the text by which nodes with the same kind of cause are split into groups.
-
-    For a cause about missing devices, this is its message, so that different device problems are
-    listed separately. For any other cause, it is "".
-    """
+    """Return what splits nodes with the same cause: different device problems stay apart."""
     return cause.message if cause.code == NoDevices.code else ""
 
 
 def _group_by_causes(traces: Iterable[NodeTrace]) -> tuple[RejectedNodes, ...]:
-    """Group the nodes that reject the pod for the same causes, the largest group first.
-
-    Causes are compared by their `code` and `subject`.
-    """
+    """Group the nodes that reject the pod for the same causes, the largest group first."""
     groups: dict[tuple[tuple[str, str, str], ...], list[str]] = {}
     first: dict[tuple[tuple[str, str, str], ...], tuple[ReportedCause, ...]] = {}
     for trace in traces:

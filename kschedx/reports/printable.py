@@ -1,7 +1,4 @@
-"""Makes the texts of a report safe to print, by making control characters visible.
-
-All human-readable output formats use this module.
-"""
+"""Makes control characters in a report visible, for all formats that people read."""
 
 from __future__ import annotations
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from kschedx.api.published import published
+from kschedx.api.quantity import show
 from kschedx.api.record import Record
 from kschedx.api.words import agree, format_count
 from kschedx.engine.batch import QueueState
@@ -35,6 +36,11 @@ class QueueResource(Record):
     """
     may_take: int | None = None
     """The additional amount that the queue's pods may get now; null if there is no limit."""
+
+    def cells(self, resource: str) -> tuple[str, ...]:
+        """Return what the queue deserves, has, requests and can get at most, for a table."""
+        amounts = self.deserved, self.allocated, self.requested, self.at_most
+        return tuple("" if amount is None else show(resource, amount) for amount in amounts)
 
 
 class QueueRow(Record):

@@ -44,10 +44,7 @@ class ScoreReport(PodReport, kw_only=True):
     `winners` is compared.
     """
     by_nomination: Hidden[bool] = False
-    """Whether the winning node was chosen because it is the pod's nominated node.
-
-    In that case, the scores do not matter.
-    """
+    """Whether the winner is the pod's nominated node, so that the scores do not matter."""
     takes_turns: Hidden[bool] = False
     """Whether the scheduler breaks ties round-robin instead of at random."""
     sought: int | None = None

@@ -66,7 +66,6 @@ class CustomResource(Object, frozen=True, kw_only=True):
 
     @property
     def known(self) -> OwnerKind:
-        """The table's entry for this kind."""
         return OWNER_KINDS[self.group, self.kind]
 
     @property

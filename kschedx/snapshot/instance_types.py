@@ -58,8 +58,6 @@ UNKNOWN_RESOURCES: Final = ("aws.amazon.com/", "habana.ai/", "vpc.amazonaws.com/
 
 
 class _Ec2Spec(Record):
-    """The specifications and price of an EC2 instance type."""
-
     name: str
     cpu: int
     mib: int

@@ -1,4 +1,1 @@
-"""The workload kinds, such as Deployment and Job, with one module for each kind or pair of kinds.
-
-Their base classes are in `workload.py`.
-"""
+"""The workload kinds, such as Deployment and Job. Their base classes are in `workload.py`."""

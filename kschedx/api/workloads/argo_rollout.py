@@ -398,10 +398,8 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
         apart = self.settings.anti_affinity
         if apart is not None and apart.required is not None:
             section = "canary" if self.spec.strategy.blue_green is None else "blueGreen"
-            path, preferred = (
-                f"/spec/strategy/{section}/antiAffinity",
-                {_PREFERRED: {"weight": 100}},
-            )
+            path = f"/spec/strategy/{section}/antiAffinity"
+            preferred = {_PREFERRED: {"weight": 100}}
             action = "make the antiAffinity preferred instead of required"
             price = "New pods may then share a node with stable ones."
             loosen: Operation = {"op": "replace", "path": path, "value": preferred}

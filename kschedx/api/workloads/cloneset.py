@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar, Final, Self
 
+import msgspec
+
 from kschedx.api.meta import IntOrString, LabelSelector, Struct
 from kschedx.api.numbers import Int32, scaled_value
 from kschedx.api.pod import Pod, PodTemplate
@@ -42,18 +44,10 @@ class CloneSetUpdateStrategy(Struct, frozen=True):
     scatter_strategy: tuple[UpdateOrder, ...] = ()
 
 
-class CloneSetScaleStrategy(
-    Struct,
-    frozen=True,
-    rename={
-        "pods_to_delete": "podsToDelete",
-        "max_unavailable": "maxUnavailable",
-        "disable_pvc_reuse": "disablePVCReuse",
-    },
-):
+class CloneSetScaleStrategy(Struct, frozen=True):
     pods_to_delete: tuple[str, ...] = ()
     max_unavailable: IntOrString | None = None
-    disable_pvc_reuse: bool = False
+    disable_pvc_reuse: bool = msgspec.field(name="disablePVCReuse", default=False)
 
 
 class CloneSetSpec(Struct, frozen=True):

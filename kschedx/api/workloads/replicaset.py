@@ -48,8 +48,5 @@ class ReplicationController(Scalable, Templated, frozen=True, kw_only=True):
 
     @property
     def selector(self) -> None:
-        """Always None, because a ReplicationController has no immutable label selector.
-
-        Its `spec.selector` is a plain map, which an update may change.
-        """
+        """Always None: its `spec.selector` is a plain map, which an update may change."""
         return None

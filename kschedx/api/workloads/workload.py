@@ -60,10 +60,7 @@ class Workload(Object, frozen=True, kw_only=True):
     compares_amounts: ClassVar[bool] = False
     """Whether quantities in pod templates are compared by value, so that 1Ki equals 1024."""
     immutable_fields: ClassVar[tuple[str, ...]] = ()
-    """The fields of the spec that an update must not change.
-
-    The selector is immutable too, but is not listed here.
-    """
+    """The fields of the spec that an update must not change, besides the selector."""
     name_label: ClassVar[str] = ""
     """The label with the workload's name on its pods, and on the StatefulSets that own them.
 
@@ -242,10 +239,7 @@ class Workload(Object, frozen=True, kw_only=True):
         return f"as maxUnavailable {used} is used up" if used else ""
 
     def validate(self) -> Iterator[InvalidField]:
-        """Yield the fields of the workload that the API server would reject.
-
-        Default values must already be filled in.
-        """
+        """Yield the fields that the API server would reject. Defaults must be filled in already."""
         yield from ()
 
     def validate_update(
@@ -309,10 +303,7 @@ class Templated(Workload, frozen=True, kw_only=True):
         return generation != 1 and pod.labels.get("pod-template-generation") != str(generation)
 
     def _selects_template(self) -> bool:
-        """Return whether the workload's selector matches the labels of its pod template.
-
-        The result is also true if the selector is missing or invalid.
-        """
+        """Return whether the selector matches the template's labels, or is missing or invalid."""
         try:
             return not self.selector or parse(self.selector).matches(self.template.metadata.labels)
         except SelectorError:

@@ -131,7 +131,7 @@ def rejection(pod: Pod, snapshot: Snapshot) -> str:
         reasons.append(AVOIDS_KARPENTER)
     for key, value in pod.spec.node_selector.items():
         reasons += _validation_errors(NodeSelectorRequirement(key, IN, (value,)))
-    affinity = pod.spec.affinity.node_affinity if pod.spec.affinity is not None else None
+    affinity = pod.spec.node_affinity
     if affinity is not None and affinity.required is not None:
         for term in affinity.required.node_selector_terms:
             if term.match_fields:
@@ -143,7 +143,6 @@ def rejection(pod: Pod, snapshot: Snapshot) -> str:
 
 
 def _validation_errors(requirement: NodeSelectorRequirement) -> Iterator[str]:
-    """Yield Karpenter's validation errors for a node selector requirement."""
     key = ALIASES.get(requirement.key, requirement.key)
     values, operator = requirement.values, requirement.operator
     if restricted(key):

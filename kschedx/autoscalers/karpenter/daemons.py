@@ -132,7 +132,7 @@ def _pod_of(daemon_set: DaemonSet, running: Pod | None) -> Pod:
     pod = running or Pod(
         metadata=ObjectMeta(name=daemon_set.name, namespace=daemon_set.namespace), spec=template
     ).with_containers(_limits_as_requests)
-    wanted = template.affinity.node_affinity if template.affinity is not None else None
+    wanted = template.node_affinity
     if wanted is None or wanted.required is None:
         return pod
     affinity = pod.spec.affinity or Affinity()

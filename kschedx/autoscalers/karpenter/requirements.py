@@ -239,7 +239,7 @@ def of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
     are ignored here. Karpenter tries them later if the pod does not fit.
     """
     result = of_labels(pod.spec.node_selector)
-    affinity = pod.spec.affinity.node_affinity if pod.spec.affinity is not None else None
+    affinity = pod.spec.node_affinity
     if affinity is None:
         return result
     if preferences and affinity.preferred:

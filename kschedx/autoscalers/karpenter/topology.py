@@ -99,7 +99,7 @@ def _with_odd_count(items: Iterable[Hashable]) -> frozenset[Hashable]:
 
 def _filter_of(pod: Pod, constraint: TopologySpreadConstraint) -> TopologyNodeFilter:
     selector = of_labels(pod.spec.node_selector)
-    affinity = pod.spec.affinity.node_affinity if pod.spec.affinity is not None else None
+    affinity = pod.spec.node_affinity
     terms: tuple[Requirements, ...] = (selector,)
     if affinity is not None and affinity.required is not None:
         terms = tuple(

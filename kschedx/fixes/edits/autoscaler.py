@@ -18,15 +18,20 @@ from kschedx.fixes.edits.queues import merge_patch
 _NODE_POOL: Final = "nodepool.karpenter.sh"
 
 
-class NodePoolEdit(Edit):
-    """Base class of the edits of one NodePool."""
+class AutoscalerEdit(Edit):
+    """Base class of the edits that let an autoscaler add nodes."""
 
     cost: ClassVar[Cost] = Cost.NODE_ADDED
-    node_pool: str
+    ask: ClassVar[str] = NODE_OWNER
 
-    @property
-    def ask(self) -> str:
-        return NODE_OWNER
+    def caveats(self, words: Wording) -> tuple[str, ...]:
+        return ("New nodes cost money, so whoever runs the nodes must agree.",)
+
+
+class NodePoolEdit(AutoscalerEdit):
+    """Base class of the edits of one NodePool."""
+
+    node_pool: str
 
     @property
     def change(self) -> str:
@@ -37,14 +42,10 @@ class NodePoolEdit(Edit):
     def message(self) -> str:
         return f"{self.change} in NodePool {self.node_pool}"
 
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("New nodes cost money, so whoever runs the nodes must agree.",)
-
     def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
         raise NotImplementedError
 
     def command(self, node_pool: NodePool) -> str:
-        """Return the kubectl command that makes the edit."""
         raise NotImplementedError
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
@@ -109,17 +110,12 @@ class AllowCapacityType(NodePoolEdit):
         )
 
 
-class RaiseGroupMaximum(Edit):
+class RaiseGroupMaximum(AutoscalerEdit):
     """An edit that raises a node group's maximum size."""
 
     code: ClassVar[str] = "raise-node-group-maximum"
-    cost: ClassVar[Cost] = Cost.NODE_ADDED
     group: str
     after: int
-
-    @property
-    def ask(self) -> str:
-        return NODE_OWNER
 
     @property
     def change(self) -> str:
@@ -132,6 +128,3 @@ class RaiseGroupMaximum(Edit):
 
     def describe(self, words: Wording) -> str:
         return f"Raise the maximum of node group {self.group} to {self.after} nodes."
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("New nodes cost money, so whoever runs the nodes must agree.",)

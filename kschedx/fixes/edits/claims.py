@@ -108,7 +108,7 @@ class MovePodsWithoutClaims(MovePods):
 
     @property
     def message(self) -> str:
-        claims = f"claim{'s' if len(self.claims) > 1 else ''} {' and '.join(self.claims)}"
+        claims = f"{agree(len(self.claims), 'claim', 'claims')} {' and '.join(self.claims)}"
         return f"{self.moves} by deleting it with {claims}"
 
     def warning(self, words: Wording, harm: str) -> str:
@@ -171,8 +171,6 @@ def _binding_late(name: str, cluster: ClusterView) -> list[StorageClass]:
 
 
 class _ClaimTemplate(Record):
-    """One of the volumeClaimTemplates of a workload."""
-
     owner: Workload
     place: int
 
@@ -202,10 +200,7 @@ def _template_of(claim: str, pod: Pod, cluster: ClusterView) -> _ClaimTemplate |
 
 
 class RecreateClaim(Edit):
-    """An edit that recreates a claim with a WaitForFirstConsumer class.
-
-    It applies when the pod cannot reach the claim's current volume.
-    """
+    """An edit that recreates a claim whose volume is out of reach, with WaitForFirstConsumer."""
 
     code: ClassVar[str] = "recreate-claim"
     cost: ClassVar[Cost] = Cost.OTHER_POD

@@ -61,8 +61,7 @@ class CorrectNodeLabel(PodEdit):
         if self.key in selector:
             value = selector.pop(self.key)
             selector[self.new_key] = value if self.new_value is None else self.new_value
-        affinity = pod.spec.affinity
-        nodes = affinity.node_affinity if affinity is not None else None
+        affinity, nodes = pod.spec.affinity, pod.spec.node_affinity
         if affinity is not None and nodes is not None and nodes.required is not None:
             terms = tuple(
                 replace(term, match_expressions=tuple(map(self._correct, term.match_expressions)))
@@ -165,6 +164,7 @@ class CorrectTaint(Edit):
 
     code: ClassVar[str] = "correct-taint"
     cost: ClassVar[Cost] = Cost.REPAIRED
+    ask: ClassVar[str] = NODE_OWNER
     wrong: Taint
     right: Taint
     nodes: tuple[str, ...]
@@ -197,10 +197,6 @@ class CorrectTaint(Edit):
         if not is_usual or any(_names(own, taint) for own in specs.values()):
             return None
         return cls(taint, right, tuple(name for name, own in nodes.items() if taint in own))
-
-    @property
-    def ask(self) -> str:
-        return NODE_OWNER
 
     @property
     def message(self) -> str:

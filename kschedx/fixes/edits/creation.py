@@ -18,7 +18,7 @@ from kschedx.api.workloads.workload import Templated
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import kubectl, merge_patch_command, patch_command, replace_command
+from kschedx.fixes.commands import kubectl, merge_patch_command, replace_command
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step, W, Wording
 from kschedx.snapshot.admission.apply import CHANGED_FIELDS
@@ -51,9 +51,8 @@ class UnreadFieldEdit(PodEdit):
         return workload.with_template(changed)
 
     def workload_step(self, workload: Templated) -> Step:
-        target, patch = ObjectIdentity.of(workload), self.unread_patch(None, "/spec/template/spec")
-        command = patch_command(target.kind, target.namespace, target.name, patch)
-        return Step(self.code, self.message, target, patch, command)
+        patch = self.unread_patch(None, "/spec/template/spec")
+        return self.patch_step(ObjectIdentity.of(workload), patch)
 
 
 class CorrectServiceAccount(UnreadFieldEdit):
@@ -163,7 +162,6 @@ class SetResources(PodEdit):
     """The field: "requests" or "limits"."""
     resource: str
     amounts: tuple[tuple[str, Quantity], ...]
-    """The amount for each container."""
 
     @property
     def message(self) -> str:

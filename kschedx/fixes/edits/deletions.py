@@ -63,7 +63,7 @@ class EndDeletion(DeletePods):
             else f"force-delete {key}"
             for key, kept_by in zip(self.pods, self.finalizers, strict=True)
         ]
-        are = "are" if len(self.pods) > 1 else "is"
+        are = agree(len(self.pods), "is", "are")
         return f"{' and '.join(ways)} on {self.node}, which {are} terminating already"
 
     def describe(self, words: Wording) -> str:
@@ -88,10 +88,7 @@ class EndDeletion(DeletePods):
 
 
 class MovePods(DeletePods):
-    """An edit that moves other pods out of the way by deleting them.
-
-    The replay has shown that their replacements get other nodes.
-    """
+    """An edit that deletes other pods whose replacements get other nodes in the replay."""
 
     code: ClassVar[str] = "move-pods"
     places: tuple[str, ...] = ()

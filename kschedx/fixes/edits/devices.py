@@ -5,7 +5,7 @@ ResourceClaims and their templates are immutable, so they are recreated from cha
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import ClassVar, TypeVar
 
 from kschedx.api.devices import (
@@ -47,10 +47,7 @@ class DeviceEdit(Edit):
     claim: str
     """The ResourceClaim, as "namespace/name"."""
     request: str
-    """The name of the device request in the ResourceClaim, such as "gpu".
-
-    An entry of the request's `firstAvailable` list is written as "gpu/large".
-    """
+    """The request's name, such as "gpu", or "gpu/large" for an entry of `firstAvailable`."""
 
     def apply_to_request(self, request: R) -> R:
         raise NotImplementedError
@@ -213,10 +210,7 @@ class DeleteDeviceClaim(Edit):
 
 
 class CheckAttribute(DeviceEdit):
-    """An edit that adds a has() check to the CEL selector of a device request.
-
-    Without the check, the selector fails on devices that lack the attribute that it reads.
-    """
+    """An edit that adds a has() check to the CEL selector of a device request."""
 
     code: ClassVar[str] = "check-attribute"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -230,25 +224,25 @@ class CheckAttribute(DeviceEdit):
         return f"put has({self.path}) && before the selector of request {self.request}"
 
     def apply_to_request(self, request: R) -> R:
-        selectors = list(request.selectors)
-        selectors[self.selector] = _guard_selector(self.path, selectors[self.selector])
-        return replace(request, selectors=tuple(selectors))
+        return replace(request, selectors=_guarded(request.selectors, self.selector, self.path))
 
 
-def _guard_selector(path: str, selector: DeviceSelector) -> DeviceSelector:
-    expression = selector.cel.expression if selector.cel is not None else ""
-    return DeviceSelector(CELDeviceSelector(f"has({path}) && ({expression})"))
+def _guarded(
+    selectors: Sequence[DeviceSelector], place: int, path: str
+) -> tuple[DeviceSelector, ...]:
+    """Put has() before a selector, which fails on devices that lack the attribute that it reads."""
+    cel = selectors[place].cel
+    guarded = CELDeviceSelector(f"has({path}) && ({cel.expression if cel else ''})")
+    return (*selectors[:place], DeviceSelector(guarded), *selectors[place + 1 :])
 
 
 class DeviceClassEdit(Edit):
     """Base class of the edits of a DeviceClass, which can be patched in place."""
 
     cost: ClassVar[Cost] = Cost.REPAIRED
-    device_class: str
+    ask: ClassVar[str] = NODE_OWNER
 
-    @property
-    def ask(self) -> str:
-        return NODE_OWNER
+    device_class: str
 
     def apply_to_class(self, spec: DeviceClassSpec) -> DeviceClassSpec:
         raise NotImplementedError
@@ -261,22 +255,13 @@ class DeviceClassEdit(Edit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         item = cluster.snapshot.all(DeviceClass)[self.device_class]
         patch = json_patch(item.spec, self.apply_to_class(item.spec), "/spec")
-        arguments = (
-            "patch",
-            "deviceclass",
-            self.device_class,
-            "--type=json",
-            "-p",
-            compact_json(patch),
-        )
-        return Step(self.code, self.message, ObjectIdentity.of(item), patch, kubectl(*arguments))
+        body = compact_json(patch)
+        command = kubectl("patch", "deviceclass", self.device_class, "--type=json", "-p", body)
+        return Step(self.code, self.message, ObjectIdentity.of(item), patch, command)
 
 
 class CheckAttributeInClass(DeviceClassEdit):
-    """An edit that adds a has() check to the CEL selector of a DeviceClass.
-
-    Without the check, the selector fails on devices that lack the attribute that it reads.
-    """
+    """An edit that adds a has() check to the CEL selector of a DeviceClass."""
 
     code: ClassVar[str] = "check-attribute-in-class"
     selector: int
@@ -287,9 +272,7 @@ class CheckAttributeInClass(DeviceClassEdit):
         return f"put has({self.path}) && before the selector of DeviceClass {self.device_class}"
 
     def apply_to_class(self, spec: DeviceClassSpec) -> DeviceClassSpec:
-        selectors = list(spec.selectors)
-        selectors[self.selector] = _guard_selector(self.path, selectors[self.selector])
-        return replace(spec, selectors=tuple(selectors))
+        return replace(spec, selectors=_guarded(spec.selectors, self.selector, self.path))
 
 
 class ServeResource(DeviceClassEdit):

@@ -22,7 +22,6 @@ from kschedx.fixes.commands import (
     compact_json,
     join_commands,
     kubectl,
-    patch_command,
 )
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step, Wording
 
@@ -66,11 +65,8 @@ class AddDrainOptions(Edit):
         return f"Avoid --force: {harm}." if "--force" in self.added else ""
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        return Step(
-            self.code,
-            self.message,
-            command=kubectl("drain", *self.nodes, *sorted({*self.every, *self.added})),
-        )
+        command = kubectl("drain", *self.nodes, *sorted({*self.every, *self.added}))
+        return Step(self.code, self.message, command=command)
 
 
 class RestartElsewhere(Edit):
@@ -117,10 +113,7 @@ class RestartElsewhere(Edit):
 
 
 class AddReplicaForDrain(Edit):
-    """An edit that adds one replica to a workload during a drain.
-
-    With the extra pod, the PodDisruptionBudget allows an eviction.
-    """
+    """An edit that adds one replica during a drain, so that the budget allows an eviction."""
 
     code: ClassVar[str] = "scale-up"
     cost: ClassVar[Cost] = Cost.POD_CHANGED
@@ -173,11 +166,8 @@ class AddReplicaForDrain(Edit):
 
 
 def _why_cordon(nodes: Sequence[str]) -> tuple[str, ...]:
-    return (
-        (f"Cordon {few_names(nodes)} first, so that the new pod starts elsewhere.",)
-        if nodes
-        else ()
-    )
+    reason = f"Cordon {few_names(nodes)} first, so that the new pod starts elsewhere."
+    return (reason,) if nodes else ()
 
 
 def _cordon(nodes: Sequence[str]) -> str:
@@ -204,7 +194,6 @@ class BudgetEdit(Edit):
         return f"Avoid loosening PodDisruptionBudget {words.name(self.budget)}: {harm}."
 
     def name_with(self, others: Sequence[BudgetEdit], words: Wording) -> str:
-        """Name the budgets of this edit and of the `others`."""
         return f"PodDisruptionBudgets {few_names([words.name(e.budget) for e in (self, *others)])}"
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
@@ -218,10 +207,8 @@ class BudgetEdit(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         budget = cluster.snapshot.all(PodDisruptionBudget)[self.budget]
-        target = ObjectIdentity.of(budget)
         patch = json_patch(budget, self.apply_to_budget(budget))
-        command = patch_command(target.kind, target.namespace, target.name, patch)
-        return Step(self.code, self.message, target, patch, command)
+        return self.patch_step(ObjectIdentity.of(budget), patch)
 
 
 class EvictUnhealthyPods(BudgetEdit):

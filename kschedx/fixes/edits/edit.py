@@ -12,7 +12,7 @@ from kschedx.api.json_patch import Operation, json_patch
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import as_sentence, few_names
+from kschedx.api.words import agree, as_sentence, few_names
 from kschedx.api.workloads.workload import Templated
 from kschedx.cluster.names import relative_name, workload_name
 from kschedx.cluster.ownership import template_owner, top_controller_of, workload_kind
@@ -51,10 +51,7 @@ class Wording(Record):
         return few_names([self.name(key) for key in keys])
 
     def pods(self, keys: Iterable[str]) -> str:
-        """List pods in words.
-
-        ReplicaSet and DaemonSet pods are counted: "2 pods of Deployment web".
-        """
+        """List pods in words. Anonymous ones are counted, as in "2 pods of Deployment web"."""
         named, counts = [], Counter[str]()
         for key in keys:
             pod = self.cluster.snapshot.get(Pod, key)
@@ -62,7 +59,7 @@ class Wording(Record):
                 counts[workload_name(pod, self.cluster.snapshot, self.namespace)] += 1
             else:
                 named.append(self.name(key))
-        groups = (f"{f'{n} pods' if n > 1 else 'a pod'} of {name}" for name, n in counts.items())
+        groups = (f"{agree(n, 'a pod', f'{n} pods')} of {name}" for name, n in counts.items())
         return few_names([*named, *groups])
 
     def amounts(self, resource: str, before: int, after: int) -> tuple[str, str]:
@@ -120,10 +117,7 @@ class Approach(enum.IntEnum):
 
 NODE_OWNER: Final = "whoever runs the nodes"
 KUBELET: Final = "KubeletConfiguration"
-"""The `kind` field of the kubelet's configuration file.
-
-The API server has no objects of this kind.
-"""
+"""The `kind` of the kubelet's configuration file. The API server has no such objects."""
 CLAIM_TEMPLATES: Final = "/spec/volumeClaimTemplates"
 """JSON pointer to a StatefulSet's volumeClaimTemplates, which are immutable."""
 POD_SPEC_PATHS: Final[Mapping[str, str]] = {
@@ -146,10 +140,7 @@ _FOLLOW_UP: Final[Mapping[str, str]] = {
     "Deployment": "",
     "Rollout": "",
 }
-"""The advice on what to do after changing a manifest, for each kind of object.
-
-For kinds that are not listed, the advice is to recreate the pods.
-"""
+"""What to do after changing a manifest of each kind. For others, the pods are recreated."""
 
 
 class Step(Record):
@@ -253,10 +244,7 @@ class Edit(Record):
 
     @property
     def ask(self) -> str:
-        """The people who must agree, such as "whoever runs the nodes".
-
-        Empty if the pod's owner can decide alone.
-        """
+        """Who must agree, such as "whoever runs the nodes"; empty if only the pod's owner must."""
         return ""
 
     @property
@@ -300,18 +288,19 @@ class Edit(Record):
         return pod, self.apply_to_cluster(cluster)
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        """Return the cluster after the edit.
-
-        An edit that changes the pod, or depends on it, overrides `apply` instead.
-        """
+        """Return the changed cluster. An edit that needs the pod overrides `apply` instead."""
         return cluster
 
     def apply_to_workload(self, workload: W) -> W:
         return workload
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        """Return the instructions for making the edit for this pod."""
         return Step(self.code, self.message)
+
+    def patch_step(self, target: ObjectIdentity, patch: tuple[Operation, ...]) -> Step:
+        """Return the instructions for making the edit with a JSON patch."""
+        command = patch_command(target.kind, target.namespace, target.name, patch)
+        return Step(self.code, self.message, target, patch, command)
 
     def workload_step(self, workload: Templated) -> Step:
         """Return the instructions for making the edit in the workload that owns the pending pod."""

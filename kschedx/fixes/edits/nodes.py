@@ -11,7 +11,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, exact, show
 from kschedx.api.quantity import amount as amount_of
 from kschedx.api.record import replace
-from kschedx.api.words import few_names, format_count
+from kschedx.api.words import few_names, format_count, join_names
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.names import domain_word
@@ -34,10 +34,7 @@ from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.edit import KUBELET, NODE_OWNER, Cost, Edit, Step, Wording
 
 _MAX_NAMED_NODES: Final = 3
-"""Maximum number of nodes that an edit lists by name.
-
-With more nodes, the message gives their number and the command selects them by label.
-"""
+"""With more nodes, a message gives their number and a command selects them by label."""
 
 
 NEW_DOMAIN: Final = "another-than-"
@@ -62,7 +59,6 @@ class NodeEdit(Edit):
         raise NotImplementedError
 
     def command(self) -> str:
-        """Return the kubectl command that makes the edit."""
         raise NotImplementedError
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
@@ -193,6 +189,7 @@ class LabelNodes(Edit):
     """An edit that adds a label to the nodes that lack it."""
 
     code: ClassVar[str] = "label-nodes"
+    ask: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_CHANGED
     key: str
     values: tuple[tuple[str, str], ...]
@@ -201,15 +198,9 @@ class LabelNodes(Edit):
     """The label from which each node's value is copied, or "name" for the node's name."""
 
     @property
-    def ask(self) -> str:
-        return NODE_OWNER
-
-    @property
     def message(self) -> str:
         nodes = [node for node, _ in self.values]
-        named = ", ".join(nodes[:-1]) + f" and {nodes[-1]}" if len(nodes) > 1 else nodes[0]
-        if len(nodes) > _MAX_NAMED_NODES:
-            named = f"{len(nodes)} nodes"
+        named = join_names(nodes) if len(nodes) <= _MAX_NAMED_NODES else f"{len(nodes)} nodes"
         values = " or ".join(self._by_value())
         return f"label {named} {self.key}={values} (copied from {self.source})"
 
@@ -248,6 +239,7 @@ class AddNode(Edit):
     """
 
     code: ClassVar[str] = "add-node"
+    ask: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_ADDED
     like: str
     cpu_milli: int
@@ -268,10 +260,6 @@ class AddNode(Edit):
     """Whether the node is meant for a pod whose volume ties it to the zone of the copied node."""
     like_is_leaving: bool = False
     """Whether the copied node's only taints say that it is about to be removed."""
-
-    @property
-    def ask(self) -> str:
-        return NODE_OWNER
 
     @classmethod
     def of(
@@ -334,10 +322,7 @@ class AddNode(Edit):
         # Unlike memory, the capacity of cpu is exactly the machine's size.
         cores = amount_of(CPU, like.node.status.capacity.get(CPU, 0)) if like else 0
         cpu = show(CPU, cores) if cores >= self.cpu_milli else _machine_size(CPU, self.cpu_milli)
-        size = [
-            f"{cpu} cpu",
-            _machine_size(MEMORY, self.memory_bytes),
-        ]
+        size = [f"{cpu} cpu", _machine_size(MEMORY, self.memory_bytes)]
         if like is not None:
             gpus = sum(n for name, n in like.allocatable.items() if name.endswith("/gpu"))
             size += [format_count(gpus, "GPU")] if gpus else []
@@ -422,16 +407,11 @@ class AddNode(Edit):
         if self.worker:  # it runs no copy of the control plane's static pods
             owned = ((pod, pod.pod.metadata.controller) for pod in like.pods)
             like = NodeView(like.node, tuple(p for p, by in owned if by and by.kind != "Node"))
-        return cluster.with_objects(
-            [
-                node,
-                *first_pods(node, like, cluster),
-                *drivers_objects(self.name, self.like, cluster.snapshot),
-            ]
-        )
+        pods = first_pods(node, like, cluster)
+        drivers = drivers_objects(self.name, self.like, cluster.snapshot)
+        return cluster.with_objects([node, *pods, *drivers])
 
     def _new_labels(self, copy: Node) -> dict[str, str]:
-        """Return the labels of the new node, given a plain copy of the existing one."""
         dropped = set(CONTROL_PLANE if self.worker else ())
         if self.untainted:  # a pool's taints are on all of its nodes, so this is another pool
             dropped |= {*GROUP_LABELS, *(taint.key for taint in copy.spec.taints)}
@@ -471,10 +451,7 @@ def _machine_size(resource: str, allocatable: int) -> str:
 
 
 def _spread_labels(pod: Pod, labels: Mapping[str, str]) -> dict[str, str]:
-    """Return the `labels` whose keys are topology keys of the pod's hard spread constraints.
-
-    Hostname and zone labels are left out.
-    """
+    """Return the `labels` over which the pod must spread, other than hostname and zone."""
     rules = pod.spec.topology_spread_constraints
     keys = (rule.topology_key for rule in rules if rule.when_unsatisfiable == "DoNotSchedule")
     return {

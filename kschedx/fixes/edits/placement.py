@@ -135,16 +135,27 @@ class DropNodeName(PodEdit):
         return pod.with_spec(node_name="")
 
 
-class DropNodeAffinity(PodEdit):
+class AffinityEdit(PodEdit):
+    """Base class of the edits that loosen a required affinity."""
+
+    cost: ClassVar[Cost] = Cost.RULE_LOOSENED
+
+    def loosen(self, affinity: Affinity) -> Affinity:
+        raise NotImplementedError
+
+    def apply_to_pod(self, pod: Pod) -> Pod:
+        affinity = pod.spec.affinity
+        return pod if affinity is None else pod.with_spec(affinity=self.loosen(affinity))
+
+
+class DropNodeAffinity(AffinityEdit):
     """An edit that removes the pod's required node affinity and keeps the preferred one."""
 
     code: ClassVar[str] = "drop-node-affinity"
-    cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     gives_up: ClassVar[bool] = True
     required: str
     """The requirement in words, such as "zone in (a, b)"."""
     keys: tuple[str, ...] = ()
-    """Keys of the labels that the affinity tests."""
 
     @property
     def rule(self) -> tuple[str, ...]:
@@ -157,18 +168,14 @@ class DropNodeAffinity(PodEdit):
     def describe(self, words: Wording) -> str:
         return f"Remove the required node affinity of {words.workload}, if it can do without."
 
-    def apply_to_pod(self, pod: Pod) -> Pod:
-        affinity = pod.spec.affinity
-        return (
-            pod if affinity is None else pod.with_spec(affinity=affinity.without_required_nodes())
-        )
+    def loosen(self, affinity: Affinity) -> Affinity:
+        return affinity.without_required_nodes()
 
 
-class WidenNodeAffinity(PodEdit):
+class WidenNodeAffinity(AffinityEdit):
     """An edit that lets the pod's required node affinity accept one more value of a label."""
 
     code: ClassVar[str] = "widen-node-affinity"
-    cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     key: str
     value: str
 
@@ -183,23 +190,17 @@ class WidenNodeAffinity(PodEdit):
     def describe(self, words: Wording) -> str:
         return f"Let the node affinity of {words.workload} accept {self.key}={self.value} too."
 
-    def apply_to_pod(self, pod: Pod) -> Pod:
-        affinity = pod.spec.affinity
-        return (
-            pod
-            if affinity is None
-            else pod.with_spec(affinity=affinity.with_accepted_value(self.key, self.value))
-        )
+    def loosen(self, affinity: Affinity) -> Affinity:
+        return affinity.with_accepted_value(self.key, self.value)
 
 
 # Neighbours
 
 
-class DropPodAffinity(PodEdit):
+class DropPodAffinity(AffinityEdit):
     """An edit that removes the pod's required pod affinity or anti-affinity for a topology key."""
 
     code: ClassVar[str] = "drop-pod-affinity"
-    cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     gives_up: ClassVar[bool] = True
     topology_key: str
     selector: str
@@ -227,20 +228,14 @@ class DropPodAffinity(PodEdit):
             return (f"They may then share one {domain} and fail together.",)
         return (f"It then need not share their {domain}.",)
 
-    def apply_to_pod(self, pod: Pod) -> Pod:
-        affinity = pod.spec.affinity
-        if affinity is None:
-            return pod
-        return pod.with_spec(
-            affinity=affinity.without_required_pods(self.topology_key, anti=self.anti)
-        )
+    def loosen(self, affinity: Affinity) -> Affinity:
+        return affinity.without_required_pods(self.topology_key, anti=self.anti)
 
 
-class WidenPodAffinity(PodEdit):
+class WidenPodAffinity(AffinityEdit):
     """An edit that widens a required pod affinity to a larger domain, such as from node to zone."""
 
     code: ClassVar[str] = "widen-pod-affinity"
-    cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     needs_diff: ClassVar[bool] = True
     topology_key: str
     wider: str
@@ -261,11 +256,8 @@ class WidenPodAffinity(PodEdit):
         wider, before = domain_word(self.wider), domain_word(self.topology_key)
         return f"Require only the same {wider} as the pods with {self.selector}, not the same {before}."
 
-    def apply_to_pod(self, pod: Pod) -> Pod:
-        affinity = pod.spec.affinity
-        if affinity is None:
-            return pod
-        return pod.with_spec(affinity=affinity.with_wider_topology(self.topology_key, self.wider))
+    def loosen(self, affinity: Affinity) -> Affinity:
+        return affinity.with_wider_topology(self.topology_key, self.wider)
 
 
 class KeepOnOneNode(PodEdit):
@@ -274,7 +266,6 @@ class KeepOnOneNode(PodEdit):
     code: ClassVar[str] = "keep-on-one-node"
     needs_diff: ClassVar[bool] = True
     labels: tuple[tuple[str, str], ...]
-    """The labels of the workload's selector."""
 
     @property
     def message(self) -> str:
@@ -322,10 +313,7 @@ def is_hard(constraint: TopologySpreadConstraint) -> bool:
 
 
 class SpreadEdit(PodEdit):
-    """Base class of the edits that change a pod's topology spread constraints.
-
-    Each edit changes the DoNotSchedule constraints that use one given topology key.
-    """
+    """Base class of the edits of a pod's DoNotSchedule spread constraints for one topology key."""
 
     topology_key: str
 
@@ -445,10 +433,7 @@ class CountOwnRevision(SpreadEdit):
     label: str = TEMPLATE_HASH_LABEL
     """The pod label that identifies a revision, such as "pod-template-hash"."""
     apart: bool = False
-    """Whether the edit changes the pod's required anti-affinity.
-
-    If false, it changes the pod's topology spread constraints.
-    """
+    """Whether it changes the required anti-affinity, and not the spread constraints."""
 
     @property
     def message(self) -> str:

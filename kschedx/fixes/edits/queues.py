@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any, ClassVar, Final
 
 from kschedx.api.pod import Pod
@@ -17,15 +17,11 @@ from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import compact_json, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, Step, Wording
 
-QUEUE_OWNER: Final = "whoever runs the queues"
 _GROUP: Final = "podgroup.scheduling.volcano.sh"
 
 
 def merge_patch(item: str, name: str, namespace: str, spec: Mapping[str, Any]) -> str:
-    """Return the command that patches a custom resource's spec.
-
-    `item` is its kind and API group.
-    """
+    """Return the command that patches a custom resource's spec. `item` is its kind and group."""
     place = ("-n", namespace) if namespace else ()
     return kubectl("patch", item, name, *place, "--type=merge", "-p", compact_json({"spec": spec}))
 
@@ -34,14 +30,12 @@ class QueueEdit(Edit):
     """Base class of the edits of one Volcano queue."""
 
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
+    ask: ClassVar[str] = "whoever runs the queues"
+
     queue: str
 
-    @property
-    def ask(self) -> str:
-        return QUEUE_OWNER
-
     def apply_to_queue(self, queue: Queue) -> Queue:
-        raise NotImplementedError
+        return replace(queue, spec=replace(queue.spec, **self.spec()))
 
     def spec(self) -> Mapping[str, Any]:
         """Return the fields of the queue's spec that change, with their new values."""
@@ -74,7 +68,8 @@ class _RaiseAmounts(QueueEdit):
         return f"raise {self.phrase.format(self.queue)}: {', '.join(limits)}"
 
     def describe(self, words: Wording) -> str:
-        return f"Raise {self.phrase.format(self.queue)} to {_amounts(self.limits)}."
+        amounts = join_names([f"{show(name, after)} {name}" for name, _, after in self.limits])
+        return f"Raise {self.phrase.format(self.queue)} to {amounts}."
 
     def spec(self) -> Mapping[str, Any]:
         return {self.field: {name: exact(name, after) for name, _, after in self.limits}}
@@ -113,9 +108,6 @@ class RaiseWeight(QueueEdit):
 
     def spec(self) -> Mapping[str, Any]:
         return {"weight": self.after}
-
-    def apply_to_queue(self, queue: Queue) -> Queue:
-        return replace(queue, spec=replace(queue.spec, weight=self.after))
 
 
 class OpenQueue(QueueEdit):
@@ -277,11 +269,6 @@ class SuspendJob(GroupEdit):
         namespace, _, name = self.job.partition("/")
         command = _vcctl("job", "suspend", "-n", namespace, "-N", name)
         return Step(self.code, self.message, command=command)
-
-
-def _amounts(limits: Sequence[tuple[str, int, int]]) -> str:
-    """Return the new amounts in words, such as "8 cpu and 32Gi memory"."""
-    return join_names([f"{show(name, after)} {name}" for name, _, after in limits])
 
 
 def _vcctl(*arguments: str) -> str:

@@ -15,6 +15,7 @@ from kschedx.api.quantity import (
     round_down,
 )
 from kschedx.api.record import replace
+from kschedx.api.words import agree
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import compact_json, kubectl
@@ -48,10 +49,7 @@ class LowerRequest(PodEdit):
     corrects_unit: bool = False
     """Whether the edit only corrects a probable typo in the unit, and so takes nothing away."""
     as_in: str = ""
-    """Evidence that the lower amount is enough: who else requests it; empty if nobody does.
-
-    An example is "its other pods request".
-    """
+    """Evidence that the lower amount is enough, such as "its other pods request"; or empty."""
     followers: tuple[str, ...] = ()
     """The init containers to which the pod's operator copies the container's resources."""
 
@@ -153,7 +151,6 @@ class CapRequest(Edit):
     code: ClassVar[str] = "cap-request"
     cost: ClassVar[Cost] = Cost.POD_CHANGED
     autoscaler: str
-    """The name of the VerticalPodAutoscaler."""
     container: str
     resource: str
     before: int
@@ -162,10 +159,7 @@ class CapRequest(Edit):
 
     @classmethod
     def of(cls, autoscaler: str, lower: LowerRequest) -> CapRequest:
-        """Create an edit that limits the VerticalPodAutoscaler to the request that `lower` would set.
-
-        The limit is rounded down to a round number.
-        """
+        """Create an edit that caps the autoscaler at the request of `lower`, rounded down."""
         unit = _ROUND_CAPS.get(lower.resource, 1)
         after = lower.after - lower.after % unit or lower.after
         return cls(autoscaler, lower.container, lower.resource, lower.before, after)
@@ -311,10 +305,8 @@ class InitStepsFirst(PodEdit):
 
     @property
     def message(self) -> str:
-        plural = "s" if len(self.sidecars) > 1 else ""
-        return (
-            f"run {' and '.join(self.steps)} before sidecar{plural} {' and '.join(self.sidecars)}"
-        )
+        noun = agree(len(self.sidecars), "sidecar", "sidecars")
+        return f"run {' and '.join(self.steps)} before {noun} {' and '.join(self.sidecars)}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         containers = sorted(pod.spec.init_containers, key=lambda container: container.restartable)

@@ -1,7 +1,4 @@
-"""Edits of update strategies, replica counts and quotas.
-
-The module also has edits that hold back other pods, so that a rollout gets the free capacity.
-"""
+"""Edits of update strategies, replica counts and quotas, and those that hold back other pods."""
 
 from __future__ import annotations
 
@@ -29,7 +26,7 @@ from kschedx.cluster.ownership import (
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.gates import GATES
-from kschedx.fixes.commands import join_commands, kubectl, patch_command
+from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, Step, W, Wording
 from kschedx.fixes.owners import deliverer, operator_of_pod
 
@@ -91,16 +88,11 @@ class ChangeStrategy(Edit):
         return apply_patch(workload, self.change.patch)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        target, patch = self.target, self.change.patch
-        command = patch_command(target.kind, target.namespace, target.name, patch)
-        return Step(self.code, self.message, target, patch, command)
+        return self.patch_step(self.target, self.change.patch)
 
 
 class SetPartition(Edit):
-    """An edit that sets a StatefulSet's partition, so that one pod is updated first as a test.
-
-    That pod is the one with the highest ordinal.
-    """
+    """An edit that sets a StatefulSet's partition, so that its last pod is updated as a test."""
 
     code: ClassVar[str] = "set-partition"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -215,10 +207,7 @@ class HoldPods(Edit):
 
     @property
     def message(self) -> str:
-        """The instruction to suspend the pods, or to recreate them with a scheduling gate.
-
-        A gate cannot be added to an existing pod.
-        """
+        """The instruction. A gate cannot be added to an existing pod, so that is recreated."""
         them = agree(len(self.pods), "it", "them")
         gate = f", or recreate {them} with a scheduling gate" if self.gates else ""
         return f"suspend {join_names(self.pods)} until the rollout is done{gate}"
@@ -254,8 +243,7 @@ class HoldPods(Edit):
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         """Return the step, with a command if all pods belong to Jobs that nothing would resume."""
         commands = [_suspend_command(cluster.waiting[key].pod, cluster) for key in self.pods]
-        command = join_commands(list(dict.fromkeys(commands))) if all(commands) else ""
-        return Step(self.code, self.message, command=command)
+        return Step(self.code, self.message, command=join_commands(dict.fromkeys(commands)))
 
     @staticmethod
     def can_hold(pod: Pod, cluster: ClusterView) -> bool:
@@ -298,9 +286,8 @@ def _suspend_command(pod: Pod, cluster: ClusterView) -> str:
 def _replicas(pod: Pod, cluster: ClusterView) -> Iterator[Pod]:
     """Yield the active pods of the pod's controller, including the pod itself."""
     for each in cluster.snapshot.all(Pod).values():
-        same = (each.namespace, each.metadata.controller) == (
-            pod.namespace,
-            pod.metadata.controller,
+        same = (
+            each.namespace == pod.namespace and each.metadata.controller == pod.metadata.controller
         )
         if same and not (each.terminal or each.terminating):
             yield each
@@ -349,9 +336,7 @@ class RaiseQuota(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         before, after = self._before_and_after(cluster)
-        target, patch = ObjectIdentity.of(before), json_patch(before, after)
-        command = patch_command(target.kind, target.namespace, target.name, patch)
-        return Step(self.code, self.message, target, patch, command)
+        return self.patch_step(ObjectIdentity.of(before), json_patch(before, after))
 
 
 class ReduceReplicas(Edit):

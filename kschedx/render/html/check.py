@@ -7,7 +7,7 @@ from typing import Final
 from kschedx.render import tones
 from kschedx.render.html.fixes import commands, fix_list
 from kschedx.render.html.markup import Markup, tag
-from kschedx.render.html.page import page, paragraphs, section, table
+from kschedx.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.reports.check import CheckReport, Problem
 from kschedx.snapshot.files.field_path import ManifestField
 
@@ -30,19 +30,14 @@ def _problem(problem: Problem) -> Markup:
     several = len(problem.objects) > 1
     rows = [(str(each.object), each.position, each.effect) for each in problem.objects[:_MAX_ROWS]]
     own = dict.fromkeys(each.command for each in problem.objects if each.command)
-    where = (tag("code", problem.rule), f" {problem.position}")
+    severity = tag("b", problem.severity.value, class_=tones.SEVERITIES[problem.severity])
     return section(
         problem.named,
-        tag(
-            "p",
-            tag("b", problem.severity.value, class_=tones.SEVERITIES[problem.severity]),
-            " ",
-            *where,
-        ),
+        tag("p", severity, " ", tag("code", problem.rule), f" {problem.position}"),
         tag("p", problem.message, class_="verdict"),
         "" if several else _excerpt(problem.objects[0].field),
         tag("p", problem.paragraph) if problem.paragraph else "",
-        tag("ul", *(tag("li", line) for line in problem.details)) if problem.details else "",
+        bullets(problem.details),
         table("Objects", ["object", "place", "effect"], rows) if several else "",
         commands(tuple(own), f"Copy the commands for {problem.named}"),
         tag("p", problem.remedy) if problem.remedy else "",

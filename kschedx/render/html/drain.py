@@ -7,8 +7,8 @@ from typing import Final
 from kschedx.cluster.clock import format_duration
 from kschedx.render.html.fixes import simulated_section
 from kschedx.render.html.lanes import Period, PeriodCollector, event_table, lanes
-from kschedx.render.html.markup import Markup, tag
-from kschedx.render.html.page import page, paragraphs, section, table
+from kschedx.render.html.markup import Markup
+from kschedx.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.reports.drain import DrainReport
 from kschedx.simulate.scenarios.drain.report import DrainRun
 
@@ -28,15 +28,10 @@ def render_drain(report: DrainReport) -> str:
     run = report.worst
     assumed = [("Assumed", text) for text in report.assumptions]
     lines = filter(None, (run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS]))
-    held = [tag("li", line) for line in lines]
+    events = event_table(run.timeline, format_duration)
     return page(
         report,
-        section(
-            "What happens",
-            tag("ul", *held) if held else "",
-            _lanes(run),
-            event_table(run.timeline, format_duration),
-        ),
+        section("What happens", bullets(lines), _lanes(run), events),
         simulated_section(report.fixes, report.avoid, searched=report.searched),
         section("Ready pods", _workloads(run)),
         section("Disruption budgets", _budgets(run)),

@@ -15,11 +15,7 @@ _DIFF_CLASSES: Final = {"+": "added", "-": "removed", " ": "context"}
 
 
 def fixes_section(fixes: Fixes, numbers: Sequence[int] = (), *, level: int = 2) -> Markup:
-    """Render the fixes in the recommended order, followed by the harmful fixes to avoid.
-
-    The fixes are numbered from 1, unless `numbers` gives their numbers. `level` is the level of the
-    HTML heading.
-    """
+    """Render the fixes in their order, with these `numbers`, and then the harmful ones."""
     return section(
         _HEADING,
         fix_list(fixes.items, numbers=numbers) if fixes.items else tag("p", fixes.why_none),
@@ -30,23 +26,13 @@ def fixes_section(fixes: Fixes, numbers: Sequence[int] = (), *, level: int = 2) 
 
 
 def fix_list(fixes: Sequence[Fix], more: Sequence[str] = (), numbers: Sequence[int] = ()) -> Markup:
-    """Render the fixes as a numbered HTML list.
-
-    `more` has one piece of extra content to show with each fix. The fixes are numbered from 1,
-    unless `numbers` gives their numbers.
-    """
+    """Render a list, numbered from 1 or with `numbers`. `more` has extra content for each fix."""
     if not fixes:
         return Markup()
+    numbered = zip(numbers or range(1, len(fixes) + 1), fixes, strict=True)
     cards = (
-        tag(
-            "li",
-            _card(number, fix),
-            more[place] if more else "",
-            data_number=str(number),
-        )
-        for place, (number, fix) in enumerate(
-            zip(numbers or range(1, len(fixes) + 1), fixes, strict=True)
-        )
+        tag("li", _card(number, fix), more[place] if more else "", data_number=str(number))
+        for place, (number, fix) in enumerate(numbered)
     )
     return tag("ol", *cards, class_="fixes")
 
@@ -71,10 +57,7 @@ def _diff(diff: Diff) -> Markup:
 
 
 def commands(lines: Sequence[str], name: str) -> Markup:
-    """Render shell commands, one per line, with a Copy button.
-
-    The button works only with JavaScript.
-    """
+    """Render shell commands, one per line, with a Copy button that needs JavaScript."""
     if not lines:
         return Markup()
     button = tag("button", "Copy", type="button", class_="copy", aria_label=name, hidden=True)
@@ -97,10 +80,7 @@ def simulated_section(
 
 
 def harmful_fix_list(fixes: Sequence[Fix]) -> Markup:
-    """Render the changes that the user should not make, as a collapsed HTML list.
-
-    If one of them comes with a warning, that warning is shown above the list.
-    """
+    """Render the changes not to make as a collapsed list, below the warning of one of them."""
     if not fixes:
         return Markup()
     warning = Fixes(avoid=tuple(fixes)).warning

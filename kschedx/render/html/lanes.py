@@ -1,7 +1,4 @@
-"""Draws the timeline of a simulation.
-
-Each node gets a horizontal strip, called a lane. The node's pods are drawn as bars in that lane.
-"""
+"""Draws the timeline of a simulation: each node is a strip, or lane, with its pods as bars."""
 
 from __future__ import annotations
 
@@ -13,7 +10,7 @@ from kschedx.api.record import Record, replace
 from kschedx.api.words import format_count, join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.render.html.markup import Markup, concatenate, swatch, tag
-from kschedx.render.html.page import table
+from kschedx.render.html.page import remainder, table
 from kschedx.simulate.scenarios.drain.report import DrainEvent
 from kschedx.simulate.scenarios.rollout.report import TimelineEntry
 
@@ -34,17 +31,10 @@ class Period(Record):
     """The node's name, or "" for pods without a node."""
     pods: tuple[str, ...]
     state: str
-    """The pods' state: "running", "stopping", "starting", "pending", "other" or "stuck".
-
-    "stuck" marks a state that never ends.
-    """
+    """The pods' state, as a key of `_STATES`."""
     start: Seconds
     end: Seconds | None = None
-    """The time at which the period ends.
-
-    None if no end is set. The period then lasts until the pod changes state, or forever if it never
-    does.
-    """
+    """None if the period lasts until the pod changes state, or forever if it never does."""
     text: str = ""
     """The report's description of what happened."""
 
@@ -58,10 +48,7 @@ class PeriodCollector:
         self._now: dict[str, Period] = {}
 
     def enter(self, pod: str, spell: Period) -> None:
-        """Record that a pod enters a new state, which ends its previous state.
-
-        `spell` is the period that begins now.
-        """
+        """Record that a pod begins the period `spell`, which ends its previous state."""
         last = self._now.pop(pod, None)
         if last is not None and last.state == spell.state:
             text = "; ".join(filter(None, (last.text, spell.text)))
@@ -74,11 +61,7 @@ class PeriodCollector:
             self._ended.append(spell)
 
     def was_running(self, pod: str, node: str, until: Seconds) -> None:
-        """Record that a pod has been running on `node` since the timeline began.
-
-        Does nothing if the pod already has a state, or if the time `until` is not after the
-        timeline's beginning.
-        """
+        """Record that a pod without a state has run on `node` since the timeline began."""
         if pod not in self._now and until > self.begin:
             self.enter(pod, Period(node, (pod,), "running", self.begin))
 
@@ -114,7 +97,7 @@ def lanes(
         tag("figcaption", "Pods on their nodes over time", class_="unseen"),
         _legend() if legend else "",
         tag("div", _axis(moments, scale, clock), *drawn, class_="lanes"),
-        tag("p", f"and {format_count(left, 'more node')}", class_="quiet") if left else "",
+        remainder(left, "node"),
     )
 
 

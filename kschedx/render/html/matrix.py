@@ -11,28 +11,16 @@ from kschedx.explain.explanation import Explanation
 from kschedx.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.explain.rejections.blockers import Blocker, NodeResult
 from kschedx.render.html.markup import Markup, concatenate, tag
-from kschedx.render.html.page import names, scrollable
+from kschedx.render.html.page import names, remainder, scrollable
 
 _MAX_CAUSES: Final = 8
 """Maximum number of causes in the HTML table of nodes. The text and JSON output list more."""
 _MAX_GROUPS: Final = 40
-"""Maximum number of groups of nodes in the HTML table, when its rows are merged.
-
-A group here is a set of nodes that reject the pod for the same causes. The groups with the fewest
-causes come first.
-"""
+"""The number of groups of nodes with the same causes, if the table's rows are merged."""
 _MAX_ROWS: Final = 200
-"""Maximum number of rows in the table of nodes.
-
-If there would be more, nodes with the same causes are merged into one row, even if their details
-differ.
-"""
+"""With more rows, nodes with the same causes share one, even if their details differ."""
 _MAX_UNMERGED_ROWS: Final = 5
-"""Number of rows that are not merged among nodes that reject the pod for the same causes.
-
-This applies when the HTML table of nodes is too long. The nodes that come closest to fitting the
-pod keep their rows. The others are merged into one row.
-"""
+"""In each merged group, this many nodes that come closest to fitting keep their rows."""
 
 
 class _Row(Record):
@@ -42,10 +30,7 @@ class _Row(Record):
 
 
 def matrix(result: Explanation | AlsoBlocked, *, max_names: int) -> Markup:
-    """Render the table of nodes and causes, or nothing if no node rejects the pod.
-
-    `max_names` is the maximum number of node names listed in one row.
-    """
+    """Render the table, with at most `max_names` in a row; nothing if no node rejects the pod."""
     causes = result.blockers[:_MAX_CAUSES]
     if not causes:
         return Markup()
@@ -53,27 +38,15 @@ def matrix(result: Explanation | AlsoBlocked, *, max_names: int) -> Markup:
     groups = {row.cells for row in rows}
     left = len(result.blockers) - len(causes)
     count = f"{format_count(result.node_count, 'node')}, {len(result.feasible)} of them fit"
-    head = tag(
-        "tr",
-        tag("th", "node", scope="col"),
-        *(
-            tag(
-                "th",
-                blocker.subject,
-                tag("small", format_count(len(blocker.nodes), "node")),
-                scope="col",
-            )
-            for blocker in causes
-        ),
-    )
+    head = tag("tr", tag("th", "node", scope="col"), *map(_column, causes))
     body = tag("tbody", *(_line(row, result, causes, max_names) for row in rows[:_MAX_ROWS]))
     more = sum(len(row.nodes) for row in rows[_MAX_ROWS:])
     return concatenate(
         (
             _filter() if len(groups) > 1 and len(rows) > _FEW else "",
             scrollable(count, tag("table", tag("thead", head), body, class_="matrix sorts")),
-            tag("p", f"and {format_count(more, 'more node')}", class_="quiet") if more else "",
-            tag("p", f"and {format_count(left, 'more cause')}", class_="quiet") if left else "",
+            remainder(more, "node"),
+            remainder(left, "cause"),
         )
     )
 
@@ -85,6 +58,11 @@ def _filter() -> Markup:
     """Render the search field for the table. It stays hidden without JavaScript."""
     field = tag("input", type="search", placeholder="Name or cause", autocomplete="off")
     return tag("p", tag("label", "Show only ", field), class_="filter", hidden=True)
+
+
+def _column(blocker: Blocker) -> Markup:
+    nodes = tag("small", format_count(len(blocker.nodes), "node"))
+    return tag("th", blocker.subject, nodes, scope="col")
 
 
 def _line(
@@ -110,10 +88,7 @@ def _blocked_cell(blocker: Blocker, missing: str) -> Markup:
 
 
 def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Iterator[_Row]:
-    """Yield the rows of the table of nodes and causes, in the order of the report.
-
-    Nodes with identical cells share a row.
-    """
+    """Yield the rows in the order of the report. Nodes with identical cells share one."""
     details = [
         {node: detail.text for detail in blocker.details for node in detail.nodes}
         for blocker in causes
@@ -150,12 +125,7 @@ def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Itera
 
 
 def _with_closest(row: _Row, causes: Sequence[Blocker]) -> _Row:
-    """Return the table row with its empty cells filled in where possible.
-
-    Each cell describes one cause that blocks the pod. For some causes, the report has details for
-    only one node: the one that comes closest to fitting the pod. The cell is filled in if that node
-    is in this row.
-    """
+    """Fill in the cells of causes that have details only for their closest node, in its row."""
     cells = (
         blocker.lines()[0]
         if cell == "" and not blocker.details and blocker.nearest in row.nodes
@@ -170,10 +140,7 @@ def _blocked_nodes(result: Explanation | AlsoBlocked) -> dict[str, None]:
 
 
 def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict[str, str]) -> str:
-    """Return the text of a table cell that says how one cause keeps the pod off one node.
-
-    Returns "" if the report has no details on that.
-    """
+    """Return how one cause keeps the pod off one node; empty if the report has no details."""
     if name in details or node is None:
         return details.get(name, "")
     same = (cause.message for cause in node.causes if cause.subject == blocker.subject)
@@ -181,10 +148,6 @@ def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict
 
 
 def _distance(node: NodeResult | None) -> float:
-    """Return a score for how far the node is from having enough resources for the pod.
-
-    The score is 0 if nothing is missing. Otherwise it is the sum of the missing fractions of the
-    pod's requests. For example, 1 missing CPU out of 4 requested adds 0.25.
-    """
+    """Return the sum of the missing fractions of the pod's requests: 1 of 4 cpu adds 0.25."""
     rooms = node.room if node is not None else ()
     return sum(room.short_by / room.need for room in rooms if room.need)

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from importlib.resources import files
 
-from kschedx.api.words import Paragraph
+from kschedx.api.words import Paragraph, format_count
 from kschedx.render import tones
 from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.reports.report import PodReport, Report
@@ -54,6 +54,17 @@ def section(heading: str, *content: str, level: int = 2) -> Markup:
     """Render a section with a heading, or nothing if the content is empty."""
     inside = concatenate(content)
     return tag("section", tag(f"h{level}", heading), inside) if inside else Markup()
+
+
+def remainder(count: int, noun: str) -> str:
+    """Render a note such as "and 2 more nodes", or nothing if none are left out."""
+    return tag("p", f"and {format_count(count, f'more {noun}')}", class_="quiet") if count else ""
+
+
+def bullets(lines: Iterable[str]) -> str:
+    """Render a list, or nothing if it is empty."""
+    items = [tag("li", line) for line in lines]
+    return tag("ul", *items) if items else ""
 
 
 def paragraphs(items: Iterable[Paragraph]) -> Markup:
@@ -116,11 +127,7 @@ def scrollable(name: str, content: str) -> Markup:
 
 
 def names(nodes: Sequence[str], shown: str, max_names: int) -> Markup:
-    """Render a list of node names.
-
-    A long list is collapsed, with the text `shown` as its label. When expanded, it shows at most
-    `max_names` names.
-    """
+    """Render node names. A long list is collapsed under the label `shown`, and cut."""
     if len(nodes) <= _FEW:
         return Markup(" ".join(tag("span", node, class_="name") for node in nodes))
     rest = len(nodes) - max_names

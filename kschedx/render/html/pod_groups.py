@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from kschedx.api.quantity import show
 from kschedx.render.html.fixes import fixes_section
 from kschedx.render.html.markup import Markup
 from kschedx.render.html.page import page, paragraphs, section, table
@@ -38,15 +37,6 @@ def render_queue(report: QueueReport) -> str:
 
 def _queue(queue: QueueRow) -> Markup:
     columns = ["resource", "deserves", "has", "requested", "at most"]
-    rows = [
-        (
-            name,
-            *(
-                "" if amount is None else show(name, amount)
-                for amount in (own.deserved, own.allocated, own.requested, own.at_most)
-            ),
-        )
-        for name, own in queue.resources.items()
-    ]
+    rows = [(name, *own.cells(name)) for name, own in queue.resources.items()]
     name = f"Queue {queue.name}"
     return section(name, table(name, columns, rows, numbers=columns[1:]))

@@ -6,8 +6,8 @@ from typing import Final
 
 from kschedx.api.words import format_count, join_names
 from kschedx.render.html.markup import Markup, tag
-from kschedx.render.html.page import page, paragraphs, section, table
-from kschedx.reports.preempt import COMPARISON, PreemptReport, RankedCandidate
+from kschedx.render.html.page import page, paragraphs, remainder, section, table
+from kschedx.reports.preempt import COMPARISON, CRITERIA, PreemptReport, RankedCandidate
 
 _MAX_CANDIDATES: Final = 200
 _MAX_VICTIMS: Final = 50
@@ -21,31 +21,20 @@ def render_preempt(report: PreemptReport) -> str:
         (_node(candidate), _victims(candidate), join_names([pod.key for pod in candidate.spared]))
         for candidate in shown
     ]
-    criteria = ["PDB violations", "top priority", "sum, each + 2^31", "pods", "latest start"]
-    figures = [
-        (
-            _node(candidate),
-            str(candidate.violations) if report.budgets_read else "not known",
-            str(candidate.highest_priority),
-            str(candidate.priority_sum),
-            str(len(candidate.victims)),
-            candidate.started or "not known",
-        )
-        for candidate in shown
-    ]
+    figures = [(_node(candidate), *report.figures(candidate)) for candidate in shown]
     return page(
         report,
         section(
             "Candidates",
             table("Candidates", ["node", "evicts", "spared"], evicts),
-            tag("p", f"and {format_count(left, 'more candidate')}", class_="quiet") if left else "",
+            remainder(left, "candidate"),
         ),
         section(
             "Evicted",
             table("Evicted", ["priority", "workload", "ClusterQueue"], report.evicted_workloads),
         ),
         section("What follows", paragraphs(report.consequences())),
-        section(COMPARISON, table(COMPARISON, ["node", *criteria], figures, numbers=criteria))
+        section(COMPARISON, table(COMPARISON, ["node", *CRITERIA], figures, numbers=CRITERIA))
         if len(shown) > 1
         else "",
         section("Dry run", paragraphs(report.dry_run())),

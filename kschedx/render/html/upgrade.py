@@ -11,7 +11,7 @@ from kschedx.render import tones
 from kschedx.render.html.fixes import simulated_section
 from kschedx.render.html.lanes import Period, PeriodCollector, event_table, lanes
 from kschedx.render.html.markup import Markup, concatenate, tag
-from kschedx.render.html.page import page, paragraphs, section, table
+from kschedx.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutRun
 
@@ -19,7 +19,7 @@ from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutRun
 def render_rollout(report: RolloutReport) -> str:
     """Render a rollout's timeline, its final state, and the timeline with each fix."""
     run = report.worst
-    failed = [tag("li", f"{each.message}: {each.reason}") for each in report.failed_edits]
+    failed = [f"{each.message}: {each.reason}" for each in report.failed_edits]
     drawn = [
         concatenate((_lanes(each, legend=False), event_table(each.timeline, format_time)))
         for each in report.with_fixes
@@ -29,10 +29,7 @@ def render_rollout(report: RolloutReport) -> str:
     return page(
         report,
         section(
-            "What happens",
-            _lanes(run),
-            tag("ul", *(tag("li", line) for line in ending)) if ending else "",
-            event_table(run.timeline, format_time),
+            "What happens", _lanes(run), bullets(ending), event_table(run.timeline, format_time)
         ),
         section(
             report.alternative,
@@ -42,7 +39,7 @@ def render_rollout(report: RolloutReport) -> str:
         if report.best is not None
         else "",
         simulated_section(report.fixes, report.avoid, drawn, searched=report.searched),
-        section("What would not help (each simulated)", tag("ul", *failed)) if failed else "",
+        section("What would not help (each simulated)", bullets(failed)),
         _policies(report.policies),
         section("How this was found", paragraphs([*assumed, ("Simulated", report.search_summary)])),
         title=report.title,
@@ -52,10 +49,7 @@ def render_rollout(report: RolloutReport) -> str:
 
 
 def _lanes(run: RolloutRun, *, legend: bool = True) -> Markup:
-    """Draw the timeline of a simulated rollout, with bars for the pods on each node.
-
-    Old pods that the rollout never replaces are included too.
-    """
+    """Draw the timeline of a rollout, with the old pods that it never replaces."""
     events = [entry for entry in run.timeline if entry.event in _STATES]
     if not events:
         return Markup()

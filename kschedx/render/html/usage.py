@@ -12,27 +12,19 @@ from kschedx.explain.explanation import Explanation
 from kschedx.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.explain.resources.room import NodeRoom
 from kschedx.render.html.markup import Markup, concatenate, swatch, tag
-from kschedx.render.html.page import names, section
+from kschedx.render.html.page import names, remainder, section
 
 _VISIBLE_ROWS: Final = 12
 _MAX_ROWS: Final = 200
 _HEIGHT: Final = 16
 _Row = tuple[tuple[NodeRoom, ...], tuple[str, ...]]
-"""The data of one row in the resource usage chart, as a pair.
-
-The first item is a node's usage of each resource. The second lists the causes other than resources
-that keep the pod off that node, such as a taint.
-"""
+"""A node's usage of each resource, and its other causes, such as a taint."""
 _COLOURS: Final = ("daemons", "own", "others", "reserved", "free")
 """The CSS classes of a bar's segments, in the order of `NodeRoom.shares`."""
 
 
 def usage_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
-    """Render bars that show the resource usage of each node.
-
-    The nodes that come closest to fitting the pod are shown first. Nodes that would look identical
-    are shown in one row.
-    """
+    """Render the bars, first for the nodes that come closest. Identical nodes share a row."""
     causes: dict[str, list[str]] = {}
     for blocker in result.blockers if result.nodes else ():
         for name in blocker.nodes if blocker.cause.code != InsufficientResource.code else ():
@@ -60,17 +52,13 @@ def usage_section(result: Explanation | AlsoBlocked, *, level: int) -> Markup:
         tag("details", tag("summary", hidden), tag("ul", *items[_VISIBLE_ROWS:], class_="rooms"))
         if len(items) > _VISIBLE_ROWS
         else "",
-        tag("p", f"and {format_count(left, 'more node')}", class_="quiet") if left else "",
+        remainder(left, "node"),
         level=level,
     )
 
 
 def _distance(row: _Row) -> tuple[int, float]:
-    """Return a sort key for how close a node comes to fitting the pod. Lower is closer.
-
-    Nodes are compared first by how many causes other than resources block the pod, such as taints.
-    Ties are broken by the size of the resource shortage.
-    """
+    """Return a sort key: first the number of other causes, then the size of the shortage."""
     rooms, others = row
     return len(others), sum(room.short_by / room.need for room in rooms)
 
@@ -90,11 +78,7 @@ def _item(row: _Row, nodes: Sequence[str], widest: dict[str, int]) -> Markup:
 
 
 def _bar(room: NodeRoom, widest: int) -> Markup:
-    """Draw a bar that shows a node's usage of one resource.
-
-    The pod's request is drawn to the right of the used part. `widest` is the amount that
-    corresponds to the full width.
-    """
+    """Draw the usage of one resource, and then the pod's request. `widest` is the full width."""
     parts, at = [], 0
     for colour, (name, amount) in zip(_COLOURS, room.shares.items(), strict=True):
         if amount > 0:

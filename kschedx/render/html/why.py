@@ -21,22 +21,13 @@ from kschedx.render.html.usage import usage_section
 from kschedx.reports.why import WhyReport, workload_details, workload_headline
 
 _MAX_NAMES: Final = 6_000
-"""Maximum number of node names on one HTML page.
-
-If the page explains several groups of pods, the groups share this limit.
-"""
+"""Maximum number of node names on one page, which its groups of pods share."""
 _ROWS: Final = 8
-"""Estimated number of table rows for one group of pods.
-
-It is used to compute how many node names each row may list.
-"""
+"""Estimated number of table rows for one group of pods, which share its node names."""
 _MAX_GROUPS: Final = 60
 """Maximum number of groups of similar pods shown in full. Further groups get one line each."""
 _MAX_EXPANDED_GROUPS: Final = 4
-"""Maximum number of groups of pods for which node details are shown expanded.
-
-If a page has more groups than this, the details of all groups start collapsed.
-"""
+"""With more groups of pods, the details of all of them start collapsed."""
 
 
 def render_why(report: WhyReport) -> str:
@@ -140,10 +131,7 @@ def _one(report: WhyReport, explanation: Explanation) -> Iterator[str]:
 
 
 def _causes(explanation: Explanation, max_names: int, *, level: int) -> Iterator[str]:
-    """Yield the HTML sections that explain why a pod is Pending.
-
-    They cover the causes on each node, resource usage, the autoscaler and further details.
-    """
+    """Yield the sections on each node's causes, on usage, on the autoscaler and on details."""
     yield section("Node by node", matrix(explanation, max_names=max_names), level=level)
     yield usage_section(explanation, level=level)
     next_up = explanation.also_blocked
@@ -176,7 +164,6 @@ def _group(report: WhyReport, explanation: Explanation, max_names: int, *, folde
 
 
 def _collapsed_causes(explanation: Explanation, causes: str) -> Iterator[str]:
-    """Yield a list of the causes, followed by the collapsed details."""
     if not explanation.feasible and explanation.blockers:
         yield tag("p", join_names([blocker.subject for blocker in explanation.blockers]))
     yield tag("details", tag("summary", "Node by node"), causes)
@@ -194,10 +181,7 @@ def _render_recorded(recorded: RecordedMessage) -> Markup:
 
 
 def _scale_up(scale_up: ScaleUp, level: int) -> Markup:
-    """Render whether the autoscaler would add a node for the pod.
-
-    If it would not, show why it cannot use each NodePool or node group.
-    """
+    """Render whether the autoscaler would add a node, or why it cannot use each group."""
     rows = [(each.name, each.reason, each.remedy) for each in scale_up.answers]
     columns = [scale_up.groups, "why not", "what would help"]
     return section(

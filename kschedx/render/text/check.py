@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import textwrap
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -11,7 +10,7 @@ from rich.text import Text
 
 from kschedx.api.words import as_sentence, join_names
 from kschedx.render import tones
-from kschedx.render.text.page import PIPE_WIDTH, Page, Style
+from kschedx.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.reports.check import CheckReport, Problem
 from kschedx.snapshot.files.field_path import ManifestField
 
@@ -82,10 +81,7 @@ def _write_problem(page: Page, problem: Problem) -> None:
 
 
 def _notes_and_help(problem: Problem, *, details: bool) -> Iterator[tuple[str, str, Sequence[str]]]:
-    """Yield the "note:" and "help:" entries that are printed below a problem.
-
-    Each entry is (label, text, lines), where `lines` holds the diffs and commands of a fix.
-    """
+    """Yield the entries below a problem, as ("note" or "help", text, diffs and commands)."""
     notes = (problem.paragraph, *(problem.details if details else ()))
     yield from (("note", note, ()) for note in notes if note)
     if problem.remedy:
@@ -100,7 +96,8 @@ def _notes_and_help(problem: Problem, *, details: bool) -> Iterator[tuple[str, s
 
 def _write_headline(page: Page, problem: Problem, headline: str) -> None:
     start = f"{problem.severity.value}[{problem.rule}]"
-    first, *rest = _wrap(f"{start}: {headline}", page, 0, hanging=_MIN_GUTTER + 2)
+    width = min(page.width, PIPE_WIDTH)
+    first, *rest = wrap(f"{start}: {headline}", width, later=" " * (_MIN_GUTTER + 2))
     line = Text(start, style=tones.SEVERITIES[problem.severity])
     page.write_unwrapped(line.append(first.removeprefix(start), style="headline"), indent=0)
     for text in rest:
@@ -123,15 +120,5 @@ def _write_excerpt(page: Page, field: ManifestField, label: str, gutter: int, to
         return
     write(carets, tone)
     indent = max(0, min(cell_len(field.before), room - cell_len(label)))
-    for line in _wrap(label, page, gutter + 3 + indent):
+    for line in wrap(label, room - indent):
         write(" " * indent + line, tone)
-
-
-def _wrap(text: str, page: Page, indent: int, *, hanging: int = 0) -> list[str]:
-    return textwrap.wrap(
-        text,
-        min(page.width, PIPE_WIDTH) - indent,
-        subsequent_indent=" " * hanging,
-        break_long_words=False,
-        break_on_hyphens=False,
-    )

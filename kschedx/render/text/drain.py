@@ -18,7 +18,6 @@ from kschedx.render.text.page import (
     Style,
     table,
     write_footer,
-    write_headline,
     write_sentences,
 )
 from kschedx.reports.drain import DrainReport
@@ -34,7 +33,7 @@ _COUNTS: Final = "before  lowest  after"
 def render_drain(report: DrainReport, style: Style) -> str:
     """Render a drain report as text. Only commands and long names exceed the width."""
     page = Page(style)
-    write_headline(page, report.message, tones.of_report(report))
+    page.prose(report.message, style=tones.of_report(report))
     write_sentences(page, report.story)
     dips = [each for each in report.worst.workloads if min(each.lowest, each.after) < each.before]
     limit = _MAX_ROWS_BESIDE_FIXES if report.fixes else _MAX_SHORT_ROWS
@@ -80,8 +79,7 @@ def _write_workloads(page: Page, workloads: Sequence[WorkloadReadiness], limit: 
 
 def _write_details(page: Page, report: DrainReport) -> None:
     run = report.worst
-    page.gap()
-    page.prose(report.title, style="heading")
+    page.heading(report.title)
     if not report.outcome.finding:
         page.prose(
             f"The {'upgrade' if report.upgrade else 'drain'} takes {format_duration(run.seconds)}.",

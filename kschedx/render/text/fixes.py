@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shlex
-import textwrap
 from collections.abc import Sequence
 from typing import Final
 
@@ -11,7 +10,7 @@ from rich.text import Text
 
 from kschedx.fixes.commands import with_source
 from kschedx.fixes.fix import Fix, Fixes
-from kschedx.render.text.page import PIPE_WIDTH, Page
+from kschedx.render.text.page import PIPE_WIDTH, Page, wrap
 
 _MAX_FIXES: Final = 3
 _MAX_COMMAND: Final = 95
@@ -28,9 +27,7 @@ def render_fix(fix: Fix, arguments: Sequence[str] = ()) -> str:
     `arguments` is the user's command line. Any kschedx command in the script gets the same cluster
     or snapshot options.
     """
-    comments = textwrap.wrap(
-        fix.text, PIPE_WIDTH - 2, break_long_words=False, break_on_hyphens=False
-    )
+    comments = wrap(fix.text, PIPE_WIDTH - 2)
     if not fix.commands or _commands_do_part(fix):
         comments += [line for diff in fix.diffs for line in (diff.place, *diff.lines)]
     if fix.confirm_heading:
@@ -62,8 +59,7 @@ def write_what_to_do(
         if details or place < _MAX_FIXES or search.has_extra
     ]
     if shown:
-        page.gap()
-        page.prose(heading, style="heading")
+        page.heading(heading)
     elif not solves_itself:
         page.gap()
         page.prose(search.why_none)
@@ -124,10 +120,7 @@ def _write_fix(page: Page, number: int, fix: Fix, text: str, *, first: bool) -> 
 
 
 def _write_rejected(page: Page, search: Fixes) -> None:
-    """Write one warning against a harmful fix, or with --details list all harmful fixes.
-
-    With --details, a note also says if the search for fixes stopped early.
-    """
+    """Write one warning, or with --details all harmful fixes and whether the search was cut."""
     if not page.style.details:
         page.prose(search.warning)
         return

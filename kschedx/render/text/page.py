@@ -20,7 +20,7 @@ from rich.theme import Theme
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
-from kschedx.api.words import Paragraph
+from kschedx.api.words import Paragraph, format_count
 from kschedx.reports.report import PodReport, Report
 
 THEME: Final = Theme(
@@ -45,10 +45,7 @@ PIPE_WIDTH: Final = 100
 """The page width if the output is not a terminal."""
 MIN_WIDTH: Final = 60
 NARROW: Final = 80
-"""The page width below which a terminal counts as narrow.
-
-On a narrow terminal, each row of a wide table is written as several lines of text.
-"""
+"""Below this width, each row of a wide table is written as several lines of text."""
 _UNLIMITED_WIDTH: Final = 10_000
 _CONTROL: Final = lazy_compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
 """A pattern for control characters. Object names and messages may contain them."""
@@ -65,10 +62,7 @@ class Style(Record):
     ascii_only: bool = False
     details: bool = False
     arguments: tuple[str, ...] = ()
-    """The command-line arguments of this run, for use in suggested commands.
-
-    Empty if the run cannot be repeated.
-    """
+    """The arguments of this run, for suggested commands; empty if it cannot be repeated."""
 
 
 class Page:
@@ -158,19 +152,17 @@ class Page:
 
         `prefix`, such as "1. ", begins the first line, and the other lines are aligned after it.
         """
-        lines = textwrap.wrap(
-            text,
-            min(self.width, PIPE_WIDTH) - indent,
-            initial_indent=prefix,
-            subsequent_indent=" " * len(prefix),
-            break_long_words=False,
-            break_on_hyphens=False,
-        )
+        lines = wrap(text, min(self.width, PIPE_WIDTH) - indent, prefix, " " * len(prefix))
         for line in lines or filter(None, [prefix]):
             self.write_unwrapped(Text(line, style=style), indent=indent)
 
     def gap(self) -> None:
         self._console.print()
+
+    def heading(self, text: str) -> None:
+        """Begin a section, after an empty line."""
+        self.gap()
+        self.prose(text, style="heading")
 
     def head(self, report: Report, *, style: str) -> None:
         if isinstance(report, PodReport) and report.premise:
@@ -227,15 +219,18 @@ class Page:
 def table(columns: Sequence[str], *, right: Sequence[str] = ()) -> Table:
     """Create a table without borders. The columns in `right` are right-aligned."""
     rows = Table(
-        box=None,
-        pad_edge=False,
-        padding=(0, 2, 0, 0),
-        header_style="quiet",
-        show_edge=False,
+        box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="quiet", show_edge=False
     )
     for name in columns:
         rows.add_column(name, justify="right" if name in right else "left", overflow="fold")
     return rows
+
+
+def wrap(text: str, width: int, first: str = "", later: str = "") -> list[str]:
+    """Break text only at spaces. `first` begins the first line, and `later` each other one."""
+    wrapper = textwrap.TextWrapper(width, first, later, break_long_words=False)
+    wrapper.break_on_hyphens = False
+    return wrapper.wrap(text)
 
 
 _MAX_UNSTACKED: Final = 2
@@ -243,16 +238,17 @@ _MIN_LAST_WIDTH: Final = 36
 """Minimum width of a table's last column. With less room, its text moves below the row."""
 
 
-def write_headline(page: Page, headline: str, tone: str) -> None:
-    """Write the first line of an answer. `tone`, such as "wrong" or "right", selects its colour."""
-    page.prose(headline, style=tone)
-
-
 def write_sentences(page: Page, sentences: Iterable[str]) -> None:
     """Write an empty line and the sentences as one paragraph, unless there are none."""
     if text := " ".join(sentences):
         page.gap()
         page.prose(text)
+
+
+def write_remainder(page: Page, count: int, noun: str) -> None:
+    """Write a note such as "and 2 more nodes" below a table, if any are left out."""
+    if count > 0:
+        page.write(Text(f"and {format_count(count, f'more {noun}')}", style="quiet"), indent=2)
 
 
 def write_rows(

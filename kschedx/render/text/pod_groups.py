@@ -15,7 +15,7 @@ from kschedx.render.text.page import (
     Style,
     table,
     write_footer,
-    write_headline,
+    write_remainder,
     write_rows,
     write_sentences,
 )
@@ -27,12 +27,9 @@ _MAX_ROWS: Final = 8
 
 
 def render_group(report: PodGroupReport, style: Style) -> str:
-    """Render a PodGroup report as text.
-
-    Lines are wrapped to the style's width, except for shell commands.
-    """
+    """Render a PodGroup report as text. Only commands and long names exceed the width."""
     page = Page(style)
-    write_headline(page, report.message, tones.of_report(report))
+    page.prose(report.message, style=tones.of_report(report))
     write_sentences(page, (*report.story, *report.gaps))
     write_sentences(page, report.outlook)
     if style.details:
@@ -50,7 +47,7 @@ def render_group(report: PodGroupReport, style: Style) -> str:
 def render_queue(report: QueueReport, style: Style) -> str:
     """Render the report as text, wrapped to the style's width."""
     page = Page(style)
-    write_headline(page, report.message, tones.of_report(report))
+    page.prose(report.message, style=tones.of_report(report))
     write_sentences(page, (*report.story, *report.gaps))
     if len(report.groups) > 1 or (report.groups and style.details):
         shown = report.groups if style.details else report.groups[:_MAX_ROWS]
@@ -58,7 +55,7 @@ def render_queue(report: QueueReport, style: Style) -> str:
         page.gap()
         write_rows(page, [("priority", "PodGroup", "why"), *rows], right=[0], header=True)
         if not style.details:
-            _write_rest(page, len(report.groups), "PodGroup")
+            write_remainder(page, len(report.groups) - _MAX_ROWS, "PodGroup")
     write_sentences(page, report.outlook)
     if style.details:
         _write_queue(page, report.queue)
@@ -95,10 +92,4 @@ def _write_members(page: Page, group: GroupExplanation) -> None:
     for names, message in members[:_MAX_ROWS]:
         rows.add_row(names, message)
     page.write(rows, indent=2)
-    _write_rest(page, len(members), "cause")
-
-
-def _write_rest(page: Page, count: int, noun: str) -> None:
-    if count > _MAX_ROWS:
-        more = format_count(count - _MAX_ROWS, f"more {noun}")
-        page.write(Text(f"and {more}", style="quiet"), indent=2)
+    write_remainder(page, len(members) - _MAX_ROWS, "cause")

@@ -15,21 +15,20 @@ from kschedx.render.text.page import (
     Style,
     table,
     write_footer,
-    write_headline,
+    write_remainder,
     write_rows,
     write_sentences,
 )
-from kschedx.reports.preempt import COMPARISON, PreemptReport
+from kschedx.reports.preempt import COMPARISON, CRITERIA, PreemptReport
 
 _MAX_CANDIDATES: Final = 8
 _MAX_VICTIMS: Final = 12
-_CRITERIA: Final = ("PDB violations", "top priority", "sum, each + 2^31", "pods", "latest start")
 
 
 def render_preempt(report: PreemptReport, style: Style) -> str:
     """Render the report as text, wrapped to the style's width."""
     page = Page(style)
-    write_headline(page, report.message, tones.of_report(report))
+    page.prose(report.message, style=tones.of_report(report))
     write_sentences(page, report.story)
     if report.evicted:
         _write_evicted(page, report)
@@ -85,9 +84,7 @@ def _write_candidates(page: Page, report: PreemptReport) -> None:
             join_names([pod.key for pod in candidate.spared]),
         )
     page.write(candidates, indent=2)
-    left = len(report.candidates) - _MAX_CANDIDATES
-    if left > 0:
-        page.write(Text(f"and {format_count(left, 'more candidate')}", style="quiet"), indent=2)
+    write_remainder(page, len(report.candidates) - _MAX_CANDIDATES, "candidate")
 
 
 def _victims(victims: tuple[Victim, ...]) -> str:
@@ -99,14 +96,7 @@ def _victims(victims: tuple[Victim, ...]) -> str:
 def _write_comparison(page: Page, report: PreemptReport) -> None:
     page.gap()
     page.write(Text(COMPARISON, style="heading"))
-    figures = table(["node", *_CRITERIA], right=_CRITERIA)
+    figures = table(["node", *CRITERIA], right=CRITERIA)
     for candidate in report.candidates[:_MAX_CANDIDATES]:
-        figures.add_row(
-            candidate.node,
-            str(candidate.violations) if report.budgets_read else "not known",
-            str(candidate.highest_priority),
-            str(candidate.priority_sum),
-            str(len(candidate.victims)),
-            candidate.started or "not known",
-        )
+        figures.add_row(candidate.node, *report.figures(candidate))
     page.write(figures, indent=2)

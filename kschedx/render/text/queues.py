@@ -8,7 +8,7 @@ from rich.text import Text
 
 from kschedx.api.quantity import show
 from kschedx.render.text.page import Page, Style, table
-from kschedx.reports.queues import ClusterQueueRow, QueueRow, QueuesReport
+from kschedx.reports.queues import ClusterQueueRow, FlavorQuota, QueueRow, QueuesReport
 
 _AMOUNTS = ("deserved", "allocated", "requested", "at most")
 _QUOTAS = ("flavor", "resource", "quota", "used", "borrowed", "free", "at most")
@@ -40,20 +40,7 @@ def render_queues(report: QueuesReport, style: Style) -> str:
 
 def _write_cluster_queues(page: Page, queues: Sequence[ClusterQueueRow]) -> None:
     """Write each ClusterQueue as a line, with one row for each quota below it."""
-    tables = [
-        [
-            (
-                own.flavor,
-                own.resource,
-                *(
-                    show(own.resource, n)
-                    for n in (own.nominal, own.used, own.borrowed, own.free, own.at_most)
-                ),
-            )
-            for own in queue.quotas
-        ]
-        for queue in queues
-    ]
+    tables = [[_quota_row(own) for own in queue.quotas] for queue in queues]
     cells = (_QUOTAS, *(row for rows in tables for row in rows))
     widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     for queue, rows in zip(queues, tables, strict=True):
@@ -70,6 +57,11 @@ def _write_cluster_queues(page: Page, queues: Sequence[ClusterQueueRow]) -> None
             page.write_unwrapped(
                 Text("  ".join(aligned), style="quiet" if row is _QUOTAS else ""), indent=4
             )
+
+
+def _quota_row(own: FlavorQuota) -> tuple[str, ...]:
+    amounts = own.nominal, own.used, own.borrowed, own.free, own.at_most
+    return own.flavor, own.resource, *(show(own.resource, amount) for amount in amounts)
 
 
 def write_queue(page: Page, queue: QueueRow, *, indent: int) -> None:
@@ -98,15 +90,6 @@ def _name(queue: QueueRow) -> str:
 
 def _amounts(queue: QueueRow) -> tuple[str, ...]:
     """Return the table cells for a queue's resources. Each cell has one line per resource."""
-    lines = [
-        (
-            name,
-            "" if own.deserved is None else show(name, own.deserved),
-            show(name, own.allocated),
-            show(name, own.requested),
-            "" if own.at_most is None else show(name, own.at_most),
-        )
-        for name, own in queue.resources.items()
-    ]
+    lines = [(name, *own.cells(name)) for name, own in queue.resources.items()]
     columns = zip(*lines, strict=True) if lines else [("-",), *[("",)] * len(_AMOUNTS)]
     return tuple("\n".join(column) for column in columns)

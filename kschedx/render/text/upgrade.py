@@ -19,7 +19,6 @@ from kschedx.render.text.page import (
     Style,
     table,
     write_footer,
-    write_headline,
     write_rows,
     write_sentences,
 )
@@ -33,7 +32,7 @@ _MAX_ROWS: Final = 10
 def render_upgrade(report: RolloutReport | RolloutList, style: Style) -> str:
     """Render a report on rollouts as text. Only commands and long names exceed the width."""
     page = Page(style)
-    write_headline(page, report.message, tones.of_report(report))
+    page.prose(report.message, style=tones.of_report(report))
     write_sentences(page, report.story)
     if isinstance(report, RolloutList):
         _write_list(page, report)
@@ -72,8 +71,7 @@ def _write_rollout(page: Page, report: RolloutReport) -> None:
     )
     if page.style.details:
         if report.failed_edits:
-            page.gap()
-            page.prose("What would not help (each simulated)", style="heading")
+            page.heading("What would not help (each simulated)")
         for failed in report.failed_edits:
             page.prose(f"{failed.message}: {failed.reason}", indent=2, prefix="- ")
         assumed = [("Assumed", text) for text in report.assumptions]
@@ -88,14 +86,12 @@ def _write_events(page: Page, report: RolloutReport) -> None:
     problem.
     """
     run = report.worst
-    page.gap()
-    page.prose(report.title, style="heading")
+    page.heading(report.title)
     _write_timeline(page, run.timeline)
     for line in dict.fromkeys(filter(None, (run.reason, *run.not_checked, *report.ending))):
         page.prose(line, indent=2, prefix="- ")
     if report.best is not None:
-        page.gap()
-        page.prose(report.alternative, style="heading")
+        page.heading(report.alternative)
         _write_timeline(page, report.difference())
 
 
@@ -134,8 +130,7 @@ def _write_list(page: Page, report: RolloutList) -> None:
     helping = [(node, count) for node, count in report.room.items() if count]
     if page.style.details:
         if report.room:
-            page.gap()
-            page.prose("Rollouts that complete with one more node", style="heading")
+            page.heading("Rollouts that complete with one more node")
         for node, count in report.room.items():
             page.prose(f"{node}: {format_count(count, 'rollout') if count else 'none'}", indent=2)
         page.block(("Assumed", text) for text in report.assumptions)
@@ -163,10 +158,7 @@ def _write_list(page: Page, report: RolloutList) -> None:
 
 
 def _write_grouped_rows(page: Page, report: RolloutList) -> None:
-    """Write a table of rollouts.
-
-    If there are many, rollouts with the same outcome and cause share a row.
-    """
+    """Write a table of rollouts. Of many, those with the same outcome and cause share a row."""
     groups: dict[tuple[RolloutOutcome, str], list[str]] = {}
     for rollout in report.rollouts:
         groups.setdefault((rollout.outcome, rollout.cause), []).append(str(rollout.workload))

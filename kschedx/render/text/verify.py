@@ -1,8 +1,4 @@
-"""Renders a VerifyReport as text.
-
-It shows how many replayed scheduler messages match those of the real scheduler. It also lists the
-messages that differ, and the pods that no longer fit their node.
-"""
+"""Renders a VerifyReport as text: messages that differ, and pods that no longer fit their node."""
 
 from __future__ import annotations
 

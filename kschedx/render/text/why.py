@@ -21,7 +21,6 @@ from kschedx.render.text.page import (
     Page,
     Style,
     write_footer,
-    write_headline,
     write_rows,
     write_sentences,
 )
@@ -41,7 +40,7 @@ _MIN_BAR_WIDTH: Final = 10
 def render_why(report: WhyReport, style: Style) -> str:
     """Render the report of `kschedx why` as text. Only commands and long names exceed the width."""
     page = Page(style)
-    write_headline(page, report.message, why_tones.of_report(report))
+    page.prose(report.message, style=why_tones.of_report(report))
     featured, has_hint = report.featured, False
     admission = report.admission
     is_named = featured is not None or admission is not None
@@ -53,8 +52,7 @@ def render_why(report: WhyReport, style: Style) -> str:
         has_hint = _write_admission(page, report, each)
     for explanation in report.shown if style.details else filter(None, [featured]):
         if explanation is not featured or len(report.overview) > 1:
-            page.gap()
-            page.prose(explanation.message, style="heading")
+            page.heading(explanation.message)
         has_hint = _write_explanation(page, report, explanation)
     has_hint = _write_workloads(page, report, has_hint=has_hint)
     if not has_hint:
@@ -71,8 +69,7 @@ def _write_workloads(page: Page, report: WhyReport, *, has_hint: bool) -> bool:
     """Write what concerns workloads themselves. Return whether the page ends with the hint to use --fix."""
     state, fixes, details = report.told_workload, report.creation_fixes, page.style.details
     for each in report.faulty if details else ():
-        page.gap()
-        page.prose(workload_headline(each), style="heading")
+        page.heading(workload_headline(each))
         write_sentences(page, (*each.diagnosis.story, *each.diagnosis.outlook))
         page.block(workload_details(each))
     if state is not None and details:
@@ -84,10 +81,7 @@ def _write_workloads(page: Page, report: WhyReport, *, has_hint: bool) -> bool:
 
 
 def _write_overview(page: Page, report: WhyReport) -> None:
-    """Write a table of the reasons why pods are Pending.
-
-    Without --details, it fits on one screen.
-    """
+    """Write a table of the reasons why pods wait. Without --details, it fits on one screen."""
     overview, faulty = report.overview, {each.diagnosis.code for each in report.faulty}
     if not overview:
         return
@@ -145,8 +139,7 @@ def _write_next_command(page: Page, row: OverviewRow, *, another: bool, has_targ
 def _write_admission(page: Page, report: WhyReport, admission: AdmissionExplanation) -> bool:
     """Write why a workload waits for Kueue. Return whether it ends with the hint to use --fix."""
     if admission is not report.admission:
-        page.gap()
-        page.prose(admission.message, style="heading")
+        page.heading(admission.message)
     write_sentences(page, (*admission.diagnosis.story, *admission.caveats))
     if admission.table:
         page.gap()
@@ -172,8 +165,7 @@ def _write_explanation(page: Page, report: WhyReport, explanation: Explanation) 
         page.gap()
         write_nodes(page, explanation)
     elif (later := explanation.also_blocked) and later.nodes and not page.style.details:
-        page.gap()
-        page.prose(f"Node by node, {later.condition}:", style="heading")
+        page.heading(f"Node by node, {later.condition}:")
         write_nodes(page, later)
     elif explanation.needs_funnel or (page.style.details and _hides_nodes(explanation)):
         _write_funnel(page, explanation)

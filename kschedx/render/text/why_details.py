@@ -9,7 +9,7 @@ from rich.table import Table
 from rich.text import Text
 
 from kschedx.api.quantity import show
-from kschedx.api.words import Paragraph, format_count, join_names
+from kschedx.api.words import Paragraph, agree, format_count, join_names
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.forecasts.scale_up import ScaleUp
 from kschedx.explain.rejections.also_blocked import AlsoBlocked
@@ -17,14 +17,11 @@ from kschedx.explain.rejections.blockers import Blocker, Combination
 from kschedx.explain.rejections.node_report import PodOnNode
 from kschedx.explain.reported.recorded import RecordedMessage
 from kschedx.render import why_tones
-from kschedx.render.text.page import Page, table
+from kschedx.render.text.page import Page, table, write_remainder
 
 _MAX_COMBINATIONS: Final = 5
 _MAX_CAUSES: Final = 50
-"""Maximum number of causes shown in the text output. The JSON output lists all of them.
-
-A pod can have thousands of causes, because each conflicting host port is a cause of its own.
-"""
+"""A pod can have thousands of causes, one for each host port. Only JSON lists them all."""
 _MAX_SCALE_UP_LINES: Final = 12
 """Maximum length of the autoscaler section in lines. JSON lists all NodePools and node groups."""
 
@@ -39,8 +36,7 @@ def write_details(page: Page, explanation: Explanation) -> None:
     _write_causes(page, explanation)
     otherwise = explanation.otherwise
     if otherwise is not None:
-        page.gap()
-        page.prose(f"If it were tried: {otherwise.diagnosis.reason}", style="heading")
+        page.heading(f"If it were tried: {otherwise.diagnosis.reason}")
         _write_causes(page, otherwise)
 
 
@@ -64,7 +60,7 @@ def _write_causes(page: Page, explanation: Explanation) -> None:
         page.gap()
         if explanation.feasible:
             others = explanation.node_count - len(explanation.feasible)
-            rest = "the other node" if others == 1 else f"the {others} other nodes"
+            rest = agree(others, "the other node", f"the {others} other nodes")
             page.write(Text(f"It fits {join_names(explanation.feasible)}, but not {rest}:"))
         _write_blockers(page, explanation)
     page.block(explanation.details())
@@ -82,10 +78,7 @@ def _write_causes(page: Page, explanation: Explanation) -> None:
 
 
 def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
-    """Write the section on the autoscaler.
-
-    It lists as many NodePools or node groups as fit within `_MAX_SCALE_UP_LINES` lines.
-    """
+    """Write the section on the autoscaler, with as many node groups as its lines allow."""
     count = min(len(scale_up.answers), _MAX_SCALE_UP_LINES)
     while count > 1:
         trial = Page(page.style)
@@ -97,10 +90,7 @@ def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
 
 
 def _write_groups(page: Page, scale_up: ScaleUp, count: int) -> None:
-    """Write whether the autoscaler adds a node, and why it cannot use each node group.
-
-    At most `count` node groups are listed.
-    """
+    """Write whether the autoscaler adds a node, and why it cannot use `count` of its groups."""
     page.block([("Autoscaler", scale_up.message)])
     shown = scale_up.answers[:count]
     if shown:
@@ -138,10 +128,7 @@ def _write_recorded(page: Page, recorded: RecordedMessage, *, indent: int = 0) -
 
 
 def _write_blockers(page: Page, result: Explanation | AlsoBlocked) -> None:
-    """Write the table of causes that block the pod.
-
-    Then write which nodes reject the pod for more than one cause.
-    """
+    """Write the table of causes, and then which nodes have more than one."""
     several = bool(result.combinations)
     blockers = result.blockers[:_MAX_CAUSES]
     numbers = ["nodes", "only this"] if several else ["nodes"]
@@ -157,9 +144,7 @@ def _write_blockers(page: Page, result: Explanation | AlsoBlocked) -> None:
     else:
         for blocker in blockers:
             _write_narrow(page, blocker, several=several)
-    more = len(result.blockers) - len(blockers)
-    if more:
-        page.write(Text(f"and {format_count(more, 'more cause')}", style="quiet"), indent=2)
+    write_remainder(page, len(result.blockers) - len(blockers), "cause")
     if several:
         _write_combinations(page, result.combinations)
 

@@ -134,8 +134,7 @@ def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:
         if waiting is not None and owner is not None and world.store.workload_of(waiting) == owner:
             continue
         spec = view.pod.spec
-        affinity = spec.affinity.node_affinity if spec.affinity is not None else None
-        shapes.setdefault(repr((view.requests, spec.node_selector, affinity)), view)
+        shapes.setdefault(repr((view.requests, spec.node_selector, spec.node_affinity)), view)
         if len(shapes) == MAX_POD_SHAPES:
             break
     return [_Shape.of(view) for view in shapes.values()]

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from typing import Any, Final, cast
 
-from kschedx.api.change import to_plain_values
 from kschedx.api.errors import KschedxError
+from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
 from kschedx.api.quantity import canonical, nano
 from kschedx.api.record import Record, field, replace
@@ -128,11 +128,11 @@ class Applier(Record):
         owners, stated = self.owners(before), _spec(manifest, self.manifests)
         own = {*(owners.own or ()), *fields_of(self.base and last and _spec(last, self.base))}
         dropped = own.difference(owners.others if owners.server_side else ())
-        live = to_plain_values(before).get("spec", {})
+        live = as_document(before).get("spec", {})
         kept = {name: value for name, value in live.items() if f"f:{name}" not in dropped}
         if has_option(manifest, owners.deploy_tool.replace):
             kept = {}
-        new = dict.fromkeys(stated) | to_plain_values(manifest).get("spec", {})
+        new = dict.fromkeys(stated) | as_document(manifest).get("spec", {})
         after: Any = apply_defaults(convert({"spec": kept | new}, type(before)), self.server)
         return replace(before, spec=after.spec)
 
@@ -212,12 +212,12 @@ def has_all_fields(item: Object, snapshot: Snapshot) -> bool:
 
 def _spec(item: Object, snapshot: Snapshot) -> Value:
     """Return the object's spec as plain values, with all fields that the snapshot has."""
-    return (snapshot.original(item) or to_plain_values(item)).get("spec") or {}
+    return (snapshot.original(item) or as_document(item)).get("spec") or {}
 
 
 def _saved_spec(item: Object) -> Value:
     """Return the object's spec with only the fields that `kschedx snapshot` saves."""
-    return to_plain_values(apply_allow_list(item)).get("spec") or {}
+    return as_document(apply_allow_list(item)).get("spec") or {}
 
 
 def _with_empty_fields(saved: Any, stated: Any) -> Any:

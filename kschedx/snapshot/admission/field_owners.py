@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import msgspec
 
-from kschedx.api.change import to_plain_values
+from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object, Struct
 from kschedx.api.record import replace
 from kschedx.ecosystem.deploy_tools import (
@@ -136,7 +136,7 @@ def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
         return saved
     if owners == FieldOwners():
         return saved
-    spec = to_plain_values(saved).get("spec")
+    spec = as_document(saved).get("spec")
     if isinstance(item, MERGED):  # of these, only the names in the spec matter
         spec = dict.fromkeys(spec or ())
     own = None if owners.own is None else within(owners.own, spec)

@@ -154,7 +154,6 @@ class SecurityLevel(Record):
         return cls(labels[ENFORCE], min(int(pinned[1]) if pinned else _END, server.minor))
 
     def violated_by(self, traits: Traits) -> list[SecurityRule]:
-        """Return the rules that forbid a pod with these traits."""
         codes = {code for code, _ in traits}
         return [
             rule

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from kschedx.api.change import to_plain_values
+from kschedx.api.json_patch import as_document
 from kschedx.api.kueue import QUEUE_LABEL, KueueSettings, LocalQueue
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
@@ -66,7 +66,7 @@ def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Itera
 
 
 def _shape(item: Workload, path: tuple[str, ...]) -> dict[str, Any]:
-    spec = value_at(to_plain_values(item), ".".join(("spec", *path, "spec"))) or {}
+    spec = value_at(as_document(item), ".".join(("spec", *path, "spec"))) or {}
     shape = {name: spec.get(name) for name in POD_SHAPE}
     for group in ("containers", "initContainers"):
         requests = (value_at(own, "resources.requests") or {} for own in spec.get(group, ()))
@@ -109,7 +109,7 @@ def immutable_in_pod(last: Pod, manifest: Pod) -> Iterator[InvalidField]:
     """
     fields = [
         f
-        for f in changed_fields(to_plain_values(last), to_plain_values(manifest))
+        for f in changed_fields(as_document(last), as_document(manifest))
         if f not in _MUTABLE_IN_PODS
     ]
     if fields:

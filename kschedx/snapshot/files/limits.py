@@ -17,7 +17,6 @@ SKIPPED_FACTOR: Final = 32
 This total includes the files that are skipped, such as logs.
 """
 MAX_FILES: Final = 1_000_000
-"""Maximum number of files in one archive."""
 
 _READ_BYTES: Final = 1 << 20
 BYTES_PER_VALUE: Final = 16

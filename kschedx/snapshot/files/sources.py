@@ -132,7 +132,6 @@ def example_names() -> list[str]:
 
 
 def _example_files() -> dict[str, str]:
-    """Return the file name of each bundled example, by the example's name."""
     files = [item.name for item in _EXAMPLES.iterdir()]
     return {_strip_gz_suffix(f).rpartition(".")[0]: f for f in files if f.endswith(_SUFFIXES)}
 

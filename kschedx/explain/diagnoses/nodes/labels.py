@@ -67,8 +67,7 @@ def who_fails(evidence: Evidence) -> str:
 
 def required_expressions(spec: PodSpec) -> Iterator[NodeSelectorRequirement]:
     """Yield the label expressions of all terms of the required node affinity."""
-    affinity = spec.affinity.node_affinity if spec.affinity is not None else None
-    required = affinity.required if affinity is not None else None
+    required = spec.required_nodes
     for term in required.node_selector_terms if required is not None else ():
         yield from term.match_expressions
 

@@ -45,7 +45,6 @@ class Constraint:
     distinct: bool
 
     def add(self, request: Request, device: PublishedDevice) -> bool:
-        """Add a device if it satisfies the constraint, and return whether it does."""
         raise NotImplementedError
 
     def remove(self, request: Request) -> None:

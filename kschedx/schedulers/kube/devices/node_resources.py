@@ -159,7 +159,6 @@ def _sum(own: ResourceList, more: Amounts) -> ResourceList:
 def _too_small(
     whole_pod: ResourceRequirements, requests: Amounts, limits: Amounts, taken: _DeviceUsage
 ) -> Iterator[PodLevelTooSmall]:
-    """Yield a cause for each pod-level request or limit that is too small."""
     for name, amount in thousandths(whole_pod.requests).items():
         if supported_at_pod_level(name) and requests[name] > amount:
             yield PodLevelTooSmall(name, "request")

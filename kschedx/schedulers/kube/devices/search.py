@@ -149,7 +149,6 @@ class DeviceSearch:
         raise AbortedError(ConstraintNotSupported(claim, index))
 
     def _device_counts(self, alternatives: Sequence[WantedRequest]) -> list[int]:
-        """Return the number of devices needed by each option of a device request."""
         numbers = []
         matches: list[dict[PublishedDevice, bool]] = [{} for _ in alternatives]
         for index, request in enumerate(alternatives):

@@ -107,8 +107,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         required = RequiredNodeAffinity.of(pod.pod)
         if required.terms is None and not required.labels and self.added_required is None:
             return Prepared(required, skip=True)
-        affinity = pod.pod.spec.affinity
-        rules = affinity.node_affinity if affinity is not None else None
+        rules = pod.pod.spec.node_affinity
         nodes = _named_nodes(rules) if rules is not None else None
         if nodes is not None and not nodes:
             return Prepared(required, rejects=(AffinityTermsConflict(),))
@@ -128,8 +127,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
 
         Raises CycleError for an invalid term.
         """
-        affinity = pod.pod.spec.affinity
-        rules = affinity.node_affinity if affinity is not None else None
+        rules = pod.pod.spec.node_affinity
         try:
             own = _parse_preferred(rules.preferred) if rules is not None else ()
         except SelectorError as error:

@@ -85,8 +85,7 @@ class NodeAffinity(PriorityFunction):
 
         Raises CycleError for a term that cannot be parsed.
         """
-        affinity = pod.pod.spec.affinity
-        rules = affinity.node_affinity if affinity is not None else None
+        rules = pod.pod.spec.node_affinity
         terms = []
         for preferred in rules.preferred if rules is not None else ():
             expressions = preferred.preference.match_expressions

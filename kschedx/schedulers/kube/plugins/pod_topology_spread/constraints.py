@@ -75,7 +75,6 @@ class SpreadConstraint(Record):
     """
 
     def counts(self, node: NodeView, pod: PodView, required: RequiredNodeAffinity) -> bool:
-        """Return whether the pods on this node count towards the constraint."""
         if self.honors_affinity and not required.matches(node):
             return False
         return not (
