@@ -133,10 +133,7 @@ class Planner:
         return attribute
 
     def constant(self, node: Expr) -> tuple[object] | None:
-        """Return (value,) if the node is a constant, and otherwise None.
-
-        Empty lists and maps do not count as constants.
-        """
+        """Return (value,) if the node is a constant, which empty lists and maps are not."""
         if isinstance(node, Literal):
             return (node.value,)
         if self.variable(node) in VARIABLES and self.checked.types[node].name == "type":

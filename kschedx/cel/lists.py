@@ -140,10 +140,7 @@ def same_set(a: list[object], b: list[object]) -> bool:
 
 
 def insert(target: dict[object, object], *entry: object) -> dict[object, object]:
-    """Add a key and value, or all entries of another map, to the map `target`.
-
-    Macros such as transformMap() use this to build their result.
-    """
+    """Add a key and value, or all entries of another map, to the map `target`."""
     new = entry[0] if len(entry) == 1 else {entry[0]: entry[1]}
     for key, value in new.items() if isinstance(new, dict) else ():
         if find(target, key):

@@ -22,10 +22,7 @@ The limit also applies after repetitions are expanded, such as `a{3}` to `aaa`.
 """
 _MAX_REPEATS: Final = 1000
 _MAX_DEPTH: Final = 249
-"""Maximum nesting depth of groups in a pattern.
-
-Go allows a syntax tree of 1,000 levels, and each group can add as many as 4 levels.
-"""
+"""Go allows a syntax tree of 1,000 levels, and each nested group can add as many as 4."""
 _MAX_STEPS: Final = 500_000_000
 """Maximum amount of work for one regular expression search.
 
@@ -151,10 +148,7 @@ def _expanded_size(tokens: Iterable[re.Match[str]]) -> int:
 
 
 def _may_be_go_class(part: str) -> bool:
-    r"""Return whether a Unicode class that RE2 rejects may be valid in Go.
-
-    An example is `\p{Letter}`.
-    """
+    r"""Return whether a Unicode class that RE2 rejects may be valid in Go."""
     unicode_class = re.fullmatch(r"\\[pP]\{?\^?([-A-Za-z_ ]+)\}?", part)
     if unicode_class is None or ("{" in part) != ("}" in part):
         return False

@@ -80,10 +80,7 @@ class Fold(Expr, eq=False):
     over: Expr
     variable: str
     second: str
-    """The name of the loop's second variable, such as `v` in `m.all(k, v, ...)`.
-
-    Empty if the loop has only one variable.
-    """
+    """The loop's second variable, such as `v` in `m.all(k, v, ...)`; empty if it has none."""
     total: str
     start: Expr
     condition: Expr

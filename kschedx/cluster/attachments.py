@@ -152,10 +152,7 @@ def find_attachments(snapshot: Snapshot, pods: Iterable[Pod]) -> Mapping[str, At
 def attached_elsewhere(
     pod: Pod, snapshot: Snapshot, where: Mapping[str, Attached]
 ) -> Iterator[AttachedElsewhere]:
-    """Yield the volumes that keep the pod from starting because they are attached elsewhere.
-
-    `where` is the result of `find_attachments`.
-    """
+    """Yield the volumes that keep the pod from starting because they are attached elsewhere."""
     for disk in disks_of(pod, snapshot):
         found = where.get(disk.volume)
         if found is not None and found.node != pod.spec.node_name:

@@ -19,10 +19,7 @@ from kschedx.snapshot.snapshot import Snapshot
 _PLACES: Final = (ZONE, REGION, BETA_ZONE, BETA_REGION)
 _PLACE_KEY: Final = lazy_compile(r"zone|region|rack|location|datacenter", re.IGNORECASE)
 _MIN_IDENTIFIER_LENGTH: Final = 8
-"""Minimum length of a node name or machine ID to search for inside label values.
-
-A shorter one could occur there by chance.
-"""
+"""A shorter node name or machine ID could occur inside a label value by chance."""
 
 
 def lasting_taints(node: Node) -> tuple[Taint, ...]:

@@ -50,17 +50,11 @@ class Candidate(Record):
     They are listed in the order in which the scheduler decided to keep them.
     """
     violated: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The PodDisruptionBudgets that evicting each victim would violate.
-
-    The keys are pods and the values are budgets, both as "namespace/name".
-    """
+    """The PodDisruptionBudgets that evicting each victim would violate."""
     rank: tuple[float, ...] = ()
     """The candidate's value for each of the scheduler's ranking criteria; higher is better."""
     not_checked: tuple[str, ...] = ()
-    """Scheduling rules that kschedx could not check.
-
-    One of them may still reject the pod on this node after the evictions.
-    """
+    """Scheduling rules that kschedx could not check."""
     equivalent_pods: tuple[PodView, ...] = ()
     """Pods that the real scheduler may evict instead of one of the `victims`.
 
@@ -77,10 +71,7 @@ class Preemption(Record):
     tried_nodes: tuple[str, ...] = ()
     candidates: Mapping[str, Candidate] = field(default_factory=dict)
     still_rejected: Mapping[str, NodeTrace] = field(default_factory=dict)
-    """Nodes that would still reject the pod after all lower-priority pods were evicted.
-
-    Maps each node's name to its filter results.
-    """
+    """Nodes that would still reject the pod after all lower-priority pods were evicted."""
     no_victims: tuple[str, ...] = ()
     """Names of the nodes that were tried but have no lower-priority pod to evict."""
     not_helpful: tuple[str, ...] = ()
@@ -127,10 +118,7 @@ class Preemption(Record):
 
     @property
     def nominated(self) -> tuple[str, ...]:
-        """Names of the nodes that the scheduler may nominate for the pod; empty if unknown.
-
-        The scheduler picks one of them.
-        """
+        """Names of the nodes that the scheduler may nominate for the pod; empty if unknown."""
         return () if self.undecided_by else self.best
 
     @property
@@ -188,20 +176,14 @@ class Attempt(Record, dict=True):
     test, another scheduler version wrote it. None accepts every reason.
     """
     by_nomination: bool = False
-    """Whether the scheduler chooses the pod's nominated node, regardless of scores.
-
-    It does so if the pod fits that node.
-    """
+    """Whether the scheduler chooses the pod's nominated node, regardless of scores."""
     round_robin: bool = False
     """Whether the scheduler takes turns among the nodes that have the highest score.
 
     It then goes through them in reverse name order. If False, it picks one at random.
     """
     may_reject: tuple[str, ...] = ()
-    """Plugins that kschedx does not model and that may reject the pod.
-
-    Because of them, the pod may not really fit a node that it seems to fit.
-    """
+    """Plugins that kschedx does not model and that may reject the pod."""
     error: str = ""
     """The scheduler's message if scheduling or preemption ends in an error; otherwise empty."""
     batch: Batch | None = None

@@ -95,10 +95,7 @@ class FilterPlugin(Plugin):
     """A plugin that can reject nodes for a pod. Subclasses keep no state between calls."""
 
     has_prefilter: ClassVar[bool] = False
-    """Whether this plugin has a PreFilter step in kube-scheduler.
-
-    A scheduler profile can disable that step.
-    """
+    """Whether it has a PreFilter step in kube-scheduler, which a profile can disable."""
     prefilter_since: ClassVar[int] = 0
     """The first Kubernetes minor version in which the plugin has a PreFilter."""
     needs_prefilter: ClassVar[bool] = False
@@ -121,10 +118,7 @@ class FilterPlugin(Plugin):
         return None if self.reads_beyond_node(pod, cluster) else frozenset()
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        """Compute the data that `filter` needs for this pod and that is the same for all nodes.
-
-        This is called once per pod.
-        """
+        """Compute the data that `filter` needs for this pod and that is the same for all nodes."""
         return Prepared()
 
     def filter(self, state: Any, node: NodeView) -> Iterable[Cause]:
@@ -142,10 +136,7 @@ class FilterPlugin(Plugin):
         return cluster.index.singly
 
     def add_details(self, state: Any, node: NodeView, causes: Sequence[Cause]) -> Sequence[Cause]:
-        """Return `causes` with details added for display.
-
-        The details only help to explain the rejection to users. They do not affect scheduling.
-        """
+        """Return `causes` with details added for display."""
         return causes
 
     def update_state(
@@ -190,10 +181,7 @@ class ScorePlugin(Plugin):
     """A plugin that scores the feasible nodes for a pod."""
 
     has_prescore: ClassVar[bool] = False
-    """Whether this plugin has a PreScore step in kube-scheduler.
-
-    A scheduler profile can disable that step.
-    """
+    """Whether it has a PreScore step in kube-scheduler, which a profile can disable."""
     needs_prescore: ClassVar[bool] = False
     """Whether, in kube-scheduler, this plugin's Score fails if its PreScore has not run."""
     score_since: ClassVar[int] = 0

@@ -88,10 +88,7 @@ class SimulatedQueue:
         raise NotImplementedError
 
     def pop(self, now: Seconds) -> tuple[QueuedPod, ...]:
-        """Remove and return the pods that the scheduler tries next, as one batch.
-
-        The result is empty if no pod is ready to be tried at time `now`.
-        """
+        """Remove and return the pods that the scheduler tries next, as one batch."""
         raise NotImplementedError
 
     def peek(self) -> QueuedPod | None:

@@ -459,10 +459,7 @@ class Rewriter:
         return known
 
     def _change(self, info: types.Type, field: str) -> Change | None:
-        """Return the function that rewrites values of this type.
-
-        Return None if such values contain nothing to rewrite.
-        """
+        """Return the function that rewrites values of this type."""
         if isinstance(info, types.DictType) and isinstance(info.value_type, types.StructType):
             change_key = self._changes.get(TEXTS[field]) or (lambda key: key)
             return lambda items: {change_key(key): self(item) for key, item in items.items()}

@@ -49,10 +49,7 @@ def _claims(pod: Pod) -> Iterator[str]:
 
 
 def claim_error(pod: Pod, snapshot: Snapshot) -> str:
-    """Return Karpenter's message if a PersistentVolumeClaim makes it ignore the pod.
-
-    Otherwise return "".
-    """
+    """Return Karpenter's message if a PersistentVolumeClaim makes it ignore the pod."""
     for name in _claims(pod):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         if claim is None:

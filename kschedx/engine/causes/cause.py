@@ -80,10 +80,7 @@ class Cause(Record):
         return self.subject()
 
     def detail(self) -> str:
-        """Return details of the cause on one node, which a table shows below the cause's label.
-
-        The text may be empty.
-        """
+        """Return details of the cause on one node, which a table shows below the cause's label."""
         return self.sentence()
 
     def pattern(self) -> Hashable:

@@ -121,10 +121,7 @@ class VolumeOutOfReach(ClaimCause):
     wanted: tuple[str, ...]
     """The node affinity terms of the volume; a node has to match one of them."""
     has: tuple[str, ...]
-    """The node's labels, each as "key=value".
-
-    Only the labels that appear in the volume's node affinity are included.
-    """
+    """The node's labels that the volume's node affinity names, each as "key=value"."""
 
     @classmethod
     def from_node(
@@ -222,10 +219,7 @@ class TopologyNotAllowed(ClaimCause):
     wanted: tuple[str, ...]
     """The allowed topologies of the StorageClass; a node has to match one of them."""
     has: tuple[str, ...]
-    """The node's labels, each as "key=value".
-
-    Only the labels that appear in the StorageClass's `allowedTopologies` are included.
-    """
+    """The node's labels that `allowedTopologies` names, each as "key=value"."""
 
     def sentence(self) -> str:
         return (

@@ -160,10 +160,7 @@ class CapacityShort(Obstacle):
     needed: str
     """The requested quantity, rounded according to the device's `requestPolicy`."""
     left: str | None
-    """The amount of the capacity that is still free on the device.
-
-    None if the device does not have this capacity at all.
-    """
+    """The free amount; None if the device does not have this capacity at all."""
     total: str | None
     claims: tuple[str, ...] = ()
     """The claims ("namespace/name") that hold a share of the device, sorted."""
@@ -237,15 +234,9 @@ class ConstraintViolated(Obstacle):
     distinct: bool
     """Whether the constraint requires distinct attribute values instead of equal ones."""
     value: str | None
-    """This device's value for the attribute that the claim's constraint compares.
-
-    None if the device lacks the attribute.
-    """
+    """The device's value of the attribute; None if it lacks the attribute."""
     others: tuple[str, ...] = ()
-    """The attribute values of the devices that are already chosen for the claim.
-
-    The attribute is the one that the claim's constraint compares.
-    """
+    """The attribute values of the devices that are already chosen for the claim."""
 
     def text(self) -> str:
         if self.value is None:
@@ -291,10 +282,7 @@ class RequestFindings(Record):
     A request for an extended resource may have no claim. The pod's name is used then.
     """
     request: str
-    """The name of the device request.
-
-    For an entry of `firstAvailable`, it has the form "request/subrequest".
-    """
+    """The request, or "request/subrequest" for an entry of `firstAvailable`."""
     device_class: str
     count: int | None
     """The number of devices requested; None if the request is for all matching devices."""
@@ -307,10 +295,7 @@ class RequestFindings(Record):
 
     @property
     def name(self) -> str:
-        """The name of the device request as shown in messages, such as "request gpus".
-
-        A request for an extended resource is shown as that resource, such as "nvidia.com/gpu".
-        """
+        """The name of the device request as shown in messages, such as "request gpus"."""
         return self.resource or f"request {self.request}"
 
     @property
@@ -371,10 +356,7 @@ class RequestFindings(Record):
 
 
 def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
-    """Count the unusable devices by reason, and yield (count, reason, wording for all devices).
-
-    An example is (2, "in use by prod/a", "all in use by prod/a").
-    """
+    """Count the unusable devices by reason, and yield (count, reason, wording for all devices)."""
     groups_by_text: dict[tuple[str, str], list[DeviceGroup]] = {}
     for group in groups:
         if group.obstacle is not None:

@@ -200,10 +200,7 @@ class DeviceNotReady(DeviceClaimCause):
 
 
 class OptionalOperationsMissing(DeviceClaimCause):
-    """A device of the ResourceClaim needs a newer kubelet than the node has.
-
-    The kubelet does not declare a feature that the device requires.
-    """
+    """A device of the ResourceClaim needs a newer kubelet than the node has."""
 
     code: ClassVar[str] = "device-needs-newer-kubelet"
 
@@ -335,10 +332,7 @@ class DeviceClassNotFound(DeviceClaimCause):
 
     code: ClassVar[str] = "device-class-not-found"
     request: str
-    """The name of the device request.
-
-    For an entry of `firstAvailable`, it has the form "request/subrequest".
-    """
+    """The request, or "request/subrequest" for an entry of `firstAvailable`."""
     device_class: str
 
     def sentence(self) -> str:
@@ -388,10 +382,7 @@ class SelectorFailed(Cause):
     Empty if the selector itself is invalid.
     """
     request: str = ""
-    """Name of the device request that uses the selector.
-
-    For an entry of `firstAvailable`, it has the form "request/subrequest".
-    """
+    """The request, or "request/subrequest" for an entry of `firstAvailable`."""
     missing: str = ""
     """The part of the CEL expression that refers to a missing device attribute or capacity."""
 

@@ -100,10 +100,7 @@ class NoRoomForQueue(Cause):
 
 
 class PluginRefuses(Cause):
-    """A Volcano plugin protects the running pod from eviction.
-
-    This generic cause is used if there is no more specific one for the plugin.
-    """
+    """A Volcano plugin protects the running pod from eviction."""
 
     code: ClassVar[str] = "plugin-refuses"
     plugin: str

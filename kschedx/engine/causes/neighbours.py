@@ -166,11 +166,7 @@ class SkewTooLarge(Cause):
     domains: int
     """The number of topology domains that are eligible for the spread constraint."""
     min_domains: int
-    """The `minDomains` of the topology spread constraint.
-
-    If there are fewer eligible domains than this, the emptiest domain is taken to have 0 matching
-    pods.
-    """
+    """With fewer eligible domains, the emptiest one is taken to have 0 matching pods."""
 
     @property
     def skew(self) -> int:

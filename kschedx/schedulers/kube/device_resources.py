@@ -47,10 +47,7 @@ class DeviceResources(Record):
     If a node does not list such a resource as allocatable, the pod must get it from DRA devices.
     """
     unknown: frozenset[str] = frozenset()
-    """The resources for which it is unknown whether a DeviceClass provides them.
-
-    This happens when the snapshot contains no DeviceClasses.
-    """
+    """The resources that a DeviceClass may provide, if the snapshot has no DeviceClasses."""
 
 
 NO_DEVICES: Final = DeviceResources()

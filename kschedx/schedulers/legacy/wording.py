@@ -80,10 +80,7 @@ _ERRORS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
 
 
 def error_in(verdict: Verdict | None) -> str:
-    """Return the error message if a verdict aborts the whole scheduling cycle.
-
-    Returns "" if the verdict only rejects a node.
-    """
+    """Return the error message if a verdict aborts the whole scheduling cycle."""
     causes = verdict.causes if verdict is not None else ()
     return next((_text(cause, _ERRORS) for cause in causes if type(cause) in _ERRORS), "")
 

@@ -24,10 +24,7 @@ States = tuple[Any, ...]
 
 
 class PluginRules(Rules):
-    """The base class for checking one pod against nodes with a list of filter plugins.
-
-    Subclasses choose the plugins and prepare them for the pod.
-    """
+    """The base class for checking one pod against nodes with a list of filter plugins."""
 
     nominated: Mapping[str, Sequence[PodView]]
     """Nominated pods by node name. The filters treat them as if they already ran there."""
@@ -88,10 +85,7 @@ class PluginRules(Rules):
     def _with_nominated_pods(
         self, node: NodeView, states: States
     ) -> tuple[NodeView, States] | None:
-        """Add the pods nominated for a node, and return the updated node and plugin states.
-
-        Returns None if no pod is nominated for the node.
-        """
+        """Add the pods nominated for a node, and return the updated node and plugin states."""
         nominated = self.nominated.get(node.name)
         if not nominated:
             return None

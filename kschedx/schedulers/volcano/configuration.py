@@ -25,10 +25,7 @@ KUBERNETES: Final = parse_release("1.36", {})
 
 
 class Switch(enum.Enum):
-    """An on/off setting of a Volcano plugin, such as `enableJobOrder`.
-
-    Each member's value is its key in the configuration.
-    """
+    """An on/off setting of a Volcano plugin, such as `enableJobOrder`."""
 
     JOB_ORDER = "enableJobOrder"
     JOB_READY = "enableJobReady"
@@ -169,10 +166,7 @@ class VolcanoConfiguration(Record):
 
     @property
     def texts(self) -> frozenset[str]:
-        """All strings in the arguments of plugins and actions, split at commas.
-
-        Some of them may be resource names, such as "nvidia.com/gpu".
-        """
+        """All strings in the arguments of plugins and actions, split at commas."""
         plugins = (plugin.arguments for tier in self.tiers for plugin in tier)
         texts = [t for a in (*plugins, *self.arguments.values()) for i in a.items() for t in i]
         parts = (

@@ -83,10 +83,7 @@ class VolcanoPlugin:
         raise NotImplementedError
 
     def preemptive(self, queue: Queue, task: Task) -> Cause | None:
-        """Return why the queue may not evict other queues' pods to make room for the task.
-
-        Returns None if the queue may evict them.
-        """
+        """Return why the queue may not evict other queues' pods to make room for the task."""
         raise NotImplementedError
 
     # Victims: those of the candidates that may be evicted; None abstains.
@@ -170,10 +167,7 @@ SWITCHES: Final[Mapping[str, Switch | None]] = {
     "allocated": None,
     "deallocated": None,
 }
-"""The option in Volcano's configuration that enables each plugin callback.
-
-The value is None for a callback that is always enabled.
-"""
+"""The option that enables each plugin callback; None for one that is always enabled."""
 
 
 def registers(plugin: VolcanoPlugin, callback: str) -> bool:

@@ -101,10 +101,7 @@ def _protection(
 
 
 def _victim_plugins(session: Session, callback: str) -> Iterator[VolcanoPlugin]:
-    """Yield the plugins that have this callback enabled, in the configured order.
-
-    `callback` is "preemptable" or "reclaimable".
-    """
+    """Yield the plugins that have this callback enabled, in the configured order."""
     switch = SWITCHES[callback]
     for plugin in (own for tier in session.tiers for own in tier):
         option = session.configuration.plugin(plugin.name)

@@ -70,10 +70,7 @@ class SessionState:
             self.jobs[key] = JobInfo(group, queue, priority)
 
     def victims_in_order(self, evictor: Task, victims: Sequence[Task]) -> Heap[Task]:
-        """Return the victims as a heap that pops them in eviction order.
-
-        `evictor` is the task for which they would be evicted.
-        """
+        """Return the victims as a heap that pops them in eviction order."""
         raise NotImplementedError
 
 

@@ -25,15 +25,9 @@ _CONTAINER: Final = {
 }
 _FILES: Final = {"defaultMode": 0o644}
 _POD: Final = "pod"
-"""Placeholder field name for the `spec` of a pod template.
-
-It is used as a key in this module's tables of defaults.
-"""
+"""Placeholder field name for the `spec` of a pod template."""
 _WORKLOAD: Final = "workload"
-"""Placeholder field name for the `spec` of any workload, such as a Deployment.
-
-It is used as a key in this module's tables of defaults.
-"""
+"""Placeholder field name for the `spec` of any workload, such as a Deployment."""
 _DEFAULTS: Final[Mapping[str, Mapping[str, Any]]] = {
     _POD: {
         "dnsPolicy": "ClusterFirst",

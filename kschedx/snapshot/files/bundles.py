@@ -51,10 +51,7 @@ class BundleEntry(Record):
 
 
 Layout = Callable[[tuple[str, ...]], BundleEntry | None]
-"""A function that derives the kind and namespace from a file's path in a support bundle.
-
-It returns None if the file is irrelevant.
-"""
+"""A function that derives the kind and namespace from a file's path in a support bundle."""
 
 
 def _stem(file: str) -> str:

@@ -52,10 +52,7 @@ Both kubectl and kschedx write items in this order.
 _MAX_DIGITS: Final = 300
 _MAX_UNCLOSED: Final = 10_000
 _LONG_LIST_BYTES: Final = PART_BYTES
-"""Size above which a JSON List is read in parts.
-
-The line numbers of its objects are then not recorded.
-"""
+"""A larger JSON List is read in parts, without the line numbers of its objects."""
 _LONG_YAML_BYTES: Final = 256 << 10
 _OTHER_LIST: Final = lazy_compile(rb'"kind"\s*:\s*"(?!List")')
 _POD_TABLE: Final = b'"PodTable"'

@@ -16,10 +16,7 @@ from kschedx.api.lazy_regex import lazy_compile
 
 PART_BYTES: Final = 4 << 20
 _MAX_ITEM_BYTES: Final = 4 * PART_BYTES
-"""Maximum size of one List item when a List is streamed.
-
-With larger items, the repeated search for the item's end would be slow.
-"""
+"""With larger items in a streamed List, the repeated search for their end would be slow."""
 _MAX_SPLIT_ATTEMPTS: Final = 3
 _HEAD: Final = lazy_compile(rb'\s*\{[^\\\[]*?"items"\s*:\s*(?=\[)')
 _FIRST_ITEM: Final = lazy_compile(rb'\[\s*(\{\s*"[^"\\]+")')

@@ -56,10 +56,7 @@ _NATIVE: Final = "kubernetes.io/"
 _HUGEPAGES: Final = "hugepages-"
 _PREFIXES: Final = ("requests.", "limits.", "count/", _HUGEPAGES, "attachable-volumes-")
 _INVALID: Final = "!/"
-"""Marker that makes the pseudonym of a resource name invalid.
-
-It is added if the original name is invalid.
-"""
+"""Marker that makes the pseudonym of an invalid resource name invalid too."""
 _KUBERNETES: Final = ".k8s.io"
 _OTHER_DOMAIN: Final = ".example"
 _JOINTS: Final = (_STORAGE_QUOTA, _DEVICE_CLASS, *_PREFIXES, _INVALID, "__", "/", ",")
@@ -298,10 +295,7 @@ class Redaction:
         """The redacted snapshot, with the objects in their original order."""
 
     def with_messages(self, messages: Mapping[str, str]) -> Snapshot:
-        """Return the redacted snapshot with new messages in the pods' PodScheduled conditions.
-
-        `messages` maps each pod's key to its message.
-        """
+        """Return the redacted snapshot with new messages in the pods' PodScheduled conditions."""
         pods = self.snapshot.all(Pod)
         return self.snapshot.with_objects(
             _with_message(pods[key], message) for key, message in messages.items()

@@ -45,10 +45,7 @@ _CALL: Final = lazy_compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
 def redact_expression(
     expression: str, name: Callable[[str], str], text: Callable[[str], str]
 ) -> str:
-    """Redact a CEL expression.
-
-    The function `name` replaces each identifier, and the function `text` each string literal.
-    """
+    """Redact a CEL expression."""
     if expression == INVALID:
         return expression
 

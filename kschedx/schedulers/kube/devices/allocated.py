@@ -38,10 +38,7 @@ class Allocated(Record, eq=False):
 
 
 def collect_allocated(claims: Iterable[ResourceClaim], *, shares: bool) -> Allocated:
-    """Collect the devices allocated to these claims.
-
-    `shares` says whether several claims can share a device.
-    """
+    """Collect the devices allocated to these claims."""
     whole: dict[DeviceId, ResourceClaim] = {}
     holders: dict[DeviceId, tuple[ResourceClaim, ...]] = {}
     consumed: dict[DeviceId, dict[str, int]] = {}

@@ -16,10 +16,7 @@ from kschedx.schedulers.kube.devices.published import PublishedDevice
 from kschedx.schedulers.kube.devices.requests import AbortedError, WantedClaim, untolerated_taint
 
 _MIN_STEPS_TO_CACHE: Final = 100
-"""Minimum number of steps that a failed branch of the search must take to be cached.
-
-A cache lookup costs about as much as ten steps.
-"""
+"""A lookup costs about ten steps, so a failed branch with fewer than this is not cached."""
 
 
 class DeadEnds:

@@ -46,10 +46,7 @@ def earlier_claim(pod: Pod, claims: Mapping[str, ResourceClaim]) -> ResourceClai
 
 
 class ExtendedResources(Record, eq=False):
-    """The extended resources that a pod requests.
-
-    This class is used only if DRA devices may provide some of them.
-    """
+    """The extended resources that a pod requests."""
 
     pod: Pod
     amounts: Mapping[str, int]

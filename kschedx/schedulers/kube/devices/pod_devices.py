@@ -34,10 +34,7 @@ from kschedx.schedulers.kube.devices.search import DeviceSearch, OnDeadEnd
 Allocation = tuple[tuple[ChosenDevice, ...], ...]
 """The devices chosen for each unallocated claim, in the order of the pod's claims."""
 Result = tuple[tuple[Cause, ...], Allocation]
-"""The result of a device search on one node.
-
-If the search fails, this is the reasons why. Otherwise it is the chosen devices.
-"""
+"""The result of a device search on one node."""
 EarlierResults = dict[str, tuple[Node, tuple[object, ...], Result]]
 """Cached results of device searches, by node name.
 
@@ -61,10 +58,7 @@ class PodDevices(Record, eq=False, dict=True):
     earlier: EarlierResults
     """Cached results from earlier scheduling attempts for the same pod."""
     results: dict[str, tuple[Node, Result]] = field(default_factory=dict)
-    """Cached results of device searches, by node name.
-
-    Preemption dry runs reuse them, because evicting pods frees no devices.
-    """
+    """Cached searches by node name. Dry runs reuse them, as evictions free no devices."""
 
     @cached_property
     def classes(self) -> tuple[str, ...]:

@@ -50,10 +50,7 @@ class Claims:
     everywhere: list[Cause] = field(default_factory=list)
     """Problems with the claims that apply to every node."""
     bound: list[tuple[str, str, tuple[NodeTerm, ...]]] = field(default_factory=list)
-    """The bound claims whose volumes have node affinity.
-
-    Each entry is (claim key, volume name, node affinity terms).
-    """
+    """(claim key, volume name, terms) for each bound claim whose volume has a node affinity."""
     waiting: list[tuple[PersistentVolumeClaim, Matches]] = field(default_factory=list)
     """WaitForFirstConsumer claims, smallest first, each with the volumes that it could get."""
 

@@ -109,10 +109,7 @@ class MatchingPods(Record):
         return replace(self, counts=counts, any=self.any or any(map(self.match, came)))
 
     def on(self, labels: Labels) -> Match[Keys] | None:
-        """Return a matching pod that runs in the same topology domain as a node, or None.
-
-        `labels` are the node's labels.
-        """
+        """Return a matching pod that runs in the same topology domain as a node, or None."""
         pair = self.domain(labels)
         return self.counts.example(pair) if pair and self.counts.count(pair) > 0 else None
 

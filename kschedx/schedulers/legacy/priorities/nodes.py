@@ -128,10 +128,7 @@ class NodeLabel(Record, PriorityFunction):
 
 ANNOTATION: Final = "scheduler.alpha.kubernetes.io/preferAvoidPods"
 Signature = tuple[str, str] | tuple[()]
-"""The kind and UID of the pod's controller.
-
-Empty unless the controller is a ReplicaSet or ReplicationController.
-"""
+"""The kind and UID of the pod's ReplicaSet or ReplicationController; else empty."""
 
 _KINDS: Final = ("ReplicationController", "ReplicaSet")
 

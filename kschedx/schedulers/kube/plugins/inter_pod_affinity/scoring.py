@@ -53,10 +53,7 @@ def affinity_scores(
 def _weights(
     terms: AffinityTerms, pod: PodView, namespace_labels: Mapping[str, str], hard_weight: int
 ) -> Iterator[tuple[str, int]]:
-    """Yield (topology key, weight) for each of `terms` that selects the new pod.
-
-    `terms` are the affinity terms of a running pod.
-    """
+    """Yield (topology key, weight) for each of `terms` that selects the new pod."""
     weighted = [(term, hard_weight) for term in terms.required] if hard_weight > 0 else []
     weighted += [(term, term.weight) for term in terms.preferred]
     weighted += [(term, -term.weight) for term in terms.preferred_anti]

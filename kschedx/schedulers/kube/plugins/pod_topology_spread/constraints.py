@@ -55,10 +55,7 @@ class SpreadConstraint(Record):
     selector: Selector
     """The label selector for the pods to count. Only pods in the same namespace count."""
     min_domains: int = 1
-    """The constraint's `minDomains`.
-
-    If fewer topology domains exist, the skew is computed against a global minimum of 0 pods.
-    """
+    """If fewer domains exist, the skew is computed against a global minimum of 0 pods."""
     honors_affinity: bool = True
     """Whether only nodes that match the pod's node affinity and nodeSelector are counted."""
     honors_taints: bool = False

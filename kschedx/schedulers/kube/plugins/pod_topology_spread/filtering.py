@@ -26,10 +26,7 @@ from kschedx.schedulers.kube.plugins.pod_topology_spread.constraints import (
 )
 
 NO_DOMAIN: Final = 2**31 - 1
-"""The global minimum pod count of a spread constraint that has no topology domains.
-
-As in kube-scheduler, it is the largest int32.
-"""
+"""The global minimum of a constraint without domains: the largest int32, as upstream."""
 
 
 class DomainCounts:
@@ -77,10 +74,7 @@ class SpreadState(Record, dict=True):
     required: RequiredNodeAffinity
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[DomainCounts, ...] = ()
-    """For each spread constraint, the number of matching pods in each domain.
-
-    Look up a constraint's entry with its `slot` as the index.
-    """
+    """The number of matching pods in each domain, at each constraint's `slot`."""
 
     @classmethod
     def of(

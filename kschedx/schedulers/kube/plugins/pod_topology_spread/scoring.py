@@ -26,10 +26,7 @@ class SpreadScores(Record):
 
     constraints: tuple[SpreadConstraint, ...]
     counts: tuple[Mapping[str, int], ...]
-    """For each spread constraint, the number of matching pods in each domain.
-
-    Look up a constraint's entry with its `slot` as the index.
-    """
+    """The number of matching pods in each domain, at each constraint's `slot`."""
     weights: tuple[float, ...]
     """The weight of each constraint. A topology key with more domains weighs more."""
     ignored: frozenset[str]

@@ -68,10 +68,7 @@ class PodClaims(Record):
     bound: BoundClaims
     waiting: tuple[WaitingClaim, ...]
     results: dict[str, tuple[Node, list[Cause], ChosenVolumes]] = field(default_factory=dict)
-    """Cached filter results by node name.
-
-    The results do not depend on other pods, so preemption dry runs reuse them.
-    """
+    """Cached results by node name. Dry runs reuse them, as no other pod affects them."""
 
 
 class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
