@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import ResourcePods
@@ -49,8 +49,9 @@ from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.order import sort_key
-from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.controllers.templates import pod_from_template
+
+if TYPE_CHECKING:
+    from kschedx.simulate.control_plane import ControlPlane
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -172,6 +173,7 @@ def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> F
 
 def _rollback(found: Investigation, plane: ControlPlane) -> Fix | None:
     """Return the rollback of a stuck rollout, if the API server accepts the old pods and it completes."""
+    from kschedx.simulate.controllers.templates import pod_from_template
     from kschedx.simulate.scenarios.stopped_rollout import rollback_fix
 
     cluster, subject = found.evidence.cluster, found.evidence.subject

@@ -1,10 +1,10 @@
-"""The work that `why` does while a long list of pods arrives, instead of afterwards.
+"""The work that `why` does while it waits for the API server, instead of afterwards."""
 
-The API server writes such a list more slowly than kschedx decodes it, so there is time to spare.
-"""
-
-from collections.abc import Mapping
+import sys
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from importlib import import_module
+from threading import Thread
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -14,8 +14,29 @@ if TYPE_CHECKING:
     from kschedx.snapshot.snapshot import Snapshot
 
 
+_SWITCH_SECONDS = 0.0005
+"""How soon a request gets the interpreter back from the imports. Python's default is 10 times that."""
+
+
+@contextmanager
+def importing_the_answer() -> Iterator[None]:
+    """Import the code of the answer in another thread while the block runs."""
+    before = sys.getswitchinterval()
+    sys.setswitchinterval(_SWITCH_SECONDS)
+    thread = Thread(target=import_module, args=("kschedx.answers.why",), daemon=True)
+    thread.start()
+    try:
+        yield
+        thread.join()  # a process that forks must have no other thread
+    finally:
+        sys.setswitchinterval(before)
+
+
 class HeadStart:
-    """A PodListener that imports the code of the answer, and builds the view of the cluster."""
+    """A PodListener that builds the view of the cluster while a long list of pods arrives.
+
+    The API server writes such a list more slowly than kschedx decodes it, so there is time to spare.
+    """
 
     def __init__(self, request: "SchedulerChoice") -> None:
         self._request = request
@@ -27,7 +48,6 @@ class HeadStart:
             from kschedx.answers.setup import set_up
             from kschedx.cluster.views import ViewBuilder
 
-            import_module("kschedx.answers.why")
             self._builder = ViewBuilder(set_up(self._request, version).scheduler.accounting)
         self._builder.add(pods)
 

@@ -4,11 +4,12 @@ import math
 import re
 import sys
 from collections.abc import Collection, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, TypeVar
 
 from kschedx.api.errors import KschedxError
+from kschedx.cli.head_start import importing_the_answer
 from kschedx.cli.kubectl_options import overrides_of
 from kschedx.cli.options import Display, Sources, parse_duration
 from kschedx.cli.progress import progress_bar
@@ -71,7 +72,8 @@ class LiveCluster:
 
         cluster = self.access.connect()
         try:
-            with progress_bar(sys.stderr, "reading the cluster", quiet=display.quiet) as progress:
+            bar = progress_bar(sys.stderr, "reading the cluster", quiet=display.quiet)
+            with bar as progress, importing_the_answer() if listener else nullcontext():
                 snapshot = read_cluster(
                     cluster,
                     essential=essential,

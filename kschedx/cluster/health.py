@@ -19,7 +19,7 @@ from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.event_phrases import EVENT_WORDS
-from kschedx.ecosystem.kubelet import IMAGE_ERRORS
+from kschedx.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS
 from kschedx.snapshot.other_objects import FAILED_PHASES, failing_conditions
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -80,6 +80,8 @@ def _of_pod(pod: Pod, cluster: ClusterView) -> Fault | None:
     statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
     if pod.ready or pod.status.phase == SUCCEEDED:
         return None
+    if setback := _lost_sandbox(pod, cluster.snapshot):
+        return Fault("cannot start again", f"has the Warning {setback.reason}{setback.with_words}")
     for own in statuses:
         waits, ended = own.state.waiting, own.state.terminated or own.last_state.terminated
         if waits is not None and waits.reason in IMAGE_ERRORS:
@@ -94,6 +96,16 @@ def _of_pod(pod: Pod, cluster: ClusterView) -> Fault | None:
         return Fault(state if pod.terminal else "cannot start", state)
     probe = latest_event(cluster.snapshot, pod, "Unhealthy")
     return Fault("is not Ready", f"runs, but is not Ready{probe.with_words if probe else ''}")
+
+
+def _lost_sandbox(pod: Pod, snapshot: Snapshot) -> Reported | None:
+    """Return the event of a pod that ran, and now gets no sandbox. Its exit codes are older."""
+    states = [own.state for own in pod.status.container_statuses]
+    stopped = states and all(own.waiting or own.terminated for own in states)
+    if pod.pending or pod.terminal or not stopped:
+        return None
+    last = latest_event(snapshot, pod, *SANDBOX_EVENTS, "BackOff", "Failed")
+    return last if last is not None and last.reason in SANDBOX_EVENTS else None
 
 
 def _of_crash(pod: Pod, status: ContainerStatus, ended: Terminated | None) -> Fault:

@@ -17,6 +17,7 @@ from kschedx.api.workloads.job import CronJob, Job, JobStatus
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.claims import class_of
 from kschedx.cluster.clock import CONTROLLER_SECONDS, Calendar
+from kschedx.cluster.events import events_of
 from kschedx.cluster.health import fault_of
 from kschedx.cluster.revisions import is_of_revision, revisions_of, template_facts
 from kschedx.cluster.views import ClusterView
@@ -70,7 +71,8 @@ def _is_unseen(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
         is_blank = item.status == JobStatus() and not value_at(original, "status.startTime")
         return is_known and is_blank and bool(item.replicas)
     if item.one_per_node:  # older snapshots lack its observedGeneration
-        return not item.desired_pods
+        events = events_of(snapshot, item)
+        return not item.desired_pods and not any("controller" in own.component for own in events)
     return item.observed_generation is not None and bool(item.replicas)
 
 

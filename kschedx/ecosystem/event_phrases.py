@@ -363,7 +363,13 @@ PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = {
         "TLS handshake timeout",
     ),
     Meaning.NOT_FOUND: ("not found", "manifest unknown", "does not exist", "No such file"),
-    Meaning.TIMED_OUT: ("timed out", "timeout expired", "deadline exceeded", "DeadlineExceeded"),
+    Meaning.TIMED_OUT: (
+        "timed out",
+        "timeout expired",
+        "deadline exceeded",
+        "DeadlineExceeded",
+        "request did not complete within",
+    ),
     # The runtime's storage comes last, because a cause such as a full disk says more.
     Meaning.RUNTIME_STORAGE: (
         "error creating overlay mount",

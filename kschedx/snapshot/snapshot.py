@@ -21,6 +21,7 @@ TAKEN_AT: Final = "kschedx.io/taken-at"
 COMPLETE: Final = "kschedx.io/complete"
 UNREAD: Final = "kschedx.io/unread"
 ASKED: Final = "kschedx.io/asked"
+LACKS_WARNINGS: Final = "kschedx.io/lacks-warnings"
 REDACTED: Final = "kschedx.io/redacted"
 """Annotation that is "true" if a saved snapshot is redacted.
 
@@ -130,6 +131,8 @@ class Snapshot(Record):
     """Whether a field that no object states may be set in the cluster, as in an older snapshot."""
     lacks_pods: bool = False
     """Whether the input evidently has only some of the cluster's pods."""
+    lacks_warnings: bool = False
+    """Whether the limit of one request has cut off some of the cluster's Warnings."""
     assumed_nodes: int = 0
     """For the cluster that `check --no-cluster` assumes, the number of nodes of each kind; else 0."""
     has_what_if_changes: bool = False

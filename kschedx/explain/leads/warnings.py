@@ -76,15 +76,19 @@ def near(evidence: Evidence) -> Iterator[Object]:
     yield from warned_siblings(pod, snapshot)
 
 
+def lacks_network(node: Node) -> bool:
+    """Return whether the node's kubelet reports that it finds no network plugin."""
+    return any(own.message == NO_NETWORK_PLUGIN for own in node.status.conditions)
+
+
 def node_not_ready(evidence: Evidence) -> Iterator[Lead]:
     """Yield a lead if the pod does not start, and its node is not Ready for a reason of its own."""
     progress = evidence.placement.progress if evidence.placement is not None else None
     node = evidence.snapshot.get(Node, evidence.pod.spec.node_name)
     if node is None or progress is None or progress.node_ready != "False" or progress.normal:
         return
-    lacks_network = any(own.message == NO_NETWORK_PLUGIN for own in node.status.conditions)
     has_symptom = progress.container is not None or progress.setback is not None
-    if has_symptom and not lacks_network and (fault := fault_of(node, evidence.cluster)):
+    if has_symptom and not lacks_network(node) and (fault := fault_of(node, evidence.cluster)):
         action = f"Repair {node.name}, beginning with its container runtime and its kubelet."
         yield Lead(
             "condition",

@@ -32,6 +32,7 @@ from kschedx.snapshot.other_objects import is_custom, reduced, without_unrelated
 from kschedx.snapshot.snapshot import (
     ASKED,
     COMPLETE,
+    LACKS_WARNINGS,
     REDACTED,
     TAKEN_AT,
     UNREAD,
@@ -129,7 +130,7 @@ class SnapshotBuilder:
         """Read the snapshot's annotations, such as its version, from the metadata of a List."""
         annotations = metadata.get("annotations") if isinstance(metadata, dict) else None
         self._trimmed = isinstance(annotations, dict) and any(map(_OWN.match, annotations))
-        for key in (VERSION, TAKEN_AT, COMPLETE, UNREAD, ASKED, REDACTED):
+        for key in (VERSION, TAKEN_AT, COMPLETE, UNREAD, ASKED, REDACTED, LACKS_WARNINGS):
             value = annotations.get(key) if isinstance(annotations, dict) else None
             if isinstance(value, str):
                 self._annotations[key] = value
@@ -240,6 +241,8 @@ class SnapshotBuilder:
 
     def notes(self) -> Iterator[str]:
         """Yield notes for the user about incomplete files, and replaced and skipped objects."""
+        if LACKS_WARNINGS in self._annotations:
+            yield "the cluster had more Warnings than a snapshot holds, so an answer may miss one"
         yield from dict.fromkeys(self._cut_off)
         if self._replaced:
             count = len(self._replaced)
@@ -276,6 +279,7 @@ class SnapshotBuilder:
             taken_at=stated.get(TAKEN_AT),
             redacted=stated.get(REDACTED) == "true",
             may_lack_fields=UNREAD in stated or TAKEN_AT in stated,
+            lacks_warnings=LACKS_WARNINGS in stated,
             sources=self._sources,
             originals=self._originals,
             read_in=self.namespaces(),

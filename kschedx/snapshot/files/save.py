@@ -25,7 +25,16 @@ from kschedx.snapshot import kinds
 from kschedx.snapshot.allow_list import Rewriter, Text, apply_allow_list, keep_messages
 from kschedx.snapshot.files import tables
 from kschedx.snapshot.redact import public_words
-from kschedx.snapshot.snapshot import ASKED, COMPLETE, REDACTED, TAKEN_AT, UNREAD, VERSION, Snapshot
+from kschedx.snapshot.snapshot import (
+    ASKED,
+    COMPLETE,
+    LACKS_WARNINGS,
+    REDACTED,
+    TAKEN_AT,
+    UNREAD,
+    VERSION,
+    Snapshot,
+)
 
 LARGE_PODS: Final = 10_000
 """Number of pods above which a snapshot is saved in the compact table format."""
@@ -48,6 +57,7 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
         unread=snapshot.unread & {kind.name for kind in kinds.ALL},
         not_asked=snapshot.not_asked,
         may_lack_fields=True,
+        lacks_warnings=snapshot.lacks_warnings,
         version=_matching(public_words.VERSION, snapshot.version),
         taken_at=_matching(public_words.TIME, snapshot.taken_at),
     )
@@ -75,6 +85,8 @@ def encode_snapshot(
     if snapshot.complete:
         annotations[COMPLETE] = "true"
         annotations[ASKED] = ",".join(sorted({k.name for k in kinds.ADD_ONS} - snapshot.not_asked))
+    if snapshot.lacks_warnings:
+        annotations[LACKS_WARNINGS] = "true"
     if redacted:
         annotations[REDACTED] = "true"
     encode = msgspec.json.Encoder().encode

@@ -94,7 +94,13 @@ def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapsh
     # A pod may wait for an agent in another namespace. Cluster-scoped objects report in "default".
     warned = set(asked)
     if is_custom or not {*map(id, subjects)}.isdisjoint(map(id, troubled)):
-        warned |= {"default", *(item.namespace for item in troubled)}
+        places = {"default", *(item.namespace for item in troubled)}
+        if len(warned | places) > _MAX_WARNING_REQUESTS:  # all Events of a cluster are slow to scan
+            places = {
+                "default",
+                *(own.namespace for own in troubled if _needs_events(own, snapshot)),
+            }
+        warned |= places
     if "" in asked or len(asked) >= _MAX_WARNING_REQUESTS:
         warned = asked = {""}
     elif len(warned) > _MAX_WARNING_REQUESTS:
@@ -173,13 +179,14 @@ def _with_events(
         return list(_read_events(lister, namespace, waiting[namespace], warned))
 
     events: dict[str, Object] = {}
-    notes, unread, places = set(), set(), set()
+    notes, unread, places, is_cut = set(), set(), set(), False
     with ThreadPool(max(1, min(_MAX_PARALLEL, len(waiting)))) as pool:
         for listed in (own for lists in pool.imap(read, sorted(waiting)) for own in lists):
             events.update(listed.objects or {})
             if listed.objects is not None:
                 places.add(listed.namespace)
                 if listed.reason:
+                    is_cut = True
                     notes.add(f"{listed.reason} Warnings of {listed.namespace or 'all namespaces'}")
             elif (
                 listed.reason != FORBIDDEN or listed.namespace in asked or waiting[listed.namespace]
@@ -190,6 +197,7 @@ def _with_events(
         snapshot,
         objects={**snapshot.objects, Event: events},
         unread=snapshot.unread | unread,
+        lacks_warnings=is_cut,
         read_in={**(snapshot.read_in or {}), Event: frozenset(places)},
         notes=(*snapshot.notes, *sorted(notes)),
     )
@@ -216,6 +224,13 @@ def _read_events(
         yield (listed := lister.select(_EVENTS, namespace, "type=Warning"))
         if listed.objects and listed.reason:  # nothing else may show why a pod is not created
             yield lister.select(_EVENTS, namespace, f"reason={FAILED_CREATE}")
+
+
+def _needs_events(item: Object, snapshot: Snapshot) -> bool:
+    """Return False for a pod whose status has the scheduler's reason, and whose claims are bound."""
+    if not isinstance(item, Pod) or item.spec.node_name or not _was_tried(item):
+        return True
+    return any(own is not item for own in event_subjects([item], snapshot))
 
 
 def _was_tried(item: Object) -> bool:

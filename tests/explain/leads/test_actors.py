@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from kschedx.ecosystem.actors import known_actor
-from kschedx.explain.kueue.diagnosis import KUEUE as REPLAYED_KUEUE
+from kschedx.explain.kueue.sentences import KUEUE as REPLAYED_KUEUE
 from kschedx.explain.needs import NeedKind
 from tests.explain.leads import incidents
 from tests.explain.leads.incidents import (
@@ -18,6 +18,7 @@ from tests.explain.leads.incidents import (
     MOUNTS,
     NEEDS,
     NO_IMAGE,
+    NOW,
     OLD,
     READY,
     REFUSED,
@@ -415,3 +416,50 @@ def test_a_lease_without_a_holder_shows_that_nobody_leads(why: Why) -> None:
     found = why([node(), untried, lease("kube-system/kube-scheduler", "")])
 
     assert codes(found) == ["actor-absent"]
+
+
+@pytest.mark.parametrize(("since", "state"), [(OLD, "keeps crashing"), (NOW, "cannot start again")])
+def test_an_agent_that_lost_its_sandbox_is_not_said_to_crash(
+    why: Why, since: str, state: str
+) -> None:
+    stopped = {"name": "main", "restartCount": 2, "state": {"terminated": {"exitCode": 255}}}
+    unready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "False"}]}
+    items = incident("mount", unready | {"containerStatuses": [stopped]})
+    items += [
+        event(items[-1], "FailedCreatePodSandBox", "name is reserved", lastTimestamp=since),
+        event(items[-1], "BackOff", lastTimestamp="2026-03-10T09:30:00Z"),
+    ]
+
+    assert why(items)["leads"][0]["message"] == f"DaemonSet ops/zelkor-node {state}"
+
+
+@pytest.mark.parametrize("reports", [False, True])
+def test_a_controller_that_wrote_an_event_has_seen_the_workload(why: Why, reports: bool) -> None:
+    (agent,) = program("DaemonSet", "web", READY, ())
+    agent["metadata"]["generation"] = 1
+    said = event(agent, "SelectingAll", source={"component": "daemonset-controller"})
+
+    found = why([node(), agent, *[said] * reports], "ds/shop/web")
+
+    assert (found["code"] == "controller-silent") != reports
+
+
+@pytest.mark.parametrize("message", ["no such thing", "request did not complete within 34s"])
+def test_a_timeout_is_not_said_to_last(why: Why, message: str) -> None:
+    (web,) = program("StatefulSet", "web", READY, ())
+
+    found = why([node(), web, event(web, "FailedCreate", message)], "sts/shop/web")
+
+    assert found["code"] == "creation-refused"
+    assert ("not checked" in found["outlook"][0]) == ("34s" in message)
+
+
+def test_a_node_without_a_network_names_the_broken_plugin(why: Why) -> None:
+    lacking = node()
+    message = "NetworkReady=false reason:NetworkPluginNotReady"
+    lacking["status"]["conditions"] = [{"type": "Ready", "status": "False", "message": message}]
+    plugin = program("DaemonSet", "kube-system/cilium", CRASHING, hostNetwork=True)
+
+    found = why([lacking, *plugin], "node/n1")
+
+    assert blamed(found) == [("DaemonSet kube-system/cilium", "seen")]

@@ -1,6 +1,7 @@
 """Which Events and owners a question reads from a live cluster, and with how many requests."""
 
 from collections.abc import Sequence
+from pathlib import Path
 
 import pytest
 
@@ -8,6 +9,8 @@ from kschedx.api.event import Event
 from kschedx.api.lease import Lease
 from kschedx.api.other_object import OtherObject
 from kschedx.api.workloads.job import CronJob
+from kschedx.snapshot.files.load import read_files
+from kschedx.snapshot.files.save import encode_snapshot, trim_snapshot
 from kschedx.snapshot.live import lister
 from kschedx.snapshot.live.client import HttpResponse
 from kschedx.snapshot.live.nearby import EventScope
@@ -106,6 +109,17 @@ def test_only_the_events_near_the_question_are_listed(scope: EventScope, lists: 
     assert event_lists(server) == lists
 
 
+def test_pods_that_the_scheduler_has_explained_cause_no_scan_of_all_events() -> None:
+    others = [pending(f"team-{number}/web") for number in range(5)]
+    server = ListingServer([pending("shop/one"), pending("agents/new", tried=False), *others])
+
+    read(server, EventScope(None, "shop/one"))
+
+    assert [own for own in event_lists(server) if "Warning" in own] == [
+        f"{namespace} type=Warning" for namespace in ("agents", "default", "shop")
+    ]
+
+
 @pytest.mark.parametrize("status", [403, 404, 410, 429, 500])
 def test_events_that_cannot_be_listed_only_give_a_note(status: int) -> None:
     class Failing(ListingServer):
@@ -141,6 +155,20 @@ def test_warnings_that_are_cut_off_give_a_note_and_spare_the_refusals(
 
         assert held.notes == (f"{lister.CUT} Warnings of all namespaces",)
         assert len(held.all(Event)) == TEAMS
+
+
+def test_snapshot_file_says_that_warnings_were_cut_off(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    noise = [event(pending("a/b"), f"Noise{number}") for number in range(TEAMS)]
+    path, noted = tmp_path / "snapshot.json", []
+    for limit in (lister.MAX_NEAR_ITEMS, TEAMS):
+        monkeypatch.setattr(lister, "MAX_NEAR_ITEMS", limit)
+        held = read(ListingServer([*noise, *troubled()]), EVERYTHING)
+        path.write_bytes(b"".join(encode_snapshot(trim_snapshot(held))))
+        noted.append(any("more Warnings" in note for note in read_files([str(path)]).notes))
+
+    assert noted == [False, True]
 
 
 def test_busy_namespace_is_not_read_to_its_end_for_one_pod(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -78,7 +78,11 @@ class Refused(WorkloadDiagnosis):
             yield f"The rollout needs a new pod first, and keeps its {old} until then."
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
-        yield "Its controller keeps trying, but fails until that changes."
+        recorded = _recorded(evidence)
+        if self.code == CreationRefused.code and recorded and recorded.meaning is Meaning.TIMED_OUT:
+            yield "Whether that lasts, and whether its controller tries again, was not checked."
+        else:
+            yield "Its controller keeps trying, but fails until that changes."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         confirm = kubectl("describe", self.kind.noun.lower(), "-n", evidence.pod.namespace)

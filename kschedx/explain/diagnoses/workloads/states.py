@@ -32,6 +32,7 @@ from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence, Subject
 from kschedx.explain.leads.blame import check_step
 from kschedx.explain.leads.waits import is_set_by_a_product
+from kschedx.explain.leads.warnings import lacks_network
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.reported.rejected_pods import is_rejected, rejected_pods
 from kschedx.fixes import commands
@@ -491,6 +492,11 @@ class NoPendingPod(WorkloadDiagnosis):
     def reason(self, evidence: Evidence) -> str:
         item, pods = subject_of(evidence).item, subject_of(evidence).pods
         return progress.summary_of(item, pods, evidence.cluster)
+
+    def needs(self, evidence: Evidence) -> Iterator[Need]:
+        item = subject_of(evidence).item
+        if isinstance(item, Node) and lacks_network(item):
+            yield Need(NeedKind.NETWORK, "", (item.name,))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         item, pods = subject_of(evidence).item, progress.living(subject_of(evidence).pods)
