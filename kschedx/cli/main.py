@@ -12,6 +12,7 @@ import sys
 import traceback
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 from typing import Annotated, Any, Final, Literal, NoReturn
@@ -105,15 +106,16 @@ def _help(command: Callable[..., int | None]) -> str:
     return inspect.cleandoc(command.__doc__ or "").replace("Examples:\n", "\b\nExamples:\n")
 
 
-def _add_commands(arguments: Sequence[str]) -> None:
-    """Register the subcommand that the first argument names.
+def group_for(arguments: Sequence[str]) -> Any:
+    """Return the program with the subcommand that the first argument names, or else with all."""
+    if COMPLETE_VARIABLE in os.environ:
+        return _group(app, COMMANDS, only_listed=False)
+    called = tuple(name for name in COMMANDS if name in arguments[:1]) or COMMANDS
+    return _group(app, called, only_listed=list(arguments) in ([], ["-h"], ["--help"]))
 
-    If the first argument is not a subcommand, register all subcommands.
-    """
-    called, only_listed = list(COMMANDS), False
-    if COMPLETE_VARIABLE not in os.environ:
-        called = [name for name in COMMANDS if name in arguments[:1]] or called
-        only_listed = list(arguments) in ([], ["-h"], ["--help"])
+
+@cache
+def _group(app: typer.Typer, called: tuple[str, ...], *, only_listed: bool) -> Any:
     kept = [command for command in app.registered_commands if command.name not in COMMANDS]
     app.registered_commands = kept  # without those of the last call in this process
     for name in called:
@@ -121,6 +123,7 @@ def _add_commands(arguments: Sequence[str]) -> None:
         command = getattr(import_module(f"kschedx.cli.{function}"), function)
         add = app.command(name, help=_help(command), cls=Subcommand)
         add((lambda: None) if only_listed else command)  # typer is slow to set up options
+    return typer.main.get_command(app)
 
 
 def run_and_exit() -> NoReturn:
@@ -179,8 +182,7 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
 
 
 def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, Any]) -> int:
-    _add_commands(arguments)
-    command: Any = typer.main.get_command(app)
+    command = group_for(arguments)
     if COMPLETE_VARIABLE in os.environ:
         typer.completion.get_completion_inspect_parameters()  # makes typer's protocols known
         command.main(arguments, prog_name="kschedx", complete_var=COMPLETE_VARIABLE)

@@ -8,7 +8,8 @@ Differences: disks are 20 GiB; maxPods and reserves set in the EC2NodeClass do n
 from __future__ import annotations
 
 import gzip
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -72,16 +73,16 @@ class _Ec2Spec(Record):
     """Hourly on-demand price in us-east-1, in US dollars; infinite if unknown."""
 
 
-def ec2_instance_types(zones: Iterable[str] = ()) -> tuple[InstanceType, ...]:
-    """Return all EC2 instance types, offered in these zones or, by default, in any zone."""
+@cache
+def ec2_instance_types() -> tuple[InstanceType, ...]:
+    """Return all EC2 instance types, offered in any zone."""
     from importlib import resources
 
     content = gzip.decompress(
         (resources.files("kschedx") / "snapshot" / "machines" / _TABLE).read_bytes()
     )
     rows = [line.split("\t") for line in content.decode().splitlines()[1:]]
-    places = tuple(zones) or ("",)
-    return tuple(_instance_type(_row(row), places) for row in rows)
+    return tuple(_instance_type(_row(row)) for row in rows)
 
 
 def _row(row: list[str]) -> _Ec2Spec:
@@ -100,7 +101,7 @@ def _row(row: list[str]) -> _Ec2Spec:
     )
 
 
-def _instance_type(size: _Ec2Spec, zones: tuple[str, ...]) -> InstanceType:
+def _instance_type(size: _Ec2Spec) -> InstanceType:
     mib = size.mib - (_ARM_OVERHEAD_MIB if size.arm else 0)
     mib -= -(-mib * _VM_OVERHEAD_PER_MILLE // 1000)
     pods = size.interfaces * (size.addresses - 1) + 2
@@ -124,9 +125,7 @@ def _instance_type(size: _Ec2Spec, zones: tuple[str, ...]) -> InstanceType:
             "ephemeral-storage": "17Gi",
         },
         offerings=tuple(
-            Offering(zone=zone, capacity_type=kind, price=size.price)
-            for zone in zones
-            for kind in size.capacity_types
+            Offering(zone="", capacity_type=kind, price=size.price) for kind in size.capacity_types
         ),
     )
 

@@ -33,8 +33,7 @@ def interface() -> set[str]:
 
 
 def options() -> Iterator[str]:
-    main._add_commands(["every command"])
-    group: Any = typer.main.get_command(main.app)
+    group = main.group_for(["every command"])
     for name, command in {"kschedx": group, **group.commands}.items():
         yield f"command {name}"
         for param in command.params:

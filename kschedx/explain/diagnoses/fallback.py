@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, Self
 
+from kschedx.api.words import agree
 from kschedx.cluster.events import events_of
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.state import all_left, clause_on, named_or_counted
@@ -51,10 +52,8 @@ class MixedCauses(Diagnosis):
 
     def shared_reason(self, evidence: Evidence) -> str:
         left = evidence.funnel.left
-        verb = "its node" if len(left[-1].nodes) == 1 else "its nodes"
-        if len(left) > 1:
-            verb = "one of its nodes" if len(left[-1].nodes) == 1 else "some of its nodes"
-        return f"{verb} {phrase(left[-1], evidence)}"
+        words = ("one of its nodes", "some of its nodes") if left[1:] else ("its node", "its nodes")
+        return f"{agree(len(left[-1].nodes), *words)} {phrase(left[-1], evidence)}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         headline = self.reason(evidence)

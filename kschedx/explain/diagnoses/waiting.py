@@ -80,9 +80,9 @@ class RolloutStuck(Diagnosis):
         return _main_cause(evidence.causes.by_node[self.node])
 
     def reason(self, evidence: Evidence) -> str:
-        one = len(self.old_pods) == 1
-        old = f"the old {'pod' if one else 'pods'} of its rollout"
-        holds = f"{old} {'holds' if one else 'hold'}"
+        count = len(self.old_pods)
+        old = f"the old {agree(count, 'pod', 'pods')} of its rollout"
+        holds = f"{old} {agree(count, 'holds', 'hold')}"
         match cause := self._cause(evidence):
             case InsufficientResource(resource=resource) if is_extended(resource):
                 unit = evidence.unit(resource)
@@ -101,14 +101,14 @@ class RolloutStuck(Diagnosis):
                 return f"its spread rule also counts {old}"
         if _is_plain_room(cause):
             return "no usable node has room for the extra pod of its rollout"
-        return f"{old} {'is' if one else 'are'} in its way"
+        return f"{old} {agree(count, 'is', 'are')} in its way"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        one, cause = len(self.old_pods) == 1, self._cause(evidence)
+        pods, cause = agree(len(self.old_pods), "pod", "pods"), self._cause(evidence)
         deadlock = evidence.what_if.deadlock
         assert deadlock is not None
         yield (
-            f"{deadlock.workload.kind} {self.deployment} keeps the old {'pod' if one else 'pods'} until the new "
+            f"{deadlock.workload.kind} {self.deployment} keeps the old {pods} until the new "
             f"one is Ready{deadlock.because and f', {deadlock.because}'}."
         )
         yield f"The new one {self._needs(cause, evidence)}."
