@@ -172,7 +172,7 @@ def read_instance_types(path: str) -> tuple[InstanceType, ...]:
         value = msgspec.json.decode(content)
         if isinstance(value, Mapping) and isinstance(value.get("InstanceTypes"), list):
             found = tuple(
-                _instance_type(_parse_description(item), ("",)) for item in value["InstanceTypes"]
+                _instance_type(_parse_description(item)) for item in value["InstanceTypes"]
             )
         else:
             found = msgspec.convert(value, tuple[InstanceType, ...], strict=False)
