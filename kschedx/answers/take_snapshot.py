@@ -23,6 +23,7 @@ from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.scheduler import Ability
 from kschedx.engine.traces import Verdict
 from kschedx.explain.reported.agreement import AgreementStatus, Replayed, compare
+from kschedx.explain.reported.recorded import without_names
 from kschedx.reports.snapshot import SnapshotReport
 from kschedx.snapshot import kinds
 from kschedx.snapshot.admission.field_owners import with_field_owners
@@ -127,7 +128,7 @@ def _check_redaction(
 
     Return three values: the scheduler's message for each redacted pod, the number of replayed pods,
     and the number of dropped messages. A pod's message from the real scheduler is dropped if the
-    replay does not reproduce it.
+    replay does not reproduce it. Without nodes, it is kept if it can do without names.
 
     Raises KschedxError if redaction changes a result.
     """
@@ -151,6 +152,8 @@ def _check_redaction(
         agreement = compare(pod.pod, Replayed.of(old))
         if agreement.status is AgreementStatus.AGREES and agreement.recorded:
             messages[twin.key] = GATED if agreement.recorded == GATED else new.message
+        elif not snapshot.read(Node) and (plain := without_names(agreement.recorded)):
+            messages[twin.key] = plain
         elif agreement.recorded:
             dropped += 1
         if on_pod is not None:

@@ -68,10 +68,15 @@ class SnapshotReport(Record):
             yield "Complete", "unknown: a kind without objects is treated as not read"
         messages = format_count(self.dropped_messages, "recorded message")
         if self.dropped_messages and not self.replayed:
-            yield "Redacted", f"left out {messages}, because no replay is possible without nodes"
+            yield "Redacted", f"left out {messages} that may contain names"
             yield "Warning", "the file no longer shows why a pod is Pending: add the nodes"
             return
-        if self.redacted:
+        if self.redacted and "Node" not in self.counts and not self.replayed:
+            yield (
+                "Redacted",
+                "without nodes nothing was replayed; messages keep their known reasons",
+            )
+        elif self.redacted:
             pods = format_count(self.replayed, "Pending pod")
             yield "Redacted", f"{pods} replayed before and after, with equal results"
         if self.dropped_messages:

@@ -63,12 +63,26 @@ def test_verify_does_not_compare_the_wording_of_a_version_that_is_not_replayed(
     assert ask("verify", "-f", saved(tmp_path / "a.json", node(version), waiting)).code == code
 
 
-def test_redaction_without_nodes_claims_no_replay(tmp_path):
-    source = saved(tmp_path / "a.json", pod("Insufficient memory"))
+@pytest.mark.parametrize(
+    ("reason", "kept"),
+    [
+        ("Insufficient memory", ["Insufficient memory"]),
+        ("node(s) had untolerated taint {acme: secret}", ["node(s) had untolerated taint(s)"]),
+        ("Too many pods. preemption: acme says no", ["Too many pods"]),
+        ("Insufficient acme.example/dongle", []),
+        ("node(s) had acme pressure", []),
+        ('persistentvolumeclaim "acme" not found', []),
+    ],
+)
+def test_redaction_without_nodes_keeps_the_reasons_that_have_no_names(tmp_path, reason, kept):
+    source, target = saved(tmp_path / "a.json", pod(reason)), tmp_path / "b.json"
 
-    said = ask("snapshot", str(tmp_path / "b.json"), "--redact", "-f", source)
+    said = ask("snapshot", str(target), "--redact", "-f", source)
 
-    assert "no longer shows why" in said.out
+    (explanation,) = json.loads(ask("why", "-f", str(target), "-o", "json").out)["explanations"]
+    assert explanation["diagnosis"]["facts"]["reasons"] == kept
+    assert "acme" not in target.read_text()
+    assert ("no longer shows why" in said.out) == (not kept)
     assert "equal results" not in said.out
 
 

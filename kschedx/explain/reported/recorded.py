@@ -7,6 +7,7 @@ This message is the only evidence if the snapshot has no nodes. The patterns cov
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
@@ -213,6 +214,16 @@ _MEANINGS: Final = (
 
 Each entry is (pattern, plain wording, what to inspect). The first matching pattern is used.
 """
+_PUBLIC: Final = (
+    r"Insufficient (?:cpu|memory|ephemeral-storage|hugepages-(?:2Mi|1Gi)|(?:nvidia|amd)\.com/gpu)",
+    r"node\(s\) (?:were|had) (?:not ready|(?:memory|disk|pid) pressure|unavailable network)",
+    r"node\(s\) didn't satisfy plugin\(s\) \[NodeAffinity\]",
+    r"pod has unbound (?:immediate )?PersistentVolumeClaims",
+    *(own for own, _, _ in _MEANINGS if not re.search(r"\\[Sw]|\.[*+]", own)),
+)
+"""The patterns of the reasons that consist of fixed words."""
+_ANY_TAINT: Final = "node(s) had untolerated taint(s)"
+_NO_NODES: Final = "no nodes available to schedule pods"
 _NOT_ELIGIBLE: Final = {
     "not eligible due to preemptionPolicy=Never": "the pod may not evict others (preemptionPolicy)",
     "not eligible due to a terminating pod on the nominated node": (
@@ -309,6 +320,34 @@ def quoted_reason(pod: Pod) -> str:
         text = text.rpartition(parsed.tail)[0]
     text = text.rstrip(". \n")
     return quoted(text, _MAX_QUOTE_LENGTH) if text else ""
+
+
+def without_names(message: str) -> str:
+    """Return a scheduler's message with only its numbers and known words; empty if it has others.
+
+    A taint loses its key and value. The part on preemption stays only if it has no other words.
+    """
+    parsed = parse_fit_error(message)
+    if parsed is None:
+        return message if message == _NO_NODES else ""
+    counts = Counter[str]()
+    for text, nodes in (parsed.reasons or {parsed.prefilter: 0}).items():
+        counts[_ANY_TAINT if re.match(r"node\(s\) had (untolerated )?taint", text) else text] += (
+            nodes
+        )
+    if not all(map(_is_public, counts)):
+        return ""
+    reasons = ", ".join(
+        sorted(f"{nodes} {text}" if nodes else text for text, nodes in counts.items())
+    )
+    rest = parsed.tail.partition("preemption: ")[2]
+    tail = without_names(rest) if rest and "preemption: " not in rest else ""
+    return f"0/{parsed.node_count} nodes are available: {reasons}.{f' preemption: {tail}' * bool(tail)}"
+
+
+def _is_public(text: str) -> bool:
+    """Return whether a reason fits a known pattern in which nothing stands for a name."""
+    return any(re.fullmatch(own, text) for own in _PUBLIC)
 
 
 def _reason(text: str, nodes: int) -> RecordedReason:
