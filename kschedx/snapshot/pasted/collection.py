@@ -5,18 +5,17 @@ That happens after all files are read: JSON and YAML know more about an object, 
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Callable
 from contextlib import suppress
-from datetime import datetime, timedelta
-from functools import lru_cache
+from datetime import datetime
+from itertools import starmap
 from typing import Final
 
 from kschedx.api.errors import KschedxError
 from kschedx.api.event import Event, EventSource
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.node import Node
-from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.storage import ObjectReference
@@ -28,27 +27,24 @@ from kschedx.snapshot.files.convert import WrongTypeError, convert
 from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.other_objects import is_custom, reduced
 from kschedx.snapshot.pasted import inference, scraps
-from kschedx.snapshot.pasted.described import FLAT, GARBLED, Draft
+from kschedx.snapshot.pasted.described import FLAT, GARBLED, Draft, Key
 from kschedx.snapshot.pasted.events import EventRow
-from kschedx.snapshot.pasted.layouts import LAYOUTS, put
+from kschedx.snapshot.pasted.layouts import GENERIC, LAYOUTS
 from kschedx.snapshot.pasted.lines import CUT
 from kschedx.snapshot.pasted.node_tables import NodeTables
 from kschedx.snapshot.pasted.scraps import Scrap
+from kschedx.snapshot.pasted.sections import before
 from kschedx.snapshot.snapshot import Snapshot, Source, key_of
 
 UNNAMED: Final = "unnamed"
 """The name of the pod that a message is about, if nothing names it."""
-_NO_TIME: Final = "2000-01-01T00:00:00Z"
+_NO_TIME: Final = "2000-01-01"
 """The present of a text that has only ages."""
 _CONTROLLER: Final = "ReplicationController"
-_READ_KINDS: Final = frozenset((*(own.kind for own in LAYOUTS), Event.kind_name, _CONTROLLER))
-_AMBIGUOUS: Final = (
-    f"the text {FLAT}, so kschedx did not read more than its pods' states and events"
+_READ_KINDS: Final = frozenset(
+    (*(own.kind for own in LAYOUTS), *GENERIC, Event.kind_name, _CONTROLLER)
 )
-_MAX_WARNINGS: Final = 3
 _FORMS: Final = {scraps.DESCRIBED: "kubectl describe", scraps.TABLE: "kubectl get"}
-Key = tuple[str, str, str]
-"""The kind, namespace and name of an object."""
 
 
 class Collection:
@@ -58,9 +54,12 @@ class Collection:
         self._builder = builder
         self._namespace = namespace
         self._found: list[tuple[Scrap, Source]] = []
-        self._drafts: dict[Key, tuple[Draft, Source]] = {}
+        self._drafts: dict[Key, Draft] = {}
+        self._sources: dict[Key, Source] = {}
         self._events: dict[Key, list[EventRow]] = {}
         self._flat: set[str] = set()
+        self._damaged: dict[str, list[tuple[str, list[str]]]] = defaultdict(list)
+        """For each kind of damage, the objects that have it and the labels of their sections."""
         self._notes: list[str] = []
         self._warnings: list[str] = []
         self._unknown: dict[tuple[type[Object], str], frozenset[str]] = {}
@@ -73,12 +72,9 @@ class Collection:
             source = Source(document.name, scrap.line)
             if scrap.form != scraps.DATA:
                 self._found.append((scrap, source))
-                if (
-                    any(FLAT in own.damage for own in scrap.drafts)
-                    and source.file not in self._flat
-                ):
+                for draft in (own for own in scrap.drafts if FLAT in own.damage):
                     self._flat.add(source.file)
-                    self._warnings.append(f"{source}: {_AMBIGUOUS}")
+                    self._damaged[FLAT].append((f"{source}: {draft.key.kind} {draft.key.name}", []))
                 continue
             try:
                 if any(map(CUT.match, scrap.data.rstrip(". \n").split("\n"))):
@@ -98,16 +94,13 @@ class Collection:
         self._merge_drafts()
         self._assign_events()
         now = self._now()
-        for key, (draft, _) in self._drafts.items():
-            inference.complete(draft, self._events.get(key, []), self._drafts)
-        inference.complete_templates(self._drafts)
-        inference.pin_daemon_pods(self._drafts)
+        inference.complete(self._drafts, self._events)
         self._drafts = {key: own for key, own in self._drafts.items() if not self._is_stored(key)}
-        for draft, source in self._drafts.values():
-            self._add(draft, source, now)
+        for key, draft in self._drafts.items():
+            self._add(draft, self._sources[key], now)
         self._add_node_pods()
         self._add_events(now)
-        warnings = tuple(map(printable, self._warnings))
+        warnings = map(printable, (*starmap(_damage, self._damaged.items()), *self._warnings))
         read = self._builder.snapshot(complete=complete and not self._flat)
         # A text shows some objects of a kind. Only the nodes can be counted against a message.
         listed |= {Node: frozenset([""])} if read.all(Node) else {}
@@ -119,63 +112,53 @@ class Collection:
             not_asked=read.not_asked | unread if self._unknown else read.not_asked,
             unknown=self._unknown,
             lacks_pods=not (read.complete or Pod in listed),
-            taken_at=read.taken_at or _before(now, 0),
-            notes=(self._summary(), *warnings, *self._notes, *read.notes),
-            warnings=(*warnings[:_MAX_WARNINGS], *read.warnings),
+            taken_at=read.taken_at or before(now, 0),
+            notes=(self._summary(), *self._notes, *read.notes),
+            warnings=(*warnings, *read.warnings),
         )
 
     def _merge_drafts(self) -> None:
         """Keep one draft of each object: a description before a row, and else the last one."""
-        named = (draft.namespace for scrap, _ in self._found for draft in scrap.drafts)
-        namespaces = {*filter(None, named), *self._builder.namespaces().get(Pod, ())}
+        placed = [own for scrap, _ in self._found for own in scrap.drafts if own.key.namespace]
+        namespaces = {own.key.namespace for own in placed}.union(
+            self._builder.namespaces().get(Pod, ())
+        )
         if len(namespaces) == 1:
             self._namespace = namespaces.pop()
-        placed = [draft for scrap, _ in self._found for draft in scrap.drafts if draft.namespace]
-        described = {draft.name: draft.namespace for draft in placed}
-        owners = {
-            (owner["kind"], owner["name"]): draft.namespace
-            for draft in placed
-            for owner in draft.value["metadata"].get("ownerReferences", ())
-        }
+        described = {own.key.name: own.key.namespace for own in placed}
+        owners = {(key.kind, key.name): key.namespace for own in placed for key in own.owners}
         for scrap, source in sorted(self._found, key=lambda own: own[0].form == scraps.DESCRIBED):
             for draft in scrap.drafts:
                 if source.file in self._flat and draft.kind != "Pod":
                     continue
-                kind = kinds.find_kind(draft.kind)
-                if draft.kind == "ReplicaSet" and (_CONTROLLER, draft.name) in owners:
-                    draft = inference.as_replication_controller(draft)
+                kind, (_, place, name) = kinds.find_kind(draft.kind), draft.key
+                if draft.kind == "ReplicaSet" and (_CONTROLLER, name) in owners:  # both look alike
+                    draft.spec["selector"] = draft.spec.get("selector", {}).get("matchLabels")
+                    draft = replace(draft, kind=_CONTROLLER)
                 if kind is None or kind.namespaced:
-                    place = (
-                        draft.namespace or owners.get((draft.kind, draft.name)) or scrap.namespace
-                    )
-                    put(
-                        draft.value,
-                        "metadata.namespace",
-                        place or described.get(draft.name, self._namespace),
-                    )
-                if earlier := self._drafts.get(_key(draft)):
-                    created = earlier[0].value["metadata"].get("creationTimestamp")
-                    draft.value["metadata"].setdefault("creationTimestamp", created)
-                self._drafts[_key(draft)] = draft, source
+                    place = place or owners.get((draft.kind, name)) or scrap.namespace
+                    draft.metadata["namespace"] = place or described.get(name, self._namespace)
+                if earlier := self._drafts.get(key := draft.key):
+                    created = earlier.metadata.get("creationTimestamp")
+                    draft.metadata.setdefault("creationTimestamp", created)
+                self._drafts[key], self._sources[key] = draft, source
 
     def _is_stored(self, key: Key) -> bool:
         """Return whether a file has the object as an API server has stored it."""
-        kind = kinds.find_kind(key[0])
-        item = kind and self._builder.objects(kind.type).get(kind.key(key[2], key[1]))
+        kind = kinds.find_kind(key.kind)
+        item = kind and self._builder.objects(kind.type).get(kind.key(key.name, key.namespace))
         return bool(item and item.metadata.uid)
 
     def _assign_events(self) -> None:
         """Find the object of each event. A pod that only events mention gets a draft."""
-        pods = {key: draft for key, (draft, _) in self._drafts.items() if key[0] == "Pod"}
-        waiting = {key for key, draft in pods.items() if inference.is_unscheduled(draft)}
-        places = {key[2]: key[1] for key in self._drafts}
+        pods = [draft for draft in self._drafts.values() if draft.kind == "Pod"]
+        waiting = {draft.key for draft in pods if not draft.spec.get("nodeName")}
+        places = {key.name: key.namespace for key in self._drafts}
         for pod in self._builder.objects(Pod).values():
             places[pod.name] = pod.namespace
-            waiting |= {("Pod", pod.namespace, pod.name)} if pod.pending else set()
-        has_pods = bool(pods or self._builder.objects(Pod))
-        sources: dict[Key, Source] = {}
+            waiting |= {Key("Pod", pod.namespace, pod.name)} if pod.pending else set()
         for number, (scrap, source) in enumerate(self._found):
-            alone = _key(scrap.drafts[0]) if scrap.drafts else None
+            alone = scrap.drafts[0].key if scrap.drafts else None
             if alone is None and len(waiting) == 1 and inference.is_about_pod(scrap.events):
                 alone = next(iter(waiting))
             for row in scrap.events:
@@ -183,29 +166,29 @@ class Collection:
                 key = _subject(row, place) if row.name else alone
                 if key is None and inference.is_about_pod(scrap.events):
                     suffix = f"-{number + 1}" if len(self._found) > 1 else ""
-                    key = "Pod", place, UNNAMED + suffix
-                key = key or ("", "", "")
+                    key = Key("Pod", place, UNNAMED + suffix)
+                key = key or Key("", "", "")
                 self._events.setdefault(key, []).append(row)
-                sources.setdefault(key, source)
-        self._add_subjects(sources, has_pods=has_pods)
+                self._sources.setdefault(key, source)
+        self._add_subjects(has_pods=bool(pods or self._builder.objects(Pod)))
 
-    def _add_subjects(self, sources: Mapping[Key, Source], *, has_pods: bool) -> None:
+    def _add_subjects(self, *, has_pods: bool) -> None:
         """Make drafts of the pods that only events show, and warn of the other lost events."""
         told = {row.message for key in self._drafts for row in self._events.get(key, ())}
         deleted = inference.deleted_pods(row for rows in self._events.values() for row in rows)
         lost = []
         for key, rows in self._events.items():
-            if key in self._drafts or self._is_stored(key) or key[2] in deleted:
+            if key in self._drafts or self._is_stored(key) or key.name in deleted:
                 continue
-            is_unnamed = key[2].startswith(UNNAMED)
+            is_unnamed = key.name.startswith(UNNAMED)
             if is_unnamed and told.issuperset(row.message for row in rows):
                 continue
             told.update(row.message for row in rows)
-            draft = inference.pod_of_events(key[1], key[2], rows) if key[0] == "Pod" else None
+            draft = inference.pod_of_events(key, rows) if key.kind == "Pod" else None
             if draft is not None and (is_unnamed or not has_pods):
-                self._drafts[key] = draft, sources[key]
-            elif key[0] != "Pod":
-                about = f"{key[0]} {key[2]}" if key[0] else "an object without a name"
+                self._drafts[key] = draft
+            elif key.kind != "Pod":
+                about = f"{key.kind} {key.name}" if key.kind else "an object without a name"
                 lost += [f"{row.reason} of {about}" for row in rows if row.type == "Warning"]
         if lost:
             reports = few_names(list(dict.fromkeys(lost)))
@@ -213,25 +196,23 @@ class Collection:
 
     def _now(self) -> datetime:
         """Return the one present of all ages: the latest time that any input proves."""
-        times = [self._builder.taken_at]
+        times, objects = [self._builder.taken_at], self._builder.objects
         if not times[0]:
-            times += (
-                pod.metadata.creation_timestamp for pod in self._builder.objects(Pod).values()
-            )
-            times += (event.seen_at for event in self._builder.objects(Event).values())
-            for key, (draft, _) in self._drafts.items():
-                times += inference.times_of(draft, self._events.get(key, []), _before)
+            times += (pod.metadata.creation_timestamp for pod in objects(Pod).values())
+            times += (event.seen_at for event in objects(Event).values())
+            for key, draft in self._drafts.items():
+                times += inference.times_of(draft, self._events.get(key, []))
         with suppress(ValueError):
             latest = max(own for own in times if isinstance(own, str) and "1970" < own < "9000")
             return datetime.fromisoformat(latest[:19])
-        return datetime.fromisoformat(_NO_TIME[:19])
+        return datetime.fromisoformat(_NO_TIME)
 
     def _add(self, draft: Draft, source: Source, now: datetime) -> None:
-        value, metadata = draft.value, draft.value["metadata"]
-        metadata["uid"] = f"{unknown.UID}{'/'.join(_key(draft))}"
+        value, metadata = draft.value, draft.metadata
+        metadata["uid"] = draft.key.uid
         for name in ("creationTimestamp", "deletionTimestamp"):
             if isinstance(metadata.get(name), int):
-                metadata[name] = _before(now, metadata[name])
+                metadata[name] = before(now, metadata[name])
         kind = kinds.find_kind(draft.kind)
         item: Object | None = None
         if kind is not None:
@@ -242,11 +223,9 @@ class Collection:
         else:
             self._builder.skip(value.get("kind", ""))
             return
-        what = f"{source}: {_key(draft)[0]} {draft.name}"
-        for problem, labels in (draft.damage if item else {GARBLED: []}).items():
-            parts = few_names(list(dict.fromkeys(labels))) or "most of it"
-            if FLAT not in draft.damage:
-                self._warnings.append(f"{what} {problem}, so kschedx did not read {parts}")
+        damage = {} if FLAT in draft.damage else draft.damage if item else {GARBLED: []}
+        for problem, labels in damage.items():
+            self._damaged[problem].append((f"{source}: {draft.key.kind} {draft.key.name}", labels))
         if item is not None:
             item = inference.with_manifest(item, self._builder)
             self._builder.add_partial(item, source)
@@ -255,11 +234,9 @@ class Collection:
     def _add_node_pods(self) -> None:
         tables = NodeTables(self._builder.objects(Pod), self._unknown)
         hidden = frozenset((*unknown.WHOLE_POD, unknown.PHASE))
-        for draft, source in self._drafts.values():
-            if draft.kind != "Node":
-                continue
-            for pod in tables.pods_on(draft):
-                self._builder.add_partial(pod, source)
+        for key, draft in self._drafts.items():
+            for pod in tables.pods_on(draft) if draft.kind == "Node" else ():
+                self._builder.add_partial(pod, self._sources[key])
                 self._unknown.setdefault((Pod, pod.key), hidden)
 
     def _add_events(self, now: datetime) -> None:
@@ -273,7 +250,7 @@ class Collection:
                 message=row.message,
                 source=EventSource(inference.source_of(row)),
                 count=row.times,
-                last_timestamp=None if row.age is None else _before(now, row.age),
+                last_timestamp=None if row.age is None else before(now, row.age),
             )
             self._builder.add_partial(event, Source(""))
 
@@ -282,7 +259,7 @@ class Collection:
         parts = []
         for form, command in _FORMS.items():
             drafts = (draft for own, _ in self._found if own.form == form for draft in own.drafts)
-            if counts := Counter(_key(draft)[0] for draft in drafts):
+            if counts := Counter(draft.key.kind for draft in drafts):
                 listed = ", ".join(f"{count} {kind[:60]}" for kind, count in counts.items())
                 parts.append(f"{command} ({listed})")
         forms = Counter(scrap.form for scrap, _ in self._found)
@@ -290,23 +267,23 @@ class Collection:
             parts.append(format_count(count, "event"))
         if forms[scraps.MESSAGE]:
             parts.append(f"{format_count(forms[scraps.MESSAGE], 'message')} of the scheduler")
-        other = f"; skipped {format_count(forms[scraps.OTHER], 'object')} of other kinds"
-        return printable(
-            f"read as text: {join_names(parts) or 'nothing'}{other * bool(forms[scraps.OTHER])}"
-        )
+        told = [f"read as text: {join_names(parts) or 'nothing'}"]
+        if forms[scraps.OTHER]:
+            told.append(f"skipped {format_count(forms[scraps.OTHER], 'object')} of other kinds")
+        told += (f"some of it {problem}" for problem in self._damaged)
+        return printable("; ".join(told))
 
 
-def _key(draft: Draft) -> Key:
-    return draft.kind or draft.value.get("kind", OtherObject.kind_name), draft.namespace, draft.name
+def _damage(problem: str, objects: list[tuple[str, list[str]]]) -> str:
+    """Say in one sentence which objects have this damage, and what is lost."""
+    labels = few_names(list(dict.fromkeys(label for _, own in objects for label in own)))
+    lost = "more than the pods' states and events" if problem == FLAT else labels or "most of it"
+    others = f", like {format_count(len(objects) - 1, 'other object')}" * (len(objects) > 1)
+    return f"{objects[0][0]} {problem}{others}, so kschedx did not read {lost}"
 
 
 def _subject(row: EventRow, namespace: str) -> Key:
     kind = kinds.find_kind(row.kind.partition(".")[0] or "pod")
     if kind is None:
-        return row.kind, namespace, row.name
-    return kind.name, namespace if kind.namespaced else "", row.name
-
-
-@lru_cache(maxsize=4096)
-def _before(now: datetime, seconds: int) -> str:
-    return f"{now - timedelta(seconds=min(seconds, 10**9)):%Y-%m-%dT%H:%M:%SZ}"
+        return Key(row.kind, namespace, row.name)
+    return Key(kind.name, namespace if kind.namespaced else "", row.name)

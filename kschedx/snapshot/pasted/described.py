@@ -4,26 +4,33 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import takewhile
-from typing import Final
+from typing import Final, NamedTuple, cast
 
+from kschedx.api.other_object import OtherObject
 from kschedx.api.record import Record, field
-from kschedx.snapshot.pasted.layouts import LAYOUTS, POD, TEMPLATE, Layout, Row, put
+from kschedx.snapshot.pasted.layouts import GENERIC, LAYOUTS, POD, TEMPLATE, Layout
 from kschedx.snapshot.pasted.lines import CUT
-from kschedx.snapshot.pasted.sections import Raw, Section, outline
+from kschedx.snapshot.pasted.sections import Raw, Row, Section, outline
+from kschedx.snapshot.unknown_fields import UID
 
 LOOSE: Final = " " * 99
 """The indentation of a line that had none and has no label, such as the rest of a broken line."""
-_NESTED: Final = (
-    "Containers",
-    "Init Containers",
-    "Pod Template",
-    "Allocatable",
-    "Source",
-    "Metadata",
-)
+_PARENTS = ("Containers", "Init Containers", "Pod Template", "Allocatable", "Source", "Metadata")
 """Labels that always have lines below them."""
 _SEVERAL_LINES: Final = frozenset(("Labels", "Annotations", "Taints", "Message", "IPs"))
 _OF_OTHER_KINDS: Final = frozenset(("Endpoints", "Session Affinity", "Data", "Rules", "Tokens"))
+
+
+class Key(NamedTuple):
+    """The identity of an object."""
+
+    kind: str
+    namespace: str
+    name: str
+
+    @property
+    def uid(self) -> str:
+        return f"{UID}{'/'.join(self)}"
 
 
 class Draft(Record):
@@ -37,17 +44,33 @@ class Draft(Record):
     """The labels of the sections that were not read, by what happened to them."""
 
     @property
-    def name(self) -> str:
-        return str(self.value["metadata"]["name"])
+    def metadata(self) -> Raw:
+        return cast("Raw", self.value["metadata"])
 
     @property
-    def namespace(self) -> str:
-        return str(self.value["metadata"].get("namespace", ""))
+    def spec(self) -> Raw:
+        return cast("Raw", self.value.setdefault("spec", {}))
+
+    @property
+    def key(self) -> Key:
+        kind = self.kind or self.value.get("kind", OtherObject.kind_name)
+        return Key(kind, self.metadata.get("namespace", ""), self.metadata["name"])
+
+    @property
+    def owners(self) -> list[Key]:
+        listed = self.metadata.get("ownerReferences", ())
+        return [
+            Key(own.get("kind", ""), self.key.namespace, own["name"])
+            for own in listed
+            if "name" in own
+        ]
 
 
+RECENT: Final = "recent"
+"""The key in a draft's value which says that its labels prove kubectl 1.25 or later."""
 CUT_OFF: Final = "is cut"
 FLAT: Final = "has lost its indentation and is ambiguous"
-GARBLED: Final = "is not as kubectl prints it"
+GARBLED: Final = "has an unknown form"
 
 
 def read_described(lines: Sequence[str]) -> Draft | None:
@@ -59,10 +82,11 @@ def read_described(lines: Sequence[str]) -> Draft | None:
         return None
     if layout.kind in ("Namespace", "CSINode") and "Namespace" in labels:
         layout = POD
+    layout = GENERIC.get(next((own.value for own in found if own.label == "Kind"), ""), layout)
     draft = Draft(layout.kind, {"metadata": {"name": found[0].value}})
     if any(_is_flat(own) for own in found[:-1] if own.label not in cut_after):
         # Only the values that fit one line and come before anything nested are unambiguous.
-        head = takewhile(lambda own: own.label not in _NESTED, found)
+        head = takewhile(lambda own: own.label not in _PARENTS, found)
         found = [own for own in head if own.value and own.label not in _SEVERAL_LINES]
         draft.damage[FLAT] = []
     _fill(draft, layout, found, cut_after, "")
@@ -71,7 +95,7 @@ def read_described(lines: Sequence[str]) -> Draft | None:
 
 def _is_flat(section: Section) -> bool:
     is_indented = section.below and not section.below[0].startswith(LOOSE)
-    return section.label in _NESTED and not (section.value or is_indented)
+    return section.label in _PARENTS and not (section.value or is_indented)
 
 
 def _outline(lines: Sequence[str]) -> tuple[list[Section], set[str]]:
@@ -89,6 +113,8 @@ def _fill(draft: Draft, layout: Layout, found: list[Section], cut_after: set[str
     """Read the sections into the fields below the path `at`."""
     by_label = {own.label: own for own in reversed(found)}
     draft.unknown.update(at + path for path in layout.hidden)
+    if "Service Account" in by_label or (at and "Node-Selectors" in by_label):
+        draft.value[RECENT] = True
     lost = _lost_rows(layout, found, cut_after)
     for row in layout.rows:
         section, path = by_label.get(row.label), at + row.path.lstrip("+")
@@ -127,10 +153,7 @@ def _read_row(draft: Draft, row: Row, section: Section, at: str, *, is_cut: bool
             return CUT_OFF
         section = section._replace(below=[own for own in section.below if not CUT.match(own)])
     try:
-        value = row.read(section)
+        row.fill(draft.value, section, at)
     except (ValueError, LookupError):
         return GARBLED
-    parts = value.items() if row.path.startswith("+") else [(row.path, value)]
-    for path, part in parts:
-        put(draft.value, at + path, part)
     return ""

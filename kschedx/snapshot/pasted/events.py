@@ -6,17 +6,16 @@ import re
 from collections import defaultdict
 from typing import Final, NamedTuple
 
-from kschedx.snapshot.pasted.sections import seconds
+from kschedx.snapshot.pasted.sections import AGE, seconds
 
 FAILED_SCHEDULING: Final = "FailedScheduling"
-_AGE: Final = r"(?:<\w+>|(?:\d{1,3}[ydhms]){1,3})"
-_SEEN: Final = rf"(?P<age>{_AGE})(?: \(x(?P<count>\d{{1,9}}) over (?P<first>{_AGE})\))?"
+_SEEN: Final = rf"(?P<age>{AGE})(?: \(x(?P<count>\d{{1,9}}) over (?P<first>{AGE})\))?"
 _WHAT: Final = r"(?P<type>Normal|Warning) +(?P<reason>\w+)"
 _FROM: Final = r"(?P<source>[\w./-]+(?:, [\w.-]+)?)"
 _SPACE: Final = r"(?:(?P<namespace>[a-z0-9-]+) +)?"
 _OBJECT: Final = r"(?P<kind>[\w.]+)/(?P<name>\S+)"
 _PART: Final = r"(?:spec\.\S+ +)?"
-_SPAN: Final = rf"(?P<first>{_AGE}) +(?P<age>{_AGE}) +(?P<count>\d{{1,9}})"
+_SPAN: Final = rf"(?P<first>{AGE}) +(?P<age>{AGE}) +(?P<count>\d{{1,9}})"
 _ROWS: Final = tuple(
     re.compile(rf" *+{pattern}(?: +(?P<message>.*))?")
     for pattern in (
@@ -24,12 +23,12 @@ _ROWS: Final = tuple(
         rf"{_SPACE}{_SEEN} +{_WHAT} +{_OBJECT}",  # get events, and events
         rf"{_SPAN} +\{{?{_FROM}[^{{}}]{{0,80}}?\}}? +{_PART}{_WHAT}",  # describe before 1.8
         # get events before 1.13
-        rf"{_SPACE}(?P<age>{_AGE}) +(?P<first>{_AGE}) +(?P<count>\d{{1,9}}) +(?P<name>\S+?)"
+        rf"{_SPACE}(?P<age>{AGE}) +(?P<first>{AGE}) +(?P<count>\d{{1,9}}) +(?P<name>\S+?)"
         rf"(?:\.[0-9a-f]{{16}})? +(?P<kind>[A-Z]\w+) +{_PART}{_WHAT} +{_FROM}",
         r"(?P<type>Normal|Warning)  +(?P<reason>[A-Z]\w+)(?:  +(?P<source>[a-z][\w./-]*))?(?=  )",  # no age
     )
 )
-_WIDE: Final = re.compile(rf"{_PART}{_FROM}  +(?P<message>.*\S)  +{_AGE} +\d+ +\S+")
+_WIDE: Final = re.compile(rf"{_PART}{_FROM}  +(?P<message>.*\S)  +{AGE} +\d+ +\S+")
 """Pattern of the columns that `kubectl get events -o wide` has after the object."""
 HEADING: Final = re.compile(
     r"(?i) *(?:(?:namespace +)?(?:type +reason|(?:last|first) ?seen) .*|[- ]+)"
@@ -71,6 +70,8 @@ def read_event(line: str) -> EventRow | None:
     source, message = found["source"], found["message"]
     if re.fullmatch(r"0/\d+|[A-Z][a-z]+", source):  # the column is empty
         source, message = "", f"{source} {message}"
+    if found["reason"] == FAILED_SCHEDULING and message.startswith("0/"):
+        message = scheduler_message(message)
     return EventRow(
         found["type"],
         found["reason"],

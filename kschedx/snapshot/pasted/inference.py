@@ -3,25 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from itertools import islice
 from typing import Final
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot import kinds
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.files.builder import SnapshotBuilder
-from kschedx.snapshot.pasted.described import Draft
+from kschedx.snapshot.pasted.described import RECENT, Draft, Key
 from kschedx.snapshot.pasted.events import FAILED_SCHEDULING, EventRow
-from kschedx.snapshot.pasted.layouts import put
-from kschedx.snapshot.pasted.sections import Raw
-from kschedx.snapshot.snapshot import Source
+from kschedx.snapshot.pasted.sections import Raw, before, put
 
-Drafts = Mapping[tuple[str, str, str], tuple[Draft, Source]]
+Drafts = Mapping[Key, Draft]
 _POD_REASONS: Final = frozenset(
     (FAILED_SCHEDULING, "Scheduled", "Pulling", "Pulled", "BackOff", "Failed", "FailedMount")
 ) | {"FailedAttachVolume", "FailedCreatePodSandBox", "NotTriggerScaleUp", "TriggeredScaleUp"}
@@ -38,11 +35,6 @@ _REQUIRED_NODES: Final = (
     "nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
 )
 _MAX_PINNED: Final = 100
-
-
-def is_unscheduled(draft: Draft) -> bool:
-    """Return whether the draft of a pod names no node."""
-    return not draft.value.get("spec", {}).get("nodeName")
 
 
 def is_about_pod(events: Sequence[EventRow]) -> bool:
@@ -78,59 +70,68 @@ def _node_of(events: Iterable[EventRow]) -> str:
     return node
 
 
-def pod_of_events(namespace: str, name: str, events: Sequence[EventRow]) -> Draft | None:
+def pod_of_events(key: Key, events: Sequence[EventRow]) -> Draft | None:
     """Return the Pending pod that these events show; None if it has started, or nothing is wrong."""
     node, reasons = _node_of(events), {row.reason for row in events}
     faults = {row.reason for row in events if row.type == "Warning"} - {"Unhealthy", "BackOff"}
     if reasons & {"Started", "Killing"} or not (faults - {FAILED_SCHEDULING} if node else faults):
         return None
-    value = {"metadata": {"name": name, "namespace": namespace}, "status": {"phase": "Pending"}}
+    value = {
+        "metadata": {"name": key.name, "namespace": key.namespace},
+        "status": {"phase": "Pending"},
+    }
     return Draft("Pod", value, {*unknown.WHOLE_POD, unknown.NODE_NAME})
 
 
-def times_of(
-    draft: Draft, events: Sequence[EventRow], before: Callable[[datetime, int], str]
-) -> Iterator[str | None]:
+def times_of(draft: Draft, events: Sequence[EventRow]) -> Iterator[str | None]:
     """Yield times that had passed when the object was described."""
-    value, status = draft.value, draft.value.get("status", {})
-    yield from (value["metadata"].get("creationTimestamp"), value.get("renewed"))
+    status = draft.value.get("status", {})
+    yield from (draft.metadata.get("creationTimestamp"), draft.value.get("renewed"))
     yield from (own.get("lastHeartbeatTime") for own in status.get("conditions", ()))
     if started := status.get("startTime"):
-        ages = (
-            row.first_age or 0
-            for row in events
-            if row.source == "kubelet" or row.reason == "Scheduled"
-        )
-        yield before(datetime.fromisoformat(started[:19]), -min(max(ages, default=0), 10**9))
+        on_node = (row for row in events if row.source == "kubelet" or row.reason == "Scheduled")
+        age = max((row.first_age or 0 for row in on_node), default=0)
+        yield before(datetime.fromisoformat(started[:19]), -age)
 
 
-def complete(draft: Draft, events: Sequence[EventRow], drafts: Drafts) -> None:
-    """Add the fields that follow from the object's other fields and its events."""
-    value = draft.value
-    spec, status = value.setdefault("spec", {}), value.setdefault("status", {})
+def complete(drafts: Drafts, events: Mapping[Key, Sequence[EventRow]]) -> None:
+    """Add the fields that follow from the objects' other fields, and from their events."""
+    for key, draft in drafts.items():
+        _complete(draft, _oldest_first(events.get(key, ())), drafts)
+    pods = [draft for draft in drafts.values() if draft.kind == "Pod"]
+    if not any(RECENT in draft.value for draft in drafts.values()):
+        _allow_for_old_kubectl(pods)
+    _complete_templates(pods, drafts)
+    _pin_daemon_pods(pods, [draft for draft in drafts.values() if draft.kind == "Node"])
+
+
+def _complete(draft: Draft, events: Sequence[EventRow], drafts: Drafts) -> None:
+    spec, status = draft.spec, draft.value.setdefault("status", {})
     if draft.kind == "Pod":
-        _complete_pod(draft, _oldest_first(events))
+        _complete_pod(draft, events)
     elif draft.kind == "Node" and unknown.ALLOCATABLE in draft.unknown:
         status["allocatable"] = _PLENTY  # so that nothing is rejected for an unknown amount
     elif draft.kind == "Job" and any(row.reason in _ENDS_JOB for row in events):
         status["conditions"] = [{"type": "Failed", "status": "True"}]
+    elif draft.kind == "Job":
+        told = [row.reason for row in events if row.reason in ("Suspended", "Resumed")]
+        spec.setdefault("suspend", told[-1:] == ["Suspended"])
     elif draft.kind == "Deployment":
-        spec["paused"] = any(
-            c.get("reason") == "DeploymentPaused" for c in status.get("conditions", ())
-        )
+        reasons = [own.get("reason") for own in status.get("conditions", ())]
+        spec["paused"] = "DeploymentPaused" in reasons
     elif draft.kind == "Namespace" and status.get("phase") == "Terminating":
-        put(value, "metadata.deletionTimestamp", 0)
+        draft.metadata["deletionTimestamp"] = 0
     elif draft.kind == "PersistentVolumeClaim":
         _complete_claim(draft, drafts)
 
 
 def _complete_pod(draft: Draft, events: Sequence[EventRow]) -> None:
-    spec, status, metadata = (draft.value[key] for key in ("spec", "status", "metadata"))
+    spec, status, metadata = draft.spec, draft.value["status"], draft.metadata
     if unknown.NODE_NAME in draft.unknown and (node := _node_of(events)):
         spec["nodeName"] = node if node != unknown.SOME_NODE else spec.get("nodeName", node)
     states = [own["state"] for own in status.get("containerStatuses", ())]
-    is_started = any("waiting" not in own for own in states) or (
-        not states and "deletionTimestamp" in metadata
+    is_started = (
+        any("waiting" not in own for own in states) if states else "deletionTimestamp" in metadata
     )
     status.setdefault("phase", "Running" if is_started and spec.get("nodeName") else "Pending")
     if metadata.get("creationTimestamp") is None:  # the pod is at least as old
@@ -146,47 +147,52 @@ def _complete_pod(draft: Draft, events: Sequence[EventRow]) -> None:
 
 def _complete_claim(draft: Draft, drafts: Drafts) -> None:
     """Give a claim the size of its volume, and the pod whose ephemeral volume it is."""
-    spec, status = draft.value["spec"], draft.value["status"]
+    spec, status = draft.spec, draft.value["status"]
     status.setdefault("phase", "Bound" if spec.get("volumeName") else "Pending")
     if status["phase"] == "Bound":
         spec["resources"] = {"requests": status.get("capacity", {})}
         draft.unknown.discard(unknown.CLAIM_REQUEST)
-    volume = drafts.get(("PersistentVolume", "", spec.get("volumeName", "")))
+    volume = drafts.get(Key("PersistentVolume", "", spec.get("volumeName", "")))
     if volume and not spec.get("accessModes"):  # describe prints those of the claim's status
-        spec["accessModes"] = volume[0].value.get("spec", {}).get("accessModes", [])
-    for dash in re.finditer("-", draft.name[:253]):
-        key = "Pod", draft.namespace, draft.name[: dash.start()]
-        volumes = drafts[key][0].value.get("spec", {}).get("volumes", ()) if key in drafts else ()
-        if any("ephemeral" in own and own["name"] == draft.name[dash.end() :] for own in volumes):
-            owner = {"kind": "Pod", "name": key[2], "uid": f"{unknown.UID}{'/'.join(key)}"}
-            put(draft.value, unknown.OWNERS, [owner | {"controller": True}])
+        spec["accessModes"] = volume.spec.get("accessModes", [])
+    _, namespace, name = draft.key
+    for dash in re.finditer("-", name[:253]):
+        pod = Key("Pod", namespace, name[: dash.start()])
+        volumes = drafts[pod].spec.get("volumes", ()) if pod in drafts else ()
+        if any("ephemeral" in own and own["name"] == name[dash.end() :] for own in volumes):
+            owner = {"kind": "Pod", "name": pod.name, "uid": pod.uid, "controller": True}
+            put(draft.value, unknown.OWNERS, [owner])
 
 
-def complete_templates(drafts: Drafts) -> None:
+def _allow_for_old_kubectl(pods: Iterable[Draft]) -> None:
+    """Allow for kubectl before 1.25, which prints no spread rules, and before 1.19 no operators."""
+    for pod in pods:
+        pod.unknown.add(unknown.SPREAD)
+        bare = [
+            own for own in pod.spec.get("tolerations", ()) if "key" in own and "value" not in own
+        ]
+        for own in bare if all(own["operator"] == "Equal" for own in bare) else ():
+            own["operator"] = "Exists"  # the usual one for a key without a value
+
+
+def _complete_templates(pods: Iterable[Draft], drafts: Drafts) -> None:
     """Give each template the rules of its pod that were not printed for it, a Pending pod's first.
 
     They stay unknown. Without them, the pod would seem to have got its rules from a webhook.
     """
-    pods = [draft for draft, _ in drafts.values() if draft.kind == "Pod"]
-    done = set()
-    for pod in sorted(pods, key=lambda own: not is_unscheduled(own)):
-        spec = dict(pod.value["spec"])
-        listed = spec.get("tolerations", ())
-        spec["tolerations"] = [own for own in listed if not own["key"].startswith(_BUILT_IN)]
-        for owner in pod.value["metadata"].get("ownerReferences", ()):
-            above = _ABOVE.get(owner["kind"], ""), owner["name"].rpartition("-")[0]
-            for kind, name in ((owner["kind"], owner["name"]), above):
-                key = kind, pod.namespace, name
-                if key in drafts and key not in done:
-                    done.add(key)
-                    _copy_rules(spec, drafts[key][0])
-
-
-def _copy_rules(spec: Raw, workload: Draft) -> None:
-    start = "spec.jobTemplate.spec.template." if workload.kind == "CronJob" else "spec.template."
-    for name, value in spec.items():
-        if f"{start}spec.{name}" in workload.unknown and name != "containers":
-            put(workload.value, f"{start}spec.{name}", value)
+    specs: dict[Key, Raw] = {}
+    for pod in sorted(pods, key=lambda own: bool(own.spec.get("nodeName"))):
+        listed = pod.spec.get("tolerations", ())
+        written = [own for own in listed if not own.get("key", "").startswith(_BUILT_IN)]
+        for owner in pod.owners:
+            above = Key(_ABOVE.get(owner.kind, ""), owner.namespace, owner.name.rpartition("-")[0])
+            for key in drafts.keys() & {owner, above}:
+                specs.setdefault(key, pod.spec | {"tolerations": written})
+    for key, spec in specs.items():
+        start = "spec.jobTemplate." * (key.kind == "CronJob") + "spec.template.spec."
+        for name, value in spec.items():
+            if start + name in drafts[key].unknown and name != "containers":
+                put(drafts[key].value, start + name, value)
 
 
 def with_manifest(item: Object, builder: SnapshotBuilder) -> Object:
@@ -207,30 +213,21 @@ def with_manifest(item: Object, builder: SnapshotBuilder) -> Object:
     return item.with_spec(affinity=affinity)
 
 
-def as_replication_controller(draft: Draft) -> Draft:
-    """Return the ReplicationController that was taken for a ReplicaSet. Both look the same."""
-    spec = draft.value.setdefault("spec", {})
-    spec["selector"] = spec.get("selector", {}).get("matchLabels")
-    return replace(draft, kind="ReplicationController")
-
-
-def pin_daemon_pods(drafts: Drafts) -> None:
+def _pin_daemon_pods(pods: Iterable[Draft], nodes: Sequence[Draft]) -> None:
     """Tie a DaemonSet's waiting pod to the only selected node that lacks a pod of that DaemonSet."""
-    nodes = [draft for draft, _ in drafts.values() if draft.kind == "Node"]
-    pods = [draft for draft, _ in drafts.values() if draft.kind == "Pod" and is_unscheduled(draft)]
-    owned = [(pod, o) for pod in pods for o in pod.value["metadata"].get("ownerReferences", ())]
-    waiting = {(pod.namespace, o["name"]): pod for pod, o in owned if o["kind"] == "DaemonSet"}
+    unplaced = (pod for pod in pods if not pod.spec.get("nodeName"))
+    waiting = {own: pod for pod in unplaced for own in pod.owners if own.kind == "DaemonSet"}
     served = {
-        (row[0], row[1].rpartition("-")[0], node.name)
+        (row[0], row[1].rpartition("-")[0], node.metadata["name"])
         for node in (nodes if waiting else ())
         for row in node.value.get(unknown.NODE_PODS, {}).get("rows", ())
     }
-    for (namespace, owner), pod in islice(waiting.items(), _MAX_PINNED):
-        wanted = pod.value["spec"].get("nodeSelector", {}).items()
+    for owner, pod in islice(waiting.items(), _MAX_PINNED):
+        wanted = pod.spec.get("nodeSelector", {}).items()
         selected = (
-            own for own in nodes if wanted <= own.value["metadata"].get("labels", {}).items()
+            own.key.name for own in nodes if wanted <= own.metadata.get("labels", {}).items()
         )
-        free = [own.name for own in selected if (namespace, owner, own.name) not in served]
+        free = [name for name in selected if (owner.namespace, owner.name, name) not in served]
         if len(free) == 1:
             term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": free}]}
             put(pod.value, f"{unknown.AFFINITY}.{_REQUIRED_NODES}", [term])

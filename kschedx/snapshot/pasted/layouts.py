@@ -6,25 +6,12 @@ Upstream: kubectl pkg/describe/describe.go (1.17 to 1.34).
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Sequence
+from typing import Final, NamedTuple
 
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.pasted import pods, sections
-from kschedx.snapshot.pasted.sections import EMPTY, Raw, Section, flag, matched, number, word
-
-_FIELD: Final = re.compile(r"\{([\w.]+)\}")
-
-
-class Row(NamedTuple):
-    """One section of a layout, and the field that it gives."""
-
-    label: str
-    path: str
-    """The field, such as "spec.nodeName". With a "+" in front, `read` returns a part of the object."""
-    read: Callable[[Section], Any] = word
-    always: bool = False
-    """Whether kubectl always prints the section, so that the field is unknown without it."""
+from kschedx.snapshot.pasted.sections import Raw, Row, Section, fields, flag, line, number, text
 
 
 class Layout(NamedTuple):
@@ -38,140 +25,78 @@ class Layout(NamedTuple):
     """The fields that kschedx reads and that are never printed, or only in part."""
 
 
-def _numbers(pattern: str) -> Callable[[Section], Raw]:
-    """Return a reader of a line with numbers. The pattern has each one's field, such as "{active}"."""
-    paths, line = _FIELD.findall(pattern), _FIELD.sub("([0-9%]+)", pattern)
-
-    def read(section: Section) -> Raw:
-        found: Raw = {}
-        for path, value in zip(paths, matched(line, section.value).groups(), strict=True):
-            put(found, path, sections.int_or_percent(value))
-        return found
-
-    return read
-
-
-def _replicas(pattern: str) -> Row:
-    return Row("Replicas", f"+{unknown.REPLICAS}", _numbers(pattern), always=True)
-
-
-def put(target: Raw, path: str, value: Any) -> None:
-    """Set a field such as "spec.nodeName", merging objects. None sets nothing."""
-    if value is None:
-        return
-    *parents, last = path.split(".")
-    for name in parents:
-        target = target.setdefault(name, {})
-    if isinstance(value, dict) and last in target:
-        target[last] = _merged(target[last], value)
-    else:
-        target[last] = value
-
-
-def _merged(old: Any, new: Any) -> Any:
-    if not (isinstance(old, dict) and isinstance(new, dict)):
-        return new
-    return old | {key: _merged(old.get(key), value) for key, value in new.items()}
-
-
-def _amount(section: Section) -> Raw | None:
-    return {"storage": sections.quantity(section.value)} if section.value else None
-
-
-def _modes(section: Section) -> list[str]:
-    return sections.access_modes(section.value)
-
-
-def _taints(section: Section) -> list[Raw]:
-    found = (matched(r"([\w./-]+)(?:=([\w.-]*))?:(\w+)", own).groups("") for own in section.items)
-    return [{"key": key, "value": value, "effect": effect} for key, value, effect in found]
-
-
-_CONDITION: Final = re.compile(
-    rf" *(\S+) +(\S+) +(?P<beat>{sections.DATE}) +(?P<change>{sections.DATE}) *(?P<reason>\S*) *(?P<message>.*)"
-)
+def _short_annotations(section: Section) -> dict[str, str]:
+    """Read the annotations that fit on their line. Longer ones are shortened, and may be manifests."""
+    found, inside, before = {}, 0, section.value
+    for own in (section.value, *section.below):
+        depth = len(own) - len(own.lstrip())
+        inside = depth if before.endswith(":") and not inside else inside * (depth >= inside)
+        before = own
+        if not inside and (match := re.fullmatch(r"([\w./-]+)(?:: |=)([^{]*)", own.strip())):
+            found[match[1]] = match[2]
+    return found
 
 
 def _node_conditions(section: Section) -> list[Raw]:
+    """Read the rows that have their times. Other lines continue a message."""
     return [
-        {
-            "type": match[1],
-            "status": match[2],
-            "lastHeartbeatTime": sections.timestamp(match["beat"]),
-            "lastTransitionTime": sections.timestamp(match["change"]),
-            "reason": match["reason"],
-            "message": match["message"],
-        }
-        for match in map(_CONDITION.match, section.below)
-        if match
+        _NODE_CONDITION(own)
+        for own in section.rows
+        if re.search(r"\d [+-]\d{4} +\w{3}, .{26}", own)
     ]
 
 
 def _node_pods(section: Section) -> Raw:
     """Read the table of a node's pods: the namespace, name, cpu and memory of each."""
-    found = [(row[0], row[1], row[2], row[6]) for row in sections.rows(section)]
+    found = [(row[0], row[1], row[2], row[6]) for row in map(str.split, section.rows)]
     for amount in {own for row in found for own in row[2:]}:
         sections.quantity(amount)
-    if int(matched(r"\((\d{1,9}) in total\)", section.value)[1]) != len(found):
+    if section.value != f"({len(found)} in total)":
         raise ValueError("rows are missing")
     return {"rows": found}
 
 
 def _allocated(section: Section) -> dict[str, str]:
-    found = (line.split() for line in section.below)
-    return {row[0]: row[1] for row in found if row[0][0].islower() and sections.quantity(row[1])}
+    found = map(str.split, section.below)
+    return {row[0]: sections.quantity(row[1]) for row in found if row[0][0].islower()}
 
 
-def _part(label: str, read: Callable[[Section], Any] = word) -> Callable[[Section], Any]:
-    return lambda section: read(section.parts.get(label, EMPTY))
+def _terms(field: str) -> sections.Reader:
+    """Return a reader of the terms that select nodes, each with lines such as "zone in [a, b]"."""
+    requirements = sections.lines(r"{key} {operator:operator}(?: \[{values:list}\])?")
+
+    def read(section: Section) -> list[Raw] | None:
+        found = list(map(requirements, sections.outline(section.below)))
+        if not all(found):  # the term selects by the node's name, which is not printed
+            raise ValueError("empty term")
+        return [{field: term} for term in found] or None
+
+    return read
 
 
-def _claim(section: Section) -> Raw | None:
-    namespace, _, name = section.value.partition("/")
-    return {"namespace": namespace, "name": name} if name else None
-
-
-def _volume_affinity(section: Section) -> Raw | None:
-    terms = sections.terms(section.parts.get("Required Terms", EMPTY))
-    selected = [{"matchExpressions": term} for term in terms]
-    return {"required": {"nodeSelectorTerms": selected}} if terms else None
-
-
-def _topologies(section: Section) -> list[Raw]:
-    return [{"matchLabelExpressions": term} for term in sections.terms(section)]
-
-
-def _listed_annotations(section: Section) -> dict[str, str]:
+def _default_class(section: Section) -> dict[str, str]:
     """Read the annotations of a class, which share a line. Only those on the default matter."""
-    return dict(re.findall(r"(storageclass[\w.]*/is-default-class)=(\w+)", sections.text(section)))
+    return dict(re.findall(r"(storageclass[\w.]*/is-default-class)=(\w+)", text(section)))
 
 
-def _claim_templates(section: Section) -> list[Raw]:
-    found: list[dict[str, Section]] = []
-    for own in sections.outline(section.below):
-        found += [{}] * (own.label == "Name")
-        found[-1][own.label] = own
-    return [
-        {
-            "metadata": {"name": parts["Name"].value},
-            "spec": {
-                "storageClassName": word(parts["StorageClass"]),
-                "accessModes": _modes(parts["Access Modes"]),
-                "resources": {"requests": _amount(parts["Capacity"])},
-            },
-        }
-        for parts in found
-    ]
+def _topology(section: Section) -> Raw:
+    """Read a selector in the generic form, which changes the case of a key without a domain."""
+    (part,) = sections.outline(section.below)
+    found = (sections.matched(r"(\S+/\S+): +(\S+)", own) for own in part.items)
+    return {"matchLabels": {match[1]: match[2] for match in found}}
 
 
 def _update_strategy(section: Section) -> Raw:
-    partition = section.parts.get("Partition", EMPTY).value
-    is_number = re.fullmatch(r"\d{1,9}", partition)  # old versions print the address of the number
-    return {"type": word(section), "rollingUpdate": {"partition": is_number and int(partition)}}
+    # Old versions print the address of the number.
+    partition = re.search(r"Partition: +(\d{1,9})$", text(section))
+    return {
+        "type": sections.word(section),
+        "rollingUpdate": {"partition": partition and int(partition[1])},
+    }
 
 
 def _quota(section: Section) -> Raw:
-    found = sections.rows(section)
+    found = list(map(str.split, section.rows))
     used, hard = ({row[0]: sections.quantity(row[at]) for row in found} for at in (1, 2))
     return {"spec": {"hard": hard}, "status": {"hard": hard, "used": used}}
 
@@ -179,7 +104,7 @@ def _quota(section: Section) -> Raw:
 def _limits(section: Section) -> list[Raw]:
     columns = ("min", "max", "defaultRequest", "default", "maxLimitRequestRatio")
     found: dict[str, Raw] = {}
-    for kind, resource, *amounts in sections.rows(section):
+    for kind, resource, *amounts in map(str.split, section.rows):
         item = found.setdefault(kind, {"type": kind})
         for column, amount in zip(columns, amounts, strict=True):
             if amount != "-":
@@ -187,73 +112,28 @@ def _limits(section: Section) -> list[Raw]:
     return list(found.values())
 
 
-def _budget_status(section: Section) -> Raw:
-    fields = {
-        "Allowed disruptions": "disruptionsAllowed",
-        "Current": "currentHealthy",
-        "Desired": "desiredHealthy",
-        "Total": "expectedPods",
-    }
-    return {field: number(section.parts[label]) for label, field in fields.items()}
+def _replicas(pattern: str) -> Row:
+    return Row("Replicas", f"+{unknown.REPLICAS}", line(pattern), always=True)
 
 
-def _drivers(section: Section) -> list[Raw]:
-    return [
-        {
-            "name": own.label,
-            "topologyKeys": _part("Topology Keys", sections.bracketed)(own),
-            "allocatable": {"count": _part("Allocatables", _part("Count", number))(own)},
-        }
-        for own in sections.outline(section.parts.get("Drivers", EMPTY).below)
-    ]
-
-
-def _generic_status(section: Section) -> Raw:
-    """Read the phase and the conditions of a custom resource.
-
-    Nothing marks the items of a list, but the keys of each are sorted, and Type is the last.
-    """
-    parts, found = section.parts, list[Raw]([{}])
-    for own in sections.outline(parts.get("Conditions", EMPTY).below):
-        first, *others = own.label.split() or [""]
-        found[-1]["".join((first.lower(), *others))] = sections.text(own)
-        found += [{}] * (own.label == "Type")
-    generation = number(parts.get("Observed Generation", EMPTY))
-    status = {"phase": parts.get("Phase", EMPTY).value, "conditions": found[:-1]}
-    return status | {"observedGeneration": generation or 0}
-
-
-def _generic_metadata(section: Section) -> Raw:
-    parts = section.parts
-    owner = parts.get("Owner References", EMPTY).parts
-    fields = {"API Version": "apiVersion", "Kind": "kind", "Name": "name"}
-    reference: Raw = {
-        field: owner[label].value for label, field in fields.items() if label in owner
-    }
-    reference["controller"] = flag(owner.get("Controller", EMPTY))
-    return {
-        "creationTimestamp": word(parts.get("Creation Timestamp", EMPTY)),
-        "deletionTimestamp": word(parts.get("Deletion Timestamp", EMPTY)),
-        "generation": number(parts.get("Generation", EMPTY)) or 0,
-        "finalizers": parts.get("Finalizers", EMPTY).items,
-        "ownerReferences": [reference] if owner else [],
-    }
-
-
+_NODE_CONDITION: Final = sections.template(
+    "{type:word} +{status:word} +{lastHeartbeatTime:date} +{lastTransitionTime:date}"
+    "(?: *{reason:word})? *{message:text}"
+)
 _NAMESPACE: Final = Row("Namespace", "metadata.namespace")
 _CREATED: Final = Row("CreationTimestamp", "metadata.creationTimestamp", sections.time)
 _LABELS: Final = Row("Labels", unknown.LABELS, sections.labels, always=True)
-_ANNOTATIONS: Final = Row("Annotations", "metadata.annotations", sections.short_annotations)
+_ANNOTATIONS: Final = Row("Annotations", "metadata.annotations", _short_annotations)
 _NAMED: Final = (_LABELS, _ANNOTATIONS)
 _ACCESS: Final = (
-    Row("Access Modes", "spec.accessModes", _modes),
+    Row("Access Modes", "spec.accessModes", sections.modes),
     Row("VolumeMode", "spec.volumeMode"),
 )
-_FINALIZERS: Final = Row("Finalizers", "metadata.finalizers", sections.bracketed)
+_FINALIZERS: Final = Row("Finalizers", "metadata.finalizers", sections.listed)
 _OWNER: Final = Row("Controlled By", unknown.OWNERS, pods.owners)
 _PHASE: Final = Row("Status", f"+{unknown.PHASE}", pods.phase, always=True)
-_SELECTOR: Final = Row("Selector", "spec.selector", lambda own: sections.selector(own.value))
-_CONDITIONS: Final = Row("Conditions", "status.conditions", sections.conditions)
+_SELECTOR: Final = Row("Selector", "spec.selector", sections.selector)
+_CONDITIONS: Final = Row("Conditions", "status.conditions", pods.conditions)
 _TEMPLATE: Final = Row("Pod Template", "spec.template", lambda _: None, always=True)
 _WORKLOAD: Final = (_NAMESPACE, _CREATED, _SELECTOR, _LABELS, _ANNOTATIONS, _OWNER)
 _SPEC: Final = (
@@ -269,33 +149,71 @@ _NOT_IN_TEMPLATE: Final = (*unknown.NEVER_DESCRIBED, unknown.SPREAD, "spec.runti
 TEMPLATE: Final = Layout("", (), (*_NAMED, *_SPEC, _CLASS), _NOT_IN_TEMPLATE)
 """The layout of the lines below "Pod Template"."""
 
-_CUSTOM: Final = (
+_OWNERS: Final = sections.series(
+    Row("API Version", "apiVersion"),
+    Row("Controller", "controller", flag),
+    Row("Kind", "kind"),
+    Row("Name", "name"),
+)
+_METADATA: Final = fields(
+    Row("Creation Timestamp", "creationTimestamp"),
+    Row("Deletion Timestamp", "deletionTimestamp"),
+    Row("Finalizers", "finalizers", lambda own: own.items),
+    Row("Generation", "generation", number),
+    Row("Owner References", "ownerReferences", _OWNERS),
+)
+_CUSTOM_CONDITIONS: Final = sections.series(
+    Row("Last Transition Time", "lastTransitionTime", text),
+    *(Row(label, label.lower(), text) for label in ("Message", "Reason", "Status", "Type")),
+)
+_STATUS: Final = fields(
+    Row("Conditions", "conditions", _CUSTOM_CONDITIONS),
+    Row("Observed Generation", "observedGeneration", number),
+    Row("Phase", "phase", text),
+)
+_GENERIC: Final = (
     _NAMESPACE,
     Row("API Version", "apiVersion"),
     Row("Kind", "kind"),
-    Row("Metadata", "metadata", _generic_metadata),
-    Row("Status", "status", _generic_status),
+    Row("Metadata", "metadata", _METADATA),
 )
+_CSI_DRIVER: Final = fields(
+    Row("Attach Required", "attachRequired", flag),
+    Row("Prevent Pod Scheduling If Missing", "preventPodSchedulingIfMissing", flag),
+    Row("Storage Capacity", "storageCapacity", flag),
+)
+_STORAGE_CAPACITY: Final = (
+    Row("Capacity", "capacity", sections.amount),
+    Row("Maximum Volume Size", "maximumVolumeSize", sections.amount),
+    Row("Node Topology", "nodeTopology", _topology),
+    Row("Storage Class Name", "storageClassName", always=True),
+)
+GENERIC: Final = {
+    "CSIDriver": Layout("CSIDriver", (), (*_GENERIC[1:], Row("Spec", "spec", _CSI_DRIVER))),
+    "CSIStorageCapacity": Layout("CSIStorageCapacity", (), (*_GENERIC, *_STORAGE_CAPACITY)),
+}
+"""The kinds of Kubernetes that kubectl prints like custom resources, with a line "Kind"."""
+
 _NODE: Final = (
     *_NAMED,
     _CREATED,
-    Row("Taints", unknown.TAINTS, _taints, always=True),
+    Row("Taints", unknown.TAINTS, sections.lines("{key}(?:=(?:{value})?)?:{effect}"), always=True),
     Row("Unschedulable", "spec.unschedulable", flag),
-    Row("Lease", "renewed", _part("RenewTime", sections.time)),
+    Row("Lease", "", fields(Row("RenewTime", "renewed", sections.time))),
     Row("Conditions", "status.conditions", _node_conditions),
     Row("Capacity", "status.capacity", sections.quantities),
     Row("Allocatable", unknown.ALLOCATABLE, sections.quantities, always=True),
-    Row("System Info", "status.nodeInfo.kubeletVersion", _part("Kubelet Version")),
+    Row("System Info", "status.nodeInfo", fields(Row("Kubelet Version", "kubeletVersion"))),
     Row("ProviderID", "spec.providerID"),
     Row("Non-terminated Pods", unknown.NODE_PODS, _node_pods, always=True),
     Row("Allocated resources", "allocated", _allocated),
 )
-_SURGE: Final = _numbers("{maxUnavailable} max unavailable, {maxSurge} max surge")
+_SURGE: Final = line("{maxUnavailable:share} max unavailable, {maxSurge:share} max surge")
 _DEPLOYMENT: Final = (
     *_WORKLOAD,
     _replicas(
-        r"{spec.replicas} desired \| {status.updatedReplicas} updated \| "
-        r"{status.replicas} total \| {status.availableReplicas} available.*"
+        r"{spec.replicas:number} desired \| {status.updatedReplicas:number} updated \| "
+        r"{status.replicas:number} total \| {status.availableReplicas:number} available.*"
     ),
     Row("StrategyType", "spec.strategy.type", always=True),
     Row("MinReadySeconds", "spec.minReadySeconds", number),
@@ -303,13 +221,19 @@ _DEPLOYMENT: Final = (
     _TEMPLATE,
     _CONDITIONS,
 )
+_CLAIM_TEMPLATES: Final = sections.series(
+    Row("Name", "metadata.name"),
+    Row("StorageClass", "spec.storageClassName"),
+    Row("Capacity", "spec.resources.requests.storage", sections.amount),
+    _ACCESS[0],
+)
 _STATEFUL_SET: Final = (
     *_WORKLOAD,
     Row("Pod Management Policy", "spec.podManagementPolicy", always=True),
-    _replicas(r"{spec.replicas} desired \| {status.replicas} total"),
+    _replicas(r"{spec.replicas:number} desired \| {status.replicas:number} total"),
     Row("Update Strategy", "spec.updateStrategy", _update_strategy),
     _TEMPLATE,
-    Row("Volume Claims", "spec.volumeClaimTemplates", _claim_templates, always=True),
+    Row("Volume Claims", "spec.volumeClaimTemplates", _CLAIM_TEMPLATES, always=True),
 )
 _DAEMON_SET: Final = (
     *_WORKLOAD,
@@ -327,6 +251,7 @@ _CRON_JOB: Final = (
     Row("Suspend", "spec.suspend", flag),
     _TEMPLATE._replace(path="spec.jobTemplate.spec.template"),
 )
+_JOB_PODS: Final = line("{active:number} .*/ {succeeded:number} Succeeded / {failed:number} Failed")
 _JOB: Final = (
     *_WORKLOAD,
     Row("Parallelism", "spec.parallelism", number),
@@ -334,27 +259,28 @@ _JOB: Final = (
     Row("Suspend", "spec.suspend", flag, always=True),
     Row("Start Time", "metadata.creationTimestamp", sections.time),
     Row("Completed At", "status.conditions", lambda _: [{"type": "Complete", "status": "True"}]),
-    Row(
-        "Pods Statuses", "status", _numbers("{active} .*/ {succeeded} Succeeded / {failed} Failed")
-    ),
+    Row("Pods Statuses", "status", _JOB_PODS),
     _TEMPLATE,
 )
 _REPLICA_SET: Final = (
     *_WORKLOAD,
-    _replicas("{status.replicas} current / {spec.replicas} desired"),
+    _replicas("{status.replicas:number} current / {spec.replicas:number} desired"),
     _TEMPLATE,
     _CONDITIONS,
+)
+_AFFINITY: Final = fields(
+    Row("Required Terms", "required.nodeSelectorTerms", _terms("matchExpressions"))
 )
 _VOLUME: Final = (
     *_NAMED,
     _FINALIZERS,
     Row("StorageClass", "spec.storageClassName"),
     _PHASE,
-    Row("Claim", "spec.claimRef", _claim),
+    Row("Claim", "spec.claimRef", line("{namespace:name}/{name:name}")),
     Row("Reclaim Policy", "spec.persistentVolumeReclaimPolicy"),
     *_ACCESS,
-    Row("Capacity", "spec.capacity", _amount),
-    Row("Node Affinity", "spec.nodeAffinity", _volume_affinity, always=True),
+    Row("Capacity", "spec.capacity.storage", sections.amount),
+    Row("Node Affinity", "spec.nodeAffinity", lambda own: _AFFINITY(own) or None, always=True),
     Row("Source", "spec", pods.volume_source),
 )
 _CLAIM: Final = (
@@ -364,34 +290,48 @@ _CLAIM: Final = (
     Row("Volume", "spec.volumeName", always=True),
     *_NAMED,
     _FINALIZERS,
-    Row("Capacity", "status.capacity", _amount),
+    Row("Capacity", "status.capacity.storage", sections.amount),
     *_ACCESS,
-    Row("DataSource", "spec.dataSource.kind", _part("Kind")),
-    Row("DataSource", "spec.dataSource.name", _part("Name")),
+    Row("DataSource", "spec.dataSource", fields(Row("Kind", "kind"), Row("Name", "name"))),
 )
 _STORAGE_CLASS: Final = (
-    Row("Annotations", "metadata.annotations", _listed_annotations),
+    Row("Annotations", "metadata.annotations", _default_class),
     Row("Provisioner", "provisioner", always=True),
     Row("ReclaimPolicy", "reclaimPolicy"),
     Row("VolumeBindingMode", "volumeBindingMode", always=True),
-    Row("AllowedTopologies", "allowedTopologies", _topologies),
+    Row("AllowedTopologies", "allowedTopologies", _terms("matchLabelExpressions")),
 )
 _PRIORITY_CLASS: Final = (
     Row("Value", "value", number, always=True),
     Row("GlobalDefault", "globalDefault", flag),
     Row("PreemptionPolicy", "preemptionPolicy"),
 )
+_BUDGET_STATUS: Final = fields(
+    Row("Allowed disruptions", "disruptionsAllowed", number, always=True),
+    Row("Current", "currentHealthy", number, always=True),
+    Row("Desired", "desiredHealthy", number, always=True),
+    Row("Total", "expectedPods", number, always=True),
+)
 _BUDGET: Final = (
     _NAMESPACE,
-    Row("Min available", "spec", _numbers("{minAvailable}")),
-    Row("Max unavailable", "spec", _numbers("{maxUnavailable}")),
+    Row("Min available", "spec", line("{minAvailable:share}")),
+    Row("Max unavailable", "spec", line("{maxUnavailable:share}")),
     _SELECTOR,
-    Row("Status", "status", _budget_status, always=True),
+    Row("Status", "status", _BUDGET_STATUS, always=True),
 )
 _QUOTA: Final = (
     _NAMESPACE,
-    Row("Scopes", "spec.scopes", lambda own: own.value.split(", ")),
+    Row("Scopes", "spec.scopes", sections.listed),
     Row("Resource", "+spec.hard", _quota, always=True),
+)
+_DRIVER: Final = fields(
+    Row("Allocatables", "allocatable", fields(Row("Count", "count", number))),
+    Row("Topology Keys", "topologyKeys", sections.listed),
+)
+_CSI_NODE: Final = (
+    *_NAMED,
+    _CREATED,
+    Row("Spec", "spec", fields(Row("Drivers", "drivers", sections.named(_DRIVER)))),
 )
 _POD: Final = (
     _NAMESPACE,
@@ -403,9 +343,9 @@ _POD: Final = (
     Row("Start Time", "status.startTime", sections.time),
     *_NAMED,
     _PHASE,
-    Row("Termination Grace Period", "spec", _numbers("{terminationGracePeriodSeconds}s")),
+    Row("Termination Grace Period", "spec", line("{terminationGracePeriodSeconds:number}s")),
     Row("Reason", "status.reason"),
-    Row("Message", "status.message", sections.text),
+    Row("Message", "status.message", text),
     _OWNER,
     Row("NominatedNodeName", "status.nominatedNodeName"),
     Row("Resources", "spec.resources", pods.resources),
@@ -416,44 +356,29 @@ _POD: Final = (
     Row("Conditions", "status.conditions", pods.pod_conditions),
     *_SPEC[2:],
 )
-_POD_SIGNS: Final = (
-    "Node",
-    "Containers",
-    "QoS Class",
-    "Node-Selectors",
-    "Priority",
-    "Service Account",
-)
-POD: Final = Layout("Pod", _POD_SIGNS, _POD, unknown.NEVER_DESCRIBED)
+_SIGNS: Final = ("Node", "Containers", "QoS Class", "Node-Selectors", "Priority", "Service Account")
+POD: Final = Layout("Pod", _SIGNS, _POD, unknown.NEVER_DESCRIBED)
 _REVISIONS: Final = (unknown.REVISIONS,)
+_UPDATES: Final = (unknown.REVISIONS, "spec.updateStrategy")
+_REQUEST: Final = (unknown.CLAIM_REQUEST,)
 LAYOUTS: Final = (
-    Layout("", ("API Version",), _CUSTOM),
+    Layout("", ("API Version",), (*_GENERIC, Row("Status", "status", _STATUS))),
     Layout("Node", ("Roles", "Role", "Taints", "Allocatable", "Non-terminated Pods"), _NODE),
     Layout("Deployment", ("StrategyType", "NewReplicaSet"), _DEPLOYMENT),
     Layout("StatefulSet", ("Volume Claims", "Update Strategy"), _STATEFUL_SET, _REVISIONS),
-    Layout(
-        "DaemonSet",
-        ("Desired Number of Nodes Scheduled",),
-        _DAEMON_SET,
-        (*_REVISIONS, "spec.updateStrategy"),
-    ),
+    Layout("DaemonSet", ("Desired Number of Nodes Scheduled",), _DAEMON_SET, _UPDATES),
     Layout("CronJob", ("Schedule",), _CRON_JOB),
     Layout("Job", ("Parallelism", "Pods Statuses"), _JOB),
     Layout("ReplicaSet", ("Pods Status",), _REPLICA_SET),
     Layout("PersistentVolume", ("Reclaim Policy",), _VOLUME),
-    Layout(
-        "PersistentVolumeClaim",
-        ("Volume", "Used By", "Mounted By"),
-        _CLAIM,
-        (unknown.CLAIM_REQUEST,),
-    ),
+    Layout("PersistentVolumeClaim", ("Volume", "Used By", "Mounted By"), _CLAIM, _REQUEST),
     Layout("StorageClass", ("IsDefaultClass",), _STORAGE_CLASS),
     Layout("PriorityClass", ("GlobalDefault",), _PRIORITY_CLASS),
     Layout("PodDisruptionBudget", ("Min available", "Max unavailable"), _BUDGET),
     Layout("ResourceQuota", ("Resource",), _QUOTA, ("spec.scopeSelector",)),
     POD,
     Layout("LimitRange", ("Type",), (_NAMESPACE, Row("Type", "spec.limits", _limits, always=True))),
-    Layout("CSINode", ("Spec",), (*_NAMED, _CREATED, Row("Spec", "spec.drivers", _drivers))),
+    Layout("CSINode", ("Spec",), _CSI_NODE),
     Layout("Namespace", ("Status",), (*_NAMED, _PHASE)),
 )
 """The layouts, in the order in which they are tried. The first is that of custom resources."""

@@ -1,13 +1,13 @@
-"""Undoes what terminals, chats and editors do to the lines that kubectl printed.
-
-Every line keeps its place, so that messages can name its number.
-"""
+"""Undoes what terminals, chats and editors do to the lines that kubectl printed."""
 
 from __future__ import annotations
 
 import re
-from itertools import pairwise
+from collections.abc import Iterable
+from itertools import chain, pairwise
 from typing import Final
+
+from kschedx.ecosystem.event_phrases import PHRASES
 
 FENCE: Final = "```"
 """The line that stands for any border of a block of code."""
@@ -44,13 +44,19 @@ _OWN_LINE: Final = re.compile(
     r" *(?:Normal|Warning) +[A-Z]| *[A-Z][\w -]{0,50}:(?:  |$)|\S+ +(?:\S+ +)?(?:Normal|Warning) |[$#] |```"
 )
 """Pattern of the start of a line that is not the rest of the line before."""
-_WORD_ENDS: Final = (".", ":", " not", " the", " for", " is", " to")
+_SCHEDULER_WORDS: Final = """
+    affinity affinity/selector anti-affinity are available claims cpu deallocate didn't found had
+    helpful incoming insufficient match memory new node(s) nodes pod's pods preemption rules schedule
+    scheduling taint taint(s) unschedulable untolerated victims were
+"""
+_WORDS: Final = frozenset(" ".join((_SCHEDULER_WORDS, *chain(*PHRASES.values()))).lower().split())
+"""The words of the messages that kschedx understands."""
 _NARROWEST: Final = 60
 _WIDEST: Final = 320
 
 
-def clean_lines(text: str) -> list[str]:
-    """Return the lines without colours, quotation marks, tabs and the breaks of a terminal."""
+def clean_lines(text: str) -> dict[int, str]:
+    """Return the lines by number, without colours, quotation marks, tabs and a terminal's breaks."""
     for old, new in _REPLACED.items():
         if old[0] in text:
             text = text.replace(old, new)
@@ -60,8 +66,8 @@ def clean_lines(text: str) -> list[str]:
         text = _QUOTED.sub("", text)
     if any(mark in text for mark in ("`", "~~~", "<pre>", "<code>", "{code}", "{noformat}")):
         text = "\n".join(map(_without_fence, text.split("\n")))
-    lines = _unwrapped(text.split("\n"))
-    return list(map(_without_tabs if "\t" in text else str.rstrip, lines))
+    clean = _without_tabs if "\t" in text else str.rstrip
+    return {number: clean(line) for number, line in _unwrapped(text.split("\n"))}
 
 
 def indentation(line: str) -> int:
@@ -81,23 +87,19 @@ def _without_tabs(line: str) -> str:
     return (line[:depth].expandtabs() + line[depth:].replace("\t", "  ")).rstrip()
 
 
-def _unwrapped(lines: list[str]) -> list[str]:
-    """Join the lines that a terminal has broken at its last column. The rest becomes empty."""
+def _unwrapped(lines: list[str]) -> Iterable[tuple[int, str]]:
+    """Join the lines that a terminal has broken at its last column, and number the lines."""
     width = _terminal_width(lines)
     if not width:
-        return lines
-    joined: list[str] = []
-    parts: list[str] = []
-    for line in (*lines, ""):
+        return enumerate(lines, 1)
+    joined: list[tuple[int, list[str]]] = []
+    for number, (before, line) in enumerate(pairwise(("", *lines)), 1):
         # Copying drops the spaces at the end of a row.
-        is_full = bool(parts) and width - 1 <= len(parts[-1]) <= width
-        if is_full and line and not _OWN_LINE.match(line):
-            parts[-1] = parts[-1].ljust(width)
-            parts.append(line)
-            continue
-        joined += ["".join(parts), *[""] * (len(parts) - 1)] if parts else []
-        parts = [line]
-    return joined
+        if width - 1 <= len(before) <= width and line and not _OWN_LINE.match(line):
+            joined[-1][1].append(" " * (width - len(before)) + line)
+        else:
+            joined.append((number, [line]))
+    return ((number, "".join(parts)) for number, parts in joined)
 
 
 def _terminal_width(lines: list[str]) -> int:
@@ -105,12 +107,21 @@ def _terminal_width(lines: list[str]) -> int:
     longest = max((len(line) for line in lines if "  " in line or "0/" in line), default=0)
     if not _NARROWEST <= longest <= _WIDEST:
         return 0
-    broken = [
-        (line, after)
+    # A terminal breaks at its last column, and an editor before the word that does not fit.
+    is_cut = [
+        len(line) == longest and not _are_two_words(line.rpartition(" ")[2], after.split()[0])
         for line, after in pairwise(lines)
         if after[:1].strip() and len(line) + len(after.split()[0]) >= longest >= len(line)
         if not _OWN_LINE.match(after) and not ("   " in after and " " in after.strip())
+        if len(line) != longest - 1  # both explain such a line
     ]
-    # A terminal breaks at its last column, and an editor before the word that does not fit.
-    is_cut = [len(line) >= longest - 1 and not line.endswith(_WORD_ENDS) for line, _ in broken]
     return longest if 2 * sum(is_cut) > len(is_cut) else 0
+
+
+def _are_two_words(end: str, start: str) -> bool:
+    """Return whether the end of a line and the start of the next are no parts of one word."""
+    end, start = end.lower(), start.lower().rstrip(".,:")
+    is_whole = end in _WORDS or end.isdecimal()
+    return end.endswith((".", ",", ":")) or (
+        is_whole and start in _WORDS and end + start not in _WORDS
+    )

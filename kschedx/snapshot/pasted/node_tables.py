@@ -35,7 +35,7 @@ class NodeTables:
 
         The table lacks other resources, such as GPUs. One more pod holds what is left of their totals.
         """
-        name, totals = node.name, node.value.get("allocated", {})
+        name, totals = node.key.name, node.value.get("allocated", {})
         left = Counter({own: amount(own, totals[own]) for own in self._asked & totals.keys()})
         for namespace, own, cpu, memory in node.value.get(unknown.NODE_PODS, {}).get("rows", ()):
             key, requests = f"{namespace}/{own}", (("cpu", cpu), ("memory", memory))

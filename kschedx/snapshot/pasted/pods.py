@@ -10,152 +10,108 @@ from typing import Final
 
 from kschedx.api.meta import OWNER_GROUPS
 from kschedx.snapshot.pasted import sections
-from kschedx.snapshot.pasted.sections import EMPTY, Raw, Section, matched, outline
+from kschedx.snapshot.pasted.sections import Raw, Row, Section, fields, flag, named, number, text
 
 _PORT: Final = re.compile(r"(\d{1,5})/(\w*)")
-_SOURCES: Final[dict[str, tuple[str, dict[str, str]]]] = {
-    "PersistentVolumeClaim": ("persistentVolumeClaim", {"ClaimName": "claimName"}),
-    "EphemeralVolume": ("ephemeral", {}),
-    "Projected": ("projected", {}),
-    "EmptyDir": ("emptyDir", {}),
-    "HostPath": ("hostPath", {}),
-    "LocalVolume": ("local", {}),
-    "FC": ("fc", {}),
-    "Image": ("image", {"Reference": "reference"}),
-    "CSI": ("csi", {"Driver": "driver", "VolumeHandle": "volumeHandle"}),
-    "GCEPersistentDisk": ("gcePersistentDisk", {"PDName": "pdName"}),
-    "AWSElasticBlockStore": ("awsElasticBlockStore", {"VolumeID": "volumeID"}),
-    "AzureDisk": ("azureDisk", {"DiskName": "diskName", "DiskURI": "diskURI", "Kind": "kind"}),
-    "Cinder": ("cinder", {"VolumeID": "volumeID"}),
-    "PortworxVolume": ("portworxVolume", {"VolumeID": "volumeID"}),
-    "vSphereVolume": ("vsphereVolume", {"VolumePath": "volumePath"}),
-    "ISCSI": ("iscsi", {"IQN": "iqn"}),
-    "RBD": ("rbd", {"RBDImage": "image", "RBDPool": "pool"}),
-}
-"""For each type of volume, its field and the fields of its labels."""
-
-
-def containers(section: Section) -> list[Raw]:
-    """Read the spec of each container."""
-    found = [_container(own) for own in outline(section.below)]
-    if not found:
-        raise ValueError("no container")
-    return found
+_SOURCES: Final = {
+    "PersistentVolumeClaim": "persistentVolumeClaim",
+    "EphemeralVolume": "ephemeral",
+    "EmptyDir": "emptyDir",
+    "HostPath": "hostPath",
+    "LocalVolume": "local",
+    "GCEPersistentDisk": "gcePersistentDisk",
+    "AWSElasticBlockStore": "awsElasticBlockStore",
+    "AzureDisk": "azureDisk",
+    "PortworxVolume": "portworxVolume",
+    "vSphereVolume": "vsphereVolume",
+} | {own: own.lower() for own in ("Projected", "FC", "Image", "CSI", "Cinder", "ISCSI", "RBD")}
+"""The field of each type of volume."""
+_SOURCE: Final = fields(
+    Row("Type", "type", lambda own: _SOURCES.get(own.value.partition(" ")[0])),
+    Row("ClaimName", "claimName"),
+    Row("StorageClass", "volumeClaimTemplate.spec.storageClassName"),
+    Row("Reference", "reference"),
+    Row("Driver", "driver"),
+    Row("VolumeHandle", "volumeHandle", text),
+    Row("PDName", "pdName"),
+    Row("VolumeID", "volumeID"),
+    Row("DiskName", "diskName"),
+    Row("DiskURI", "diskURI"),
+    Row("Kind", "kind"),
+    Row("VolumePath", "volumePath", text),
+    Row("IQN", "iqn"),
+    Row("RBDImage", "image"),
+    Row("RBDPool", "pool"),
+    Row("CephMonitors", "monitors", sections.listed),
+    Row("ReadOnly", "readOnly", flag),
+)
+resources: Final = fields(
+    Row("Requests", "requests", sections.quantities), Row("Limits", "limits", sections.quantities)
+)
+_CONTAINER: Final = fields(
+    Row("Image", "image", lambda own: own.value, always=True),
+    *(Row(label, "ports", text) for label in ("Port", "Ports")),
+    *(Row(label, "hosts", text) for label in ("Host Port", "Host Ports")),
+)
+_STATE: Final = fields(
+    Row("Reason", "reason", text),
+    Row("Message", "message", text),
+    Row("Exit Code", "exitCode", number),
+)
+_STATUS: Final = fields(
+    Row("State", "state", lambda own: {own.value.lower(): _STATE(own)}),
+    Row("Last State", "lastState", lambda own: {own.value.lower(): _STATE(own)}),
+    Row("Ready", "ready", flag),
+    Row("Restart Count", "restartCount", number),
+)
+_TOLERATION: Final = sections.template(
+    r"(?:(?!op=Exists){key})?(?:=(?:{value})?)?(?::{effect})? ?(?:op={operator})? ?"
+    r"(?:for {tolerationSeconds:number}s)?"
+)
+spread_constraints: Final = sections.lines(
+    "{topologyKey}:{whenUnsatisfiable} when max skew {maxSkew:number} is exceeded"
+    "(?: for selector {labelSelector:selector})?"
+)
+conditions: Final = sections.lines(
+    r"{type:word} +{status:status}(?: +{reason:word}.*)?", table=True
+)
 
 
 def _container(section: Section) -> Raw:
-    parts = section.parts
-    if section.value or "Image" not in parts:
-        raise ValueError("not a container")
-    ports, hosts = (
-        _PORT.findall((parts.get(label) or parts.get(f"{label}s", EMPTY)).value)
-        for label in ("Port", "Host Port")
-    )
-    return {
-        "name": section.label,
-        "image": parts["Image"].value,
-        "resources": resources(section),
-        "ports": [
-            {"containerPort": int(port), "hostPort": int(host), "protocol": protocol}
-            for (port, protocol), (host, _) in zip(ports, hosts, strict=False)
-        ],
-    }
-
-
-def resources(section: Section) -> Raw:
-    """Read the requests and limits below a section."""
-    parts = section.parts
-    found = {own: parts[own] for own in ("Requests", "Limits") if own in parts}
-    if not all(own.below for own in found.values()):
-        raise ValueError("no amounts")
-    return {label.lower(): sections.quantities(own) for label, own in found.items()}
+    found = _CONTAINER(section) | {"resources": resources(section)}
+    ports, hosts = (_PORT.findall(found.pop(key, "")) for key in ("ports", "hosts"))
+    found["ports"] = [
+        {"containerPort": int(port), "hostPort": int(host), "protocol": protocol}
+        for (port, protocol), (host, _) in zip(ports, hosts, strict=False)
+    ]
+    return found
 
 
 def container_statuses(section: Section) -> list[Raw]:
     """Read the status of each container that has one."""
-    return [
-        {
-            "name": own.label,
-            "state": _state(parts["State"]),
-            "lastState": _state(parts.get("Last State", EMPTY)),
-            "ready": sections.flag(parts.get("Ready", EMPTY)),
-            "restartCount": sections.number(parts.get("Restart Count", EMPTY)) or 0,
-        }
-        for own in outline(section.below)
-        if "State" in (parts := own.parts)
-    ]
-
-
-def _state(section: Section) -> Raw:
-    parts = section.parts
-    state = {
-        "reason": parts.get("Reason", EMPTY).value,
-        "message": sections.text(parts.get("Message", EMPTY)),
-        "exitCode": sections.number(parts.get("Exit Code", EMPTY)) or 0,
-    }
-    return {section.value.lower(): state} if section.value else {}
-
-
-def volumes(section: Section) -> list[Raw]:
-    """Read the volumes of a pod."""
-    if not section.below and section.value != "<none>":
-        raise ValueError("no volumes")
-    return [{"name": own.label, **volume_source(own)} for own in outline(section.below)]
+    found = ({"name": own.label, **_STATUS(own)} for own in sections.outline(section.below))
+    return [own for own in found if "state" in own]
 
 
 def volume_source(section: Section) -> Raw:
     """Read the source of a pod's volume or of a PersistentVolume."""
-    if section.value:
-        raise ValueError("not a volume")
-    parts = section.parts
-    field, labels = _SOURCES.get(parts.get("Type", EMPTY).value.partition(" ")[0], ("", {}))
-    source: Raw = {name: parts[label].value for label, name in labels.items() if label in parts}
-    source["readOnly"] = sections.flag(parts.get("ReadOnly", EMPTY))
-    if "CephMonitors" in parts:
-        source["monitors"] = sections.bracketed(parts["CephMonitors"])
-    if field == "ephemeral":
-        name = sections.word(parts.get("StorageClass", EMPTY))
-        source["volumeClaimTemplate"] = {"spec": {"storageClassName": name}}
-    return {field: source} if field else {}
+    source = _SOURCE(section)
+    return {source.pop("type"): source} if "type" in source else {}
+
+
+containers: Final = named(_container)
+volumes: Final = named(volume_source)
 
 
 def tolerations(section: Section) -> list[Raw]:
     """Read lines such as "gpu=true:NoSchedule" and "spot:NoExecute op=Exists for 300s"."""
-    lines = section.items or [""] * (section.value != "<none>")
-    pattern = r"(?:([\w./-]*)(?:=([\w.-]*))?(?::(\w+))?)?? ?(op=Exists)? ?(?:for (-?\d{1,18})s)?"
-    return [
-        {
-            "key": key or "",
-            # Old versions print no operator. Exists is the usual one for a key without a value.
-            "operator": "Exists" if exists or not value else "Equal",
-            "value": value or "",
-            "effect": effect or "",
-            "tolerationSeconds": seconds and int(seconds),
-        }
-        for key, value, effect, exists, seconds in (
-            matched(pattern, line if not line.startswith("op=") else f" {line}").groups()
-            for line in lines
-        )
-    ]
-
-
-def spread_constraints(section: Section) -> list[Raw]:
-    """Read lines such as "zone:DoNotSchedule when max skew 1 is exceeded for selector a=b"."""
-    pattern = r"(\S+):(\w+) when max skew (\d{1,9}) is exceeded(?: for selector (.*))?"
-    return [
-        {
-            "topologyKey": key,
-            "whenUnsatisfiable": action,
-            "maxSkew": int(skew),
-            "labelSelector": selector and sections.selector(selector),
-        }
-        for key, action, skew, selector in (matched(pattern, own).groups() for own in section.items)
-    ]
+    found = map(_TOLERATION, section.items or [""] * (section.value != "<none>"))
+    return [{"operator": "Equal" if "key" in own else "Exists"} | own for own in found]
 
 
 def pod_conditions(section: Section) -> list[Raw]:
     """Read the conditions. PodScheduled=False is left out: an event gives it with its message."""
-    found = sections.conditions(section)
+    found = conditions(section)
     return [own for own in found if (own["type"], own["status"]) != ("PodScheduled", "False")]
 
 
@@ -166,15 +122,16 @@ def node_name(section: Section) -> str:
 
 def owners(section: Section) -> list[Raw]:
     """Read "ReplicaSet/web-5d". The owner's API group is not printed."""
-    kind, name = matched(r"(\w+)/(\S+)", section.value).groups()
-    group = OWNER_GROUPS.get(kind, "")
-    version = f"{group}/v1" if group else ""
+    kind, name = sections.matched(r"(\w+)/(\S+)", section.value).groups()
+    version = f"{OWNER_GROUPS[kind]}/v1" if OWNER_GROUPS.get(kind) else ""
     return [{"kind": kind, "name": name, "apiVersion": version, "controller": True}]
 
 
 def phase(section: Section) -> Raw:
     """Read "Pending" or "Terminating (lasts 5m)". An age stands for a time, until now is known."""
-    name, lasts = matched(r"(\w*)(?: \((?:lasts|since|expires) (.*)\))?", section.value).groups()
+    name, lasts = sections.matched(
+        r"(\w*)(?: \((?:lasts|since|expires) (.*)\))?", section.value
+    ).groups()
     if lasts is None:
         return {"status": {"phase": name}}
     return {"metadata": {"deletionTimestamp": sections.seconds(lasts) or 0}}

@@ -18,6 +18,8 @@ from kschedx.snapshot.pasted.lines import CUT, FENCE, clean_lines, indentation
 
 _NAME: Final = re.compile(r" *[\"']?Name: +([\w.:-]+)")
 _LABEL: Final = re.compile(r" *([A-Z][\w -]{0,60}):(?: |$)")
+_SECTION: Final = re.compile(r" *[A-Z][\w -]{0,60}:(?:  |$)|Name: ")
+"""Pattern of a label as kubectl aligns it. Messages have colons too, but with one space."""
 _KNOWN: Final = frozenset(
     {"Events", *(label for own in LAYOUTS for label in (*own.signs, *(r.label for r in own.rows)))}
 )
@@ -61,7 +63,8 @@ class Scanner:
     """Goes through the lines of a text once."""
 
     def __init__(self, text: str) -> None:
-        self._lines = [*clean_lines(text), FENCE]
+        numbered = clean_lines(text)
+        self._lines, self._numbers = [*numbered.values(), FENCE], [*numbered, 0]
         self._at = 0
         self._namespace = ""
         self._pod = ""
@@ -82,7 +85,7 @@ class Scanner:
             self._at = max(self._at, start + 1)
 
     def _scrap(self, form: str) -> Scrap:
-        return Scrap(form, self._at + 1, self._namespace)
+        return Scrap(form, self._numbers[self._at], self._namespace)
 
     def _next(self, at: int) -> int:
         """Return the place of the first line from `at` that is not empty."""
@@ -220,11 +223,7 @@ class Scanner:
                 return
             self._at = at + 1
             if row is not None:
-                message = " ".join((row.message, *self._rest_of(line)))
-                is_verdict = row.reason == events.FAILED_SCHEDULING and message.startswith("0/")
-                yield row._replace(
-                    message=events.scheduler_message(message) if is_verdict else message
-                )
+                yield events.read_event(" ".join((line, *self._rest_of(line)))) or row
 
     def _is_in_events(self, at: int) -> bool:
         """Return whether a line is a heading, a cut, or a message's line above another row."""
@@ -234,7 +233,7 @@ class Scanner:
 
     def _rest_of(self, line: str) -> Iterator[str]:
         """Yield the lines that continue a message, as after a break between two words."""
-        for after in self._paragraph(self._at, _LABEL):
+        for after in self._paragraph(self._at, _SECTION):
             is_new = (
                 CUT.match(after)
                 or events.read_event(after)
@@ -268,7 +267,7 @@ class Scanner:
         while (own := self._lines[self._at]) != FENCE and not self._starts_data_end(own, margin):
             self._at += 1
         lines = (own[min(margin, indentation(own)) :] for own in self._lines[start : self._at])
-        return Scrap(DATA, start + 1, self._namespace, data="\n".join(lines))
+        return Scrap(DATA, self._numbers[start], self._namespace, data="\n".join(lines))
 
     def _starts_data_end(self, line: str, margin: int) -> bool:
         if not line or CUT.match(line):

@@ -1,14 +1,14 @@
 """Section, the outline of what `kubectl describe` prints, and the notations of its values.
 
 Upstream: kubectl pkg/describe/describe.go (1.17 to 1.34).
-A function raises ValueError for text that is not in its notation.
+A reader raises ValueError or LookupError for text that is not in its notation.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
-from datetime import UTC, datetime
+from collections.abc import Callable, Sequence
+from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
@@ -16,8 +16,8 @@ from kschedx.api.quantity import is_quantity
 
 Raw = dict[str, Any]
 NOTHING: Final = ("", "<none>", "<unset>", "<nil>")
-_MONTHS: Final = "JanFebMarAprMayJunJulAugSepOctNovDec"
-DATE: Final = r"\w{3}, (\d\d) (\w{3}) (\d{4}) (\d\d:\d\d:\d\d) ([+-]\d{4})"
+AGE: Final = r"(?:<\w+>|(?:\d{1,3}[ydhms]){1,3})"
+_YEARS: Final = range(1970, 9000)
 _SECONDS: Final = {"y": 365 * 86400, "d": 86400, "h": 3600, "m": 60, "s": 1}
 _ACCESS_MODES: Final = {
     "RWO": "ReadWriteOnce",
@@ -26,9 +26,10 @@ _ACCESS_MODES: Final = {
     "RWOP": "ReadWriteOncePod",
 }
 _OPERATORS: Final = {
-    name.lower(): name for name in ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")
+    own.lower(): own for own in ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")
 }
-_PAIR: Final = re.compile(r"([\w./-]+)=([\w.-]*)")
+_PAIR: Final = r"([\w./-]+)=([\w.-]*)"
+_FIELD: Final = re.compile(r"\{([a-zA-Z.]+)(?::(\w+))?\}")
 
 
 class Section(NamedTuple):
@@ -44,12 +45,12 @@ class Section(NamedTuple):
         return [own for line in (self.value, *self.below) if (own := line.strip()) not in NOTHING]
 
     @property
-    def parts(self) -> dict[str, Section]:
-        """The sections below this one, by label. Of two with one label, the first counts."""
-        return {own.label: own for own in reversed(outline(self.below))}
+    def rows(self) -> list[str]:
+        """The rows of a table, without its heading."""
+        return [own for line in self.below[1:] if not (own := line.strip()).startswith("--")]
 
 
-EMPTY: Final = Section("", "", [])
+Reader = Callable[[Section], Any]
 
 
 def outline(lines: Sequence[str]) -> list[Section]:
@@ -67,36 +68,29 @@ def outline(lines: Sequence[str]) -> list[Section]:
     return sections
 
 
+def put(target: Raw, path: str, value: Any) -> None:
+    """Set a field such as "spec.nodeName", or with an empty path several. None sets nothing."""
+    if value is None:
+        return
+    *parents, last = path.split(".")
+    for name in parents:
+        target = target.setdefault(name, {})
+    _merge(target, {last: value} if last else value)
+
+
+def _merge(target: Raw, part: Raw) -> None:
+    for key, value in part.items():
+        if isinstance(value, dict) and isinstance(target.get(key), dict):
+            _merge(target[key], value)
+        else:
+            target[key] = value
+
+
 def matched(pattern: str, text: str) -> re.Match[str]:
     """Match the whole text."""
     if (match := re.fullmatch(pattern, text)) is None:
         raise ValueError(pattern)
     return match
-
-
-def word(section: Section) -> str | None:
-    """Read a value without spaces; None if there is none."""
-    return None if section.value in NOTHING else matched(r"\S+", section.value)[0]
-
-
-def text(section: Section) -> str:
-    """Read a message, which may have several lines."""
-    return " ".join(section.items)
-
-
-def number(section: Section) -> int | None:
-    """Read a whole number; None if there is none."""
-    return None if section.value in NOTHING else int(matched(r"-?\d{1,10}", section.value)[0])
-
-
-def flag(section: Section) -> bool:
-    """Read "true", "True" or "Yes"."""
-    return section.value.lower() in ("true", "yes")
-
-
-def int_or_percent(value: str) -> int | str:
-    """Read "2" or "25%"."""
-    return value if matched(r"\d{1,9}%?", value)[0].endswith("%") else int(value)
 
 
 def quantity(value: str) -> str:
@@ -106,86 +100,41 @@ def quantity(value: str) -> str:
     return value
 
 
-def quantities(section: Section) -> dict[str, str]:
-    """Read lines such as "cpu: 500m"."""
-    pairs = (line.partition(":") for line in section.below)
-    return {name.strip(): quantity(amount.strip()) for name, _, amount in pairs}
-
-
-def labels(section: Section) -> dict[str, str]:
-    """Read labels, whether each has its own line or commas separate them."""
-    return pairs(part for item in section.items for part in item.split(","))
-
-
-def pairs(items: Iterable[str]) -> dict[str, str]:
-    """Read items such as "app=web"."""
-    found = [_PAIR.fullmatch(item) for item in items if item not in NOTHING]
-    if not all(found):
-        raise ValueError("not a label")
-    return {match[1]: match[2] for match in found if match}
-
-
-def short_annotations(section: Section) -> dict[str, str]:
-    """Read the annotations that fit on their line. Longer ones are shortened, and may be manifests."""
-    found = (re.fullmatch(r"([\w./-]+)(?:: |=)([^{]*)", item) for item in _outer_items(section))
-    return {match[1]: match[2] for match in found if match}
-
-
-def _outer_items(section: Section) -> Iterator[str]:
-    """Yield the items, up to the first value of several lines and again after it."""
-    inside, before = 0, section.value
-    for line in (section.value, *section.below):
-        depth = len(line) - len(line.lstrip())
-        inside = depth if before.endswith(":") and not inside else inside * (depth >= inside)
-        before = line
-        if not inside:
-            yield line.strip()
-
-
-def bracketed(section: Section) -> list[str]:
-    """Read a list as Go prints it, such as "[a b]"."""
-    return section.value.strip("[]").split()
-
-
-def access_modes(value: str) -> list[str]:
-    """Read "RWO,ROX" or "[ReadWriteOnce]"."""
-    return [_ACCESS_MODES.get(mode, mode) for mode in re.findall(r"\w+", value)]
-
-
-@lru_cache(maxsize=4096)
-def timestamp(value: str) -> str | None:
-    """Convert "Mon, 02 Jan 2006 15:04:05 -0700" to UTC; None for the zero time."""
-    day, month, year, time, zone = matched(DATE, " ".join(value.split())).groups()
-    if not "1970" <= year < "9000":
-        return None
-    at = datetime.fromisoformat(f"{year}-{_MONTHS.index(month) // 3 + 1:02}-{day}T{time}{zone}")
-    return f"{at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
-
-
-def time(section: Section) -> str | None:
-    """Read a date; None if there is none."""
-    return None if section.value in NOTHING else timestamp(section.value)
+def pairs(value: str) -> dict[str, str]:
+    """Read labels such as "app=web,tier=front"."""
+    found = (matched(_PAIR, own) for own in value.split(",") if own not in NOTHING)
+    return {match[1]: match[2] for match in found}
 
 
 def seconds(age: str) -> int | None:
     """Convert an age such as "2m30s"; None for "<unknown>"."""
-    if not re.fullmatch(r"(?:\d{1,3}[ydhms]){1,3}", age):
-        return None
-    return sum(int(count) * _SECONDS[unit] for count, unit in re.findall(r"(\d+)(\w)", age))
+    parts = re.findall(r"(\d+)([ydhms])", age) if re.fullmatch(AGE, age) else ()
+    return sum(int(count) * _SECONDS[unit] for count, unit in parts) if parts else None
 
 
-def selector(value: str) -> Raw | None:
+@lru_cache(maxsize=4096)
+def before(now: datetime, age: int) -> str:
+    """Return the timestamp of something that is so many seconds old."""
+    return f"{now - timedelta(seconds=max(-(10**9), min(age, 10**9))):%Y-%m-%dT%H:%M:%SZ}"
+
+
+@lru_cache(maxsize=4096)
+def _timestamp(value: str) -> str | None:
+    """Convert "Mon, 02 Jan 2006 15:04:05 -0700" to UTC; None for the zero time."""
+    at = datetime.strptime(value, "%a, %d %b %Y %H:%M:%S %z")
+    return f"{at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if at.year in _YEARS else None
+
+
+def _selector(value: str) -> Raw | None:
     """Read a label selector such as "app=web,tier in (a,b),!old"."""
     if value in ("<unset>", "<error>"):
         return None
-    exact, tests = {}, list[Raw]()
+    exact, tests = Raw(), list[Raw]()
     for part in re.findall(r"[^,(]+(?:\([^()]*\))?", "" if value in NOTHING else value):
-        if pair := _PAIR.fullmatch(part):
-            exact[pair[1]] = pair[2]
+        if "=" in part:
+            exact |= pairs(part)
             continue
-        absent, key, name, values = matched(
-            r"(!?)([\w./-]+)(?: (in|notin) \((.*)\))?", part
-        ).groups()
+        absent, key, name, values = matched(r"(!?)([\w./-]+)(?: (\w+) \((.*)\))?", part).groups()
         operator = _OPERATORS[name or ("doesnotexist" if absent else "exists")]
         tests.append(
             {"key": key, "operator": operator, "values": values.split(",") if name else []}
@@ -193,28 +142,142 @@ def selector(value: str) -> Raw | None:
     return {"matchLabels": exact, "matchExpressions": tests}
 
 
-def terms(section: Section) -> list[list[Raw]]:
-    """Read the terms that select nodes, each with lines such as "zone in [a, b]"."""
-    found = [[_requirement(item) for item in term.items] for term in outline(section.below)]
-    if not all(found):  # the term selects by the node's name, which is not printed
-        raise ValueError("empty term")
-    return found
+_NOTATIONS: Final[dict[str, tuple[str, Callable[[str], Any]]]] = {
+    "": (r"[\w./-]++", str),
+    "name": (r"[a-z0-9][\w.-]*+", str),
+    "word": (r"\S++", lambda own: None if own in NOTHING else own),
+    "text": (".*", str),
+    "number": (r"-?\d{1,18}", int),
+    "share": (r"\d{1,9}%?", lambda own: own if own.endswith("%") else int(own)),
+    "status": ("True|False|Unknown", str),
+    "amount": (r"\S++", quantity),
+    "date": (r"\w{3}, +\d\d \w{3} \d{4} \d\d:\d\d:\d\d [+-]\d{4}", _timestamp),
+    "age": (AGE, seconds),
+    "list": (".*", lambda own: re.findall(r"[^][, ]+", own)),
+    "modes": (
+        r"\[.*\]|[A-Z,]++",
+        lambda own: [_ACCESS_MODES.get(m, m) for m in re.findall(r"\w+", own)],
+    ),
+    "operator": ("|".join(_OPERATORS), _OPERATORS.get),
+    "selector": (".*", _selector),
+}
+"""The pattern of each notation, and the function that converts it. A plain field is a label's key or value."""
 
 
-def _requirement(item: str) -> Raw:
-    key, operator, values = matched(rf"(\S+) ({'|'.join(_OPERATORS)})(?: \[(.*)\])?", item).groups()
-    listed = [] if values is None else values.split(", ")
-    return {"key": key, "operator": _OPERATORS[operator], "values": listed}
+def template(pattern: str) -> Callable[[str], Raw]:
+    """Return a reader of one line. The pattern has each field with its notation: "{a.b:number}"."""
+    fields = _FIELD.findall(pattern)
+    line = _FIELD.sub(lambda own: f"({_NOTATIONS[own[2] or ''][0]})", pattern)
+
+    def read(text: str) -> Raw:
+        found: Raw = {}
+        for (path, notation), value in zip(fields, matched(line, text).groups(), strict=True):
+            put(found, path, None if value is None else _NOTATIONS[notation][1](value))
+        return found
+
+    return read
 
 
-def rows(section: Section) -> list[list[str]]:
-    """Return the words in each row of a table, without its heading."""
-    return [line.split() for line in section.below[1:] if not line.lstrip().startswith("--")]
+def line(pattern: str) -> Reader:
+    """Return a reader of a section whose value fits the pattern of a `template`."""
+    read = template(pattern)
+    return lambda section: None if section.value in NOTHING else read(section.value)
 
 
-def conditions(section: Section) -> list[Raw]:
-    """Read a table whose columns start with Type and Status."""
-    found = [dict(zip(("type", "status", "reason"), row, strict=False)) for row in rows(section)]
-    if any(own.get("status") not in ("True", "False", "Unknown") for own in found):
-        raise ValueError("not a condition")
-    return found
+def lines(pattern: str, *, table: bool = False) -> Reader:
+    """Return a reader of a list or a table, each of whose lines fits the pattern of a `template`."""
+    read = template(pattern)
+    return lambda section: list(map(read, section.rows if table else section.items))
+
+
+def value(notation: str) -> Reader:
+    """Return a reader of a section with one value."""
+    pattern, convert = _NOTATIONS[notation]
+    return lambda own: None if own.value in NOTHING else convert(matched(pattern, own.value)[0])
+
+
+word, number, amount, time, modes, listed = map(
+    value, ("word", "number", "amount", "date", "modes", "list")
+)
+
+
+def text(section: Section) -> str:
+    """Read a message, which may have several lines."""
+    return " ".join(section.items)
+
+
+def flag(section: Section) -> bool:
+    """Read "true", "True" or "Yes"."""
+    return section.value.lower() in ("true", "yes")
+
+
+def selector(section: Section) -> Raw | None:
+    """Read a label selector. "<none>" selects everything."""
+    return _selector(section.value)
+
+
+def labels(section: Section) -> dict[str, str]:
+    """Read labels, whether each has its own line or commas separate them."""
+    return pairs(",".join(section.items))
+
+
+def quantities(section: Section) -> dict[str, str]:
+    """Read lines such as "cpu: 500m"."""
+    if not section.below:
+        raise ValueError("no amounts")
+    return {own.label: quantity(own.value) for own in outline(section.below)}
+
+
+class Row(NamedTuple):
+    """One section, and the field that it gives."""
+
+    label: str
+    path: str
+    """The field, such as "spec.nodeName". With a "+" in front, `read` returns a part of the object."""
+    read: Reader = word
+    always: bool = False
+    """Whether kubectl always prints the section, so that the field is unknown without it."""
+
+    def fill(self, target: Raw, section: Section, at: str = "") -> None:
+        """Set the field, below the path `at`."""
+        put(target, at if self.path.startswith("+") else at + self.path, self.read(section))
+
+
+def fields(*rows: Row) -> Callable[[Section], Raw]:
+    """Return a reader of the sections below one. Of two with one label, the first counts."""
+
+    def read(section: Section) -> Raw:
+        found: Raw = {}
+        parts = {own.label: own for own in reversed(outline(section.below))}
+        for row in rows:
+            if row.always or row.label in parts:
+                row.fill(found, parts[row.label])
+        return found
+
+    return read
+
+
+def named(read: Callable[[Section], Raw]) -> Reader:
+    """Return a reader of a list whose items have their names as labels."""
+
+    def read_all(section: Section) -> list[Raw]:
+        found = outline(section.below)
+        if any(own.value for own in found) or not (found or section.value == "<none>"):
+            raise ValueError("not a list")
+        return [{"name": own.label, **read(own)} for own in found]
+
+    return read_all
+
+
+def series(*rows: Row) -> Reader:
+    """Return a reader of a list in which nothing marks the items. The last row ends each one."""
+
+    def read(section: Section) -> list[Raw]:
+        found, by_label = [Raw()], {row.label: row for row in rows}
+        for own in outline(section.below):
+            if row := by_label.get(own.label):
+                row.fill(found[-1], own)
+                found += [{}] * (row is rows[-1])
+        return found[:-1]
+
+    return read

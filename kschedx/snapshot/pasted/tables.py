@@ -7,16 +7,13 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from kschedx.snapshot import unknown_fields as unknown
-from kschedx.snapshot.pasted import sections
 from kschedx.snapshot.pasted.described import Draft
-from kschedx.snapshot.pasted.layouts import put
+from kschedx.snapshot.pasted.sections import NOTHING, Raw, pairs, put, template
 
-Cells = dict[str, str]
-_NAME: Final = r" *(?:(?P<namespace>[a-z0-9-]+) +)?(?:[a-z]+/)?(?P<name>[a-z0-9][a-z0-9.-]*) +"
-_AGE: Final = r"(?P<age><\w+>|\d[\dydhms]*)"
+_NAME: Final = " *(?:{metadata.namespace:name} +)?(?:[a-z]+/)?{metadata.name:name} +"
+_AGE: Final = "{metadata.creationTimestamp:age}"
+_MORE: Final = "(?: {more:text})?"
 _PHASES: Final = {
-    "Running": "Running",
-    "CrashLoopBackOff": "Running",
     "Completed": "Succeeded",
     "Evicted": "Failed",
     "Pending": "Pending",
@@ -26,101 +23,87 @@ _WAITING: Final = re.compile(r"Init:.*|ContainerCreating|PodInitializing|.*Image
 """Pattern of the states in which a pod has a node, and is still Pending."""
 
 
-def _pod(cells: Cells, draft: Draft) -> None:
-    state, more = cells["state"], cells["more"].split()
-    waits = _WAITING.fullmatch(state)
+def _pod(draft: Draft, state: str, wide: list[str]) -> None:
+    value, waits = draft.value, _WAITING.fullmatch(state)
     phase = "Pending" if waits else _PHASES.get(state, "Running")
-    put(draft.value, unknown.PHASE, phase)
-    if cells["wide"] and len(more) > 1:
-        put(draft.value, unknown.NODE_NAME, "" if more[1] in sections.NOTHING else more[1])
+    put(value, unknown.PHASE, phase)
+    if len(wide) > 1:
+        put(value, unknown.NODE_NAME, "" if wide[1] in NOTHING else wide[1])
         draft.unknown.remove(unknown.NODE_NAME)
-    elif state not in ("Pending", "SchedulingGated"):
-        put(draft.value, unknown.NODE_NAME, unknown.SOME_NODE)
-    if state == "Terminating":
-        put(draft.value, "metadata.deletionTimestamp", 0)
+    elif waits or phase != "Pending":
+        put(value, unknown.NODE_NAME, unknown.SOME_NODE)
     if waits:
         status = {"state": {"waiting": {"reason": state.removeprefix("Init:")}}}
-        put(draft.value, unknown.STATUSES, [status])
-    ready = "True" if cells["ready"] == cells["all"] else "False"
+        put(value, unknown.STATUSES, [status])
     if phase == "Running":
-        put(draft.value, "status.conditions", [{"type": "Ready", "status": ready}])
+        _set_ready(value, is_ready=value["ready"] == value["all"])
 
 
-def _node(cells: Cells, draft: Draft) -> None:
-    states = cells["state"].split(",")
-    put(draft.value, "spec.unschedulable", "SchedulingDisabled" in states)
-    ready = {"type": "Ready", "status": "True" if "Ready" in states else "False"}
-    put(draft.value, "status.conditions", [ready])
-    put(draft.value, "status.nodeInfo.kubeletVersion", cells["version"])
+def _node(draft: Draft, state: str, wide: list[str]) -> None:
+    put(draft.value, "spec.unschedulable", "SchedulingDisabled" in state)
+    _set_ready(draft.value, is_ready="Ready" in state.split(","))
 
 
-def _claim(cells: Cells, draft: Draft) -> None:
-    put(draft.value, unknown.PHASE, cells["state"])
-    if cells["state"] == "Terminating":
-        put(draft.value, "metadata.deletionTimestamp", 0)
-    put(draft.value, "spec.storageClassName", cells["class"] or None)
-    if cells["volume"]:
-        put(draft.value, "spec.volumeName", cells["volume"])
-        put(draft.value, "spec.accessModes", sections.access_modes(cells["modes"]))
-        put(draft.value, "status.capacity.storage", sections.quantity(cells["size"]))
-    if cells["state"] == "Bound":
+def _set_ready(value: Raw, *, is_ready: bool) -> None:
+    put(value, "status.conditions", [{"type": "Ready", "status": str(is_ready)}])
+
+
+def _claim(draft: Draft, state: str, wide: list[str]) -> None:
+    put(draft.value, unknown.PHASE, state)
+    if state == "Bound":
         put(draft.value, "metadata.annotations", {"pv.kubernetes.io/bind-completed": "yes"})
 
 
 class Table(NamedTuple):
-    """The table of one kind. Columns may be empty or moved, so patterns find the cells."""
+    """The table of one kind. Columns may be empty or moved, so a pattern finds the cells."""
 
     kind: str
     heading: str
-    row: re.Pattern[str]
-    fill: Callable[[Cells, Draft], None]
+    cells: Callable[[str], Raw]
+    fill: Callable[[Draft, str, list[str]], None]
+    """The function that adds what follows from the state, and from the columns IP and NODE."""
     hidden: tuple[str, ...]
 
     def read(self, heading: str, line: str) -> Draft | None:
         """Read one row; None if the line is none."""
-        match = self.row.fullmatch(line)
-        if match is None or bool(match["namespace"]) != ("NAMESPACE" in heading):
-            return None
-        cells = match.groupdict("") | {"wide": "yes" * (" IP " in heading)}
-        metadata = {"name": cells["name"], "creationTimestamp": sections.seconds(cells["age"])}
-        draft = Draft(self.kind, {"metadata": metadata}, {*self.hidden, unknown.LABELS})
-        put(draft.value, "metadata.namespace", cells["namespace"] or None)
         try:
-            self.fill(cells, draft)
-            if heading.endswith("LABELS") and cells["more"]:
-                put(draft.value, unknown.LABELS, sections.pairs(line.split()[-1].split(",")))
+            draft = Draft(self.kind, self.cells(line), {*self.hidden, unknown.LABELS})
+            state, more = draft.value["state"], draft.value.get("more", "").split()
+            if heading.endswith("LABELS") and more:
+                put(draft.value, unknown.LABELS, pairs(more[-1]))
                 draft.unknown.remove(unknown.LABELS)
         except ValueError:
             return None
-        return draft
+        put(draft.value, "metadata.deletionTimestamp", 0 if state == "Terminating" else None)
+        self.fill(draft, state, more if " IP " in heading else [])
+        return draft if bool(draft.key.namespace) == ("NAMESPACE" in heading) else None
 
 
+_POD: Final = r"{ready:number}/{all:number} +(?=[A-Za-z]){state:word} +\d+(?: \(\S+ ago\))? +"
+_VERSION: Final = r"(?: +(?=v\d){status.nodeInfo.kubeletVersion:word})?"
+_CLAIM: Final = (
+    r"(?=[A-Z]){state} +(?:{spec.volumeName:word} +(?=\d){status.capacity.storage:amount} +"
+    r"(?:{spec.accessModes:modes} +)?)?(?:{spec.storageClassName:name} +)?(?:(?:<unset>|[a-z][\w.-]*) +)?"
+)
 TABLES: Final = (
     Table(
         "Pod",
         "NAME READY STATUS RESTARTS AGE",
-        re.compile(
-            rf"{_NAME}(?P<ready>\d+)/(?P<all>\d+) +(?P<state>\S+) +\d+(?: \(\S+ ago\))? +{_AGE}(?P<more> .*)?"
-        ),
+        template(_NAME + _POD + _AGE + _MORE),
         _pod,
         (*unknown.WHOLE_POD, unknown.NODE_NAME),
     ),
     Table(
         "Node",
         "NAME STATUS ROLES AGE VERSION",
-        re.compile(
-            rf"{_NAME}(?P<state>[A-Z]\S+) +\S+ +{_AGE}(?: +(?P<version>v\d\S+))?(?P<more> .*)?"
-        ),
+        template(_NAME + r"(?=[A-Z]){state:word} +\S+ +" + _AGE + _VERSION + _MORE),
         _node,
         (unknown.TAINTS, unknown.ALLOCATABLE, unknown.NODE_PODS),
     ),
     Table(
         "PersistentVolumeClaim",
         "NAME STATUS VOLUME CAPACITY",
-        re.compile(
-            rf"{_NAME}(?P<state>[A-Z]\w+) +(?:(?P<volume>\S+) +(?P<size>\d\S*) +(?:(?P<modes>R[A-Z,]+) +)?)?"
-            rf"(?:(?P<class>[a-z0-9][\w.-]*) +)?(?:(?:<unset>|[a-z][\w.-]*) +)?{_AGE}(?P<more> .*)?"
-        ),
+        template(_NAME + _CLAIM + _AGE + _MORE),
         _claim,
         (unknown.CLAIM_REQUEST, "metadata.annotations"),
     ),
