@@ -2,43 +2,55 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from typing import Final
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.storage import CSIStorageCapacity, PersistentVolumeClaim
 from kschedx.api.words import few_names
 from kschedx.cluster.ownership import template_owner
 from kschedx.engine.attempt import Attempt
+from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.undecided import KindsNotRead
 from kschedx.explain.diagnoses.storage.provisioners import free_volume
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.reported.agreement import AgreementStatus
-from kschedx.explain.reported.gaps import OTHER_NODES, Gap, gap_in, lacking
+from kschedx.explain.reported.agreement import AgreementStatus, gives_same_reasons
+from kschedx.explain.reported.gaps import AFFINITY, OTHER_NODES, Gap, gap_in, lacking
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.situation import LACKS_A_NODE
 from kschedx.fixes.edits.edit import Edit, PodEdit, Step
+from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.owners import find_object
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.events import event_subjects
 from kschedx.snapshot.snapshot import Snapshot
 
-_UNDECIDED: Final = ("kinds-not-read", "nodes-not-read", "provisioning-failed")
+_UNDECIDED: Final = ("kinds-not-read", "nodes-not-read", "provisioning-failed", "rule-not-replayed")
 """The diagnoses that do not rest on a replay."""
 _FROM_STATUS: Final = ("starting", "kubelet-silent", "not-started", "has-a-node")
 """The diagnoses that conclude something from what the containers do not report."""
 _FITS: Final = ("fits-now", "scheduler-silent", "scheduler-disagrees", "scheduler-outdated")
 """The diagnoses which claim that no rule rejects the pod."""
 _CONFIRMED_BY: Final = {
-    "resource-missing": "Insufficient",
-    "pod-too-large": "Insufficient",
+    "resource-missing": "Insufficient {}",
+    "pod-too-large": "Insufficient {}",
     "topology-label-missing": "missing required label",
+    "scheduler-disagrees": 'running Bind plugin "',
 }
-"""The reasons without which a diagnosis may be about nodes that an unknown affinity excludes."""
+"""The diagnoses that no unknown field can undo, each with the reason that the message must give.
+
+Without that reason, the diagnosis may be about nodes that an unknown affinity excludes.
+"""
+_UP_TO_LABELS: Final = ("NodeUnschedulable", "NodeName", "TaintToleration", "NodeAffinity")
+"""The filters that a node must pass for a message to show that it meets the node affinity."""
+_UNPROVEN: Final = ("drop-host-port", "change-host-port", "move-pods", "raise-priority")
+"""The edits that rest on hostNetwork or on the rules of other pods."""
+_ASSUMED: Final = "The replay assumes that no affinity, which the input lacks, excludes that node."
 
 
 def only_subject(pods: Iterable[Pod], snapshot: Snapshot) -> Pod | None:
@@ -66,35 +78,46 @@ def _gap(evidence: Evidence) -> Gap | None:
     lacks, own = lacking(pod, evidence.snapshot), evidence.snapshot.unknown_of(pod)
     if isinstance(diagnosis, KindsNotRead) and own and quoted_reason(pod):
         lacks_claims = PersistentVolumeClaim.kind_name in diagnosis.kinds
-        return Gap.of(("the pod's claims",), "pods,pvc,pv,sc,csinodes") if lacks_claims else None
+        rules = (AFFINITY,) if "affinity rules" in quoted_reason(pod) else ()
+        words = (*rules, "the pod's claims")
+        return Gap.of(words, "pods,pvc,pv,sc,csinodes") if lacks_claims else None
     if diagnosis.code in _UNDECIDED or pod.terminal or pod.terminating or not lacks:
         return None
     if evidence.placement is not None:
         is_blind = pod.pending and unknown.STATUSES in own and diagnosis.code in _FROM_STATUS
         return Gap.of(("the pod's state",), "pods") if is_blind or unknown.PHASE in own else None
-    gap = gap_in(evidence.attempt, evidence.snapshot)
-    if diagnosis.code in _FITS:
-        return gap or Gap.of(lacks)
-    if gap is None and _is_unconfirmed(diagnosis.code, evidence):
-        gap = Gap.of(lacks)
+    return _gap_in_replay(diagnosis, evidence)
+
+
+def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> Gap | None:
+    """Return why the recorded message does not confirm the diagnosis of a pod without a node."""
+    pod, snapshot, attempt, code = evidence.pod, evidence.snapshot, evidence.attempt, diagnosis.code
+    gap, recorded = gap_in(attempt, snapshot), evidence.agreement.recorded
+    is_confirmed = (
+        _CONFIRMED_BY.get(code, "").format(getattr(diagnosis, "resource", "")) in recorded
+    )
+    is_whole = unknown.CONTAINERS not in snapshot.unknown_of(pod) and not (
+        gap and gap.lacking == OTHER_NODES
+    )
+    if code in _CONFIRMED_BY and is_confirmed and is_whole and not snapshot.unknown_in(Node):
+        return _gap_in_related(code, evidence)
+    if gap is not None and gap.matches_no_node:  # its known rules may exclude all nodes, too
+        return _gap_in_related(code, evidence) if code == "no-matching-node" else gap
+    is_tried = not (attempt.prefilter or attempt.held)
+    # Only the part on preemption shows whether a sidecar makes the pod larger than a node.
+    may_be_larger = (
+        pod.spec.init_containers and evidence.agreement.status is AgreementStatus.DIFFERS
+    )
+    if code in _FITS or (is_tried and (may_be_larger or (recorded and not is_confirmed))):
+        gap = gap or Gap.of(lacking(pod, snapshot))
     if gap is None:
-        return _gap_in_related(diagnosis.code, evidence)
-    is_other_cluster = gap.lacking == OTHER_NODES
-    if evidence.situation not in LACKS_A_NODE or is_other_cluster or unknown.CONTAINERS in own:
+        return _gap_in_related(code, evidence)
+    # Two pods can share a host port on two addresses, which are not known.
+    may_share = code == "host-port-in-use" and re.search("Insufficient|Too many", recorded)
+    if evidence.situation not in LACKS_A_NODE or not is_whole or may_share:
         return gap
     obstacle = f"It shows one obstacle: {diagnosis.reason(evidence)}."
     return replace(gap, consequence=f"{gap.consequence} {obstacle}")
-
-
-def _is_unconfirmed(code: str, evidence: Evidence) -> bool:
-    """Return whether the diagnosis goes beyond the recorded message, although the reasons agree."""
-    agreement = evidence.agreement
-    if evidence.attempt.prefilter or evidence.attempt.held:
-        return False
-    # Only the part on preemption shows whether a sidecar makes the pod larger than a node.
-    if evidence.pod.spec.init_containers and agreement.status is AgreementStatus.DIFFERS:
-        return True
-    return bool(agreement.recorded) and _CONFIRMED_BY.get(code, "") not in agreement.recorded
 
 
 def _gap_in_related(code: str, evidence: Evidence) -> Gap | None:
@@ -106,6 +129,8 @@ def _gap_in_related(code: str, evidence: Evidence) -> Gap | None:
         if isinstance(own, PersistentVolumeClaim)
     ):
         return Gap.of(("what the claim requests",), "pvc,pv,sc")
+    if code.startswith("storage-") and snapshot.unknown_in(CSIStorageCapacity):
+        return Gap.of(("the nodes of the storage capacities",), "csistoragecapacities")
     if code == "outdated-node-rule" or _may_be_outdated(pod, snapshot):
         return Gap.of(("the revisions of the pod's workload",), "rc,sts,ds,pods")
     return None
@@ -143,25 +168,58 @@ def may_offer(edit: Edit, evidence: Evidence) -> bool:
     return not any(own and unknown.OWNERS in snapshot.unknown_of(own) for own in others)
 
 
-def as_untested(fixes: Fixes, evidence: Evidence) -> Fixes:
-    """Mark the fixes as not tested if an unknown field may still keep the pod Pending.
-
-    The scheduler records only the first rule that rejects a node, so no message rules that out.
-    """
-    lacks = lacking(evidence.pod, evidence.snapshot)
-    doubt = f"No fix is tested against {few_names(lacks)}, which the input lacks."
-
-    def untested(fix: Fix) -> Fix:
-        steps = tuple(_without_blind_patch(step, evidence) for step in fix.steps)
-        told, lasting = (*fix.sentences, doubt), (*fix.lasting, doubt)
-        return replace(fix, replayed=False, complete=False, told=told, lasting=lasting, steps=steps)
-
-    items = (
-        untested(fix) if fix.replayed else fix
+def with_doubts(fixes: Fixes, evidence: Evidence) -> Fixes:
+    """Say what each fix assumes about unknown fields, or else that it is not tested."""
+    if not (lacks := lacking(evidence.pod, evidence.snapshot)):
+        return fixes
+    offered = [
+        fix
         for fix in fixes.items
-        if not fix.replayed or all(may_offer(edit, evidence) for edit in fix.edits)
+        if not fix.replayed or all(may_offer(own, evidence) for own in fix.edits)
+    ]
+    tested = [fix for fix in offered if fix.replayed and _is_tested(fix, evidence)]
+    untested = f"{'This fix is not' if tested else 'No fix is'} tested against {few_names(lacks)}"
+    untested += "." if tested else ", which the input lacks."
+
+    def with_doubt(fix: Fix) -> Fix:
+        doubt = _ASSUMED if fix in tested else untested
+        return replace(
+            fix,
+            replayed=fix in tested,
+            complete=False,
+            told=(*fix.sentences, doubt),
+            lasting=fix.lasting if tested and fix not in tested else (*fix.lasting, doubt),
+            steps=tuple(_without_blind_patch(step, evidence) for step in fix.steps),
+        )
+
+    return replace(fixes, items=tuple(with_doubt(fix) if fix.replayed else fix for fix in offered))
+
+
+def _is_tested(fix: Fix, evidence: Evidence) -> bool:
+    """Return whether the message leaves only an affinity to other pods that could defeat the fix.
+
+    The scheduler records the first filter that rejects a node, and that of such rules comes last.
+    """
+    pod, attempt, snapshot = evidence.pod, evidence.attempt, evidence.snapshot
+    is_known = lacking(pod, snapshot) == (AFFINITY,) and unknown.SPREAD not in snapshot.unknown_of(
+        pod
     )
-    return replace(fixes, items=tuple(items)) if lacks else fixes
+    if not is_known or not gives_same_reasons(evidence.agreement.recorded, attempt.message):
+        return False
+    added = [edit for edit in fix.edits if isinstance(edit, AddNode)]
+    if fix.evicts or any(own in _UNPROVEN for own in fix.codes) or any(own.labels for own in added):
+        return False
+    nodes = [own.like for own in added] or fix.nodes
+    rejections = (own.first if (own := attempt.traces.get(node)) else None for node in nodes)
+    if not nodes or not all(own and own.plugin not in _UP_TO_LABELS for own in rejections):
+        return False
+    # Replicas often avoid each other. A table of a node's pods has their names, but not their owners.
+    owner = pod.metadata.controller
+    name = owner and (owner.name.rpartition("-")[0] if owner.kind == "ReplicaSet" else owner.name)
+    others = (
+        own.key for node in ([] if added else nodes) for own in evidence.cluster.nodes[node].pods
+    )
+    return not (name and any(key.startswith(f"{pod.namespace}/{name}-") for key in others))
 
 
 def _without_blind_patch(step: Step, evidence: Evidence) -> Step:

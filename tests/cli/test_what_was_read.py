@@ -160,7 +160,7 @@ def test_without_nodes_the_recorded_message_is_explained(
     assert explained["diagnosis"]["story"] == [
         "2 nodes are ruled out: not enough free cpu.",
         "1 node is ruled out: taint gpu=yes, which the pod does not tolerate.",
-        "The scheduler was not replayed, because the snapshot contains no nodes.",
+        "The input has no nodes, so the cause was not checked.",
     ]
     recorded = explained["recorded"]
     assert (recorded["text"], recorded["nodeCount"]) == (MESSAGE, 3)

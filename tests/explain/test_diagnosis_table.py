@@ -62,7 +62,7 @@ def examples():
     for name in sorted(WHY, key=lambda name: not name.startswith("reports/")):
         for explanation in explanations(name, "--no-fixes"):
             found.setdefault(explanation["diagnosis"]["code"], explanation)
-    pasted = ask("why", "-f", str(FIXTURES / "pasted" / "affinity-1.34.txt"), "-o", "json")
+    pasted = ask("why", "-f", str(FIXTURES / "pasted" / "anti-affinity-1.34.txt"), "-o", "json")
     return found | {"fields-not-read": json.loads(pasted.out)["explanations"][0]}
 
 

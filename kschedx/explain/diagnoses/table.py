@@ -169,6 +169,8 @@ def all_remarks(evidence: Evidence) -> tuple[Remark, ...]:
 
 
 def _table(evidence: Evidence) -> tuple[type[Diagnosis], ...]:
+    if evidence.gap is not None and evidence.gap.matches_no_node:
+        return (labels.NoMatchingNode,)
     if evidence.subject is None:
         return DIAGNOSES
     from kschedx.explain.diagnoses.workloads.table import WORKLOAD_DIAGNOSES

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from typing import Final
 
@@ -17,6 +18,7 @@ from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.events import event_subjects
 from kschedx.snapshot.snapshot import Snapshot
 
+AFFINITY: Final = "the pod's affinity"
 _WORDS: Final[dict[type[Object], dict[str, str]]] = {
     Pod: {
         unknown.CONTAINERS: "the pod's containers",
@@ -24,7 +26,7 @@ _WORDS: Final[dict[type[Object], dict[str, str]]] = {
         unknown.NODE_SELECTOR: "the pod's nodeSelector",
         unknown.TOLERATIONS: "the pod's tolerations",
         unknown.VOLUMES: "the pod's volumes",
-        unknown.AFFINITY: "the pod's affinity",
+        unknown.AFFINITY: AFFINITY,
     },
     Node: {
         unknown.LABELS: "the nodes' labels",
@@ -36,6 +38,7 @@ _WORDS: Final[dict[type[Object], dict[str, str]]] = {
 """The fields that decide most, in the order in which an answer names them."""
 _DECIDES: Final = ((unknown.ALLOCATABLE, "Insufficient"), (unknown.LABELS, "didn't match"))
 """The fields of a node whose mere absence makes a replay give a reason."""
+SELECTOR_REASON: Final = r"didn't match (?:Pod's )?node (?:selector|affinity)"
 OTHER_NODES: Final = ("the other nodes",)
 
 
@@ -48,6 +51,8 @@ class Gap(Record):
     """A sentence on what kschedx can therefore not do."""
     resources: str = ""
     """The resources that `kubectl get` must print to close the gap; empty for those of a replay."""
+    matches_no_node: bool = False
+    """Whether the recorded message proves that the unknown node affinity excludes all nodes."""
 
     @classmethod
     def of(cls, lacks: tuple[str, ...], resources: str = "") -> Gap:
@@ -95,7 +100,17 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
     if parsed is not None and parsed.node_count != count:
         nodes = f"The input has {format_count(count, 'node')}, and the message counts {parsed.node_count}."
         return Gap(OTHER_NODES, nodes)
+    if lacks[0] == AFFINITY and _matches_no_node(recorded) and not snapshot.unknown_in(Node):
+        sentence = f"The input lacks {AFFINITY}, so it does not show which rule the nodes fail."
+        return Gap(lacks, sentence, matches_no_node=True)
     return Gap(lacks, f"The input lacks {few_names(lacks)}, and a replay gives other reasons.")
+
+
+def _matches_no_node(recorded: str) -> bool:
+    """Return whether the message has no other reason than the pod's rules for node labels."""
+    parsed = parse_fit_error(recorded)
+    reasons = {own for own in (parsed and parsed.reasons) or () if "[NodeAffinity]" not in own}
+    return bool(reasons) and all(re.search(SELECTOR_REASON, own) for own in reasons)
 
 
 def _preempts_alike(attempt: Attempt, recorded: str) -> bool:

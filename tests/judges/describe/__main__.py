@@ -8,18 +8,23 @@ import json
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from itertools import islice
 from pathlib import Path
 
+from kschedx.snapshot.pasted.scraps import Scanner
 from tests.judges.describe.compare import (
+    SAME,
     WRONG,
     Raw,
+    Result,
     answer,
     excerpt,
-    failing_fixes,
+    followed_fixes,
     records,
     verdict,
 )
 from tests.judges.describe.disturb import LOSSLESS, LOSSY
+from tests.judges.describe.hidden import deciding_field
 from tests.judges.describe.record import record_all
 
 
@@ -29,19 +34,44 @@ def verdicts(record: Raw, options: argparse.Namespace) -> Iterator[tuple[str, st
     whole = answer(args, json.dumps(record["cluster"]))
     for kubectl, texts in record["texts"].items():
         text = texts["describe"]
-        plain = answer(args, text)
-        yield f"{kubectl}, all kinds", *verdict(whole, plain)
+        plain = answer(args, text, fixes=options.fixes)
+        yield f"{kubectl}, all kinds", *(found := verdict(whole, plain))
+        if options.hidden and found[0] != SAME:
+            is_old = kubectl in ("kubectl-oldest", "1.17.2")
+            yield (
+                f"{kubectl}, others",
+                deciding_field(record, whole, plain, is_old=is_old),
+                found[1],
+            )
         for pod in [key for key in whole.codes if " " not in key][:1]:
             short = answer(["why", f"pod/{pod}"], excerpt(text, [pod]))
             right = whole._replace(codes={pod: whole.codes[pod]})
             yield f"{kubectl}, pod and nodes", *verdict(right, short)
-        if options.fixes:
-            for fix, problem in failing_fixes(record, answer(args, text, fixes=True)):
-                failed = WRONG if fix["replayed"] else "fail, and are marked as not tested"
-                result = failed if problem else "work"
-                yield f"{kubectl}, fixes", result, f"{fix['message']}: {problem}"
-        for name, change in (LOSSLESS | LOSSY).items() if options.disturbed else ():
-            yield name, *verdict(plain, answer(args, change(text)))
+        for fix, (works, said) in followed_fixes(record, plain) if options.fixes else ():
+            failed = WRONG if fix["replayed"] else "fail"
+            result = {True: "work", False: failed, None: "cannot be typed"}[works]
+            which = "tested" if fix["replayed"] else "untested"
+            yield f"{kubectl}, {which} fixes", result, f"{fix['message']}: {said}"
+        yield from disturbed_verdicts(plain) if options.disturbed else ()
+
+
+def disturbed_verdicts(plain: Result) -> Iterator[tuple[str, str, str]]:
+    """Yield the verdict for each way in which people paste a text."""
+    args, text = plain.question
+    read = _scraps(text)
+    for name, change in (LOSSLESS | LOSSY).items():
+        if _scraps(changed := change(text)) == read:  # saves time: the rest gets the same input
+            yield name, SAME, ""
+            continue
+        disturbed = answer(args, changed)
+        result, codes = verdict(plain, disturbed)
+        # Only damage that the answer names excuses another diagnosis, however true.
+        is_named = name in LOSSY and "; some of it " in disturbed.error
+        yield name, result if result == SAME or is_named else WRONG, codes
+
+
+def _scraps(text: str) -> list[object]:
+    return [(own.form, own.namespace, own.drafts, own.events) for own in Scanner(text).scraps()]
 
 
 def main() -> int:
@@ -55,17 +85,23 @@ def main() -> int:
     parser.add_argument("--count", type=int, default=0, help="generated clusters; 0: report cases")
     parser.add_argument("--seed", default="1")
     parser.add_argument("--disturbed", action="store_true", help="also as people paste it")
+    parser.add_argument("--hidden", action="store_true", help="find out why a diagnosis differs")
+    parser.add_argument("--all", action="store_true", help="list the cases that differ or fail")
     parser.add_argument("--fixes", action="store_true", help="follow them on the whole cluster")
+    parser.add_argument(
+        "--slice", default="1/1", help="such as 2/5: the second of every five records"
+    )
     options = parser.parse_args()
     if options.record:
         kubectls = {path.parents[1].name: path for path in options.kubectl}
         record_all(options.record, kubectls, options.folder, options.count, options.seed)
     counts = Counter[tuple[str, str]]()
-    for record in records(options.folder):
+    first, step = map(int, options.slice.split("/"))
+    for record in islice(records(options.folder), first - 1, None, step):
         for form, result, codes in verdicts(record, options):
             counts[form, result] += 1
-            if result == WRONG:
-                sys.stdout.write(f"{record['id']}, {form}: {codes}\n")
+            if result == WRONG or (options.all and result not in (SAME, "work")):
+                sys.stdout.write(f"{record['id']}, {form}, {result}: {codes}\n")
     sys.stdout.writelines(f"{form}: {n} {result}\n" for (form, result), n in sorted(counts.items()))
     return int(any(result == WRONG for _, result in counts))
 

@@ -6,17 +6,21 @@ import json
 import re
 import tempfile
 from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Final, NamedTuple
+from unittest.mock import patch
 
-from tests.judges.fixes.follow import CannotFollowError, follow
+from kschedx.explain.diagnoses import table as pod_table
+from kschedx.explain.diagnoses.workloads import table as workload_table
+from tests.judges.fixes.follow import CannotFollowError, Followed, follow
 from tests.judges.fixes.random_clusters import scheduler
 from tests.questions import ask
 
 Raw = dict[str, Any]
 SAME: Final = "same"
 NOT_READ: Final = "names what was not read"
-MORE_GENERAL: Final = "a more general cause"
+MORE_GENERAL: Final = "a less specific cause that holds"
 ANOTHER: Final = "another cause that the scheduler confirms"
 WRONG: Final = "wrong"
 _ORDER: Final = (SAME, NOT_READ, MORE_GENERAL, ANOTHER, WRONG)
@@ -32,6 +36,12 @@ class Result(NamedTuple):
     """The diagnosis of each pod and workload."""
     report: Raw
     error: str = ""
+    question: tuple[Sequence[str], str] = ((), "")
+    """The arguments and the input."""
+
+    @property
+    def names_damage(self) -> bool:
+        return any("did not read" in note for note in self.report.get("notes", ()))
 
 
 def answer(args: Sequence[str], content: str, *, fixes: bool = False) -> Result:
@@ -40,7 +50,7 @@ def answer(args: Sequence[str], content: str, *, fixes: bool = False) -> Result:
         file.flush()
         said = ask(*args, "-f", file.name, "-o", "json", *([] if fixes else ["--no-fixes"]))
     if not said.out:
-        return Result({}, {}, said.err)
+        return Result({}, {}, said.err, (args, content))
     report = json.loads(said.out)
     codes = {
         f"{pod['namespace']}/{pod['name']}": own["diagnosis"]["code"]
@@ -50,7 +60,7 @@ def answer(args: Sequence[str], content: str, *, fixes: bool = False) -> Result:
     named = [report["workload"]] if report.get("workload") else []
     for own in (*named, *report.get("lacking", ()), *report.get("stuck", ())):
         codes[f"{own['kind']} {own['name']}"] = own["diagnosis"]["code"]
-    return Result(codes, report, said.err)
+    return Result(codes, report, said.err, (args, content))
 
 
 def excerpt(text: str, pods: Sequence[str]) -> str:
@@ -75,9 +85,9 @@ def verdict(whole: Result, text: Result) -> tuple[str, str]:
         if right == said:
             continue
         result = ANOTHER if _is_confirmed(key, text) else WRONG
-        if said in _SAYS_NOT_READ or (said is None and "did not read" in text.error):
+        if said in _SAYS_NOT_READ or (said is None and text.names_damage):
             result = NOT_READ
-        elif (right, said) in IMPLIED:
+        elif said is not None and _also_holds(said, key, whole):
             result = MORE_GENERAL
         found.append((result, f"{right} -> {said}"))
     return max(found, key=lambda own: (_ORDER.index(own[0]), own[1]))
@@ -93,41 +103,34 @@ def _is_confirmed(key: str, text: Result) -> bool:
     )
 
 
-IMPLIED: Final = {
-    ("missing-configuration", "container-not-created"),
-    ("no-longer-fits", "has-a-node"),
-    ("controller-silent", "pods-missing"),
-    ("suspended", "pods-missing"),
-    ("pod-name-taken", "pods-missing"),
-    ("runtime-class-missing", "pods-missing"),
-    ("provisioner-absent", "volume-not-created"),
-    ("claim-needs-scheduler", "volume-not-mounted"),
-    ("volume-elsewhere", "volume-not-mounted"),
-    ("memory-limit-too-low", "sandbox-not-created"),
-    ("starting", "not-started"),
-    ("volume-elsewhere", "not-started"),
-    ("own-node-down", "kubelet-silent"),
-    ("rollout-held", "no-pending-pod"),
-    ("added-node-rule", "no-matching-node"),
-}
-"""Pairs of diagnoses in which the second is true whenever the first is.
+def _also_holds(code: str, key: str, whole: Result) -> bool:
+    """Whether the whole input gets this diagnosis once the more specific ones are out of its table.
 
-They are model-labelled, and were chosen after the results were known. So they are counted apart.
-"""
+    A table is ordered from specific to general, and the first diagnosis that applies wins.
+    """
+    with ExitStack() as stack:
+        for module, name in ((pod_table, "DIAGNOSES"), (workload_table, "WORKLOAD_DIAGNOSES")):
+            kinds = getattr(module, name)
+            start = next((at for at, kind in enumerate(kinds) if kind.code == code), 0)
+            stack.enter_context(patch.object(module, name, kinds[start:]))
+        return answer(*whole.question).codes.get(key) == code
 
 
-def failing_fixes(record: Raw, text: Result) -> Iterator[tuple[Raw, str]]:
-    """Follow each fix that makes edits on the whole cluster, and yield it with what went wrong, if anything."""
+def followed_fixes(record: Raw, text: Result) -> Iterator[tuple[Raw, Followed]]:
+    """Follow each fix that makes edits on the whole cluster, whether it is called tested or not."""
     for own in text.report.get("explanations", ()):
         pod = f"{own['pods'][0]['namespace']}/{own['pods'][0]['name']}"
         for fix in (own["fixes"] or {}).get("items", ()):
             if any(step["code"] != "manual-step" for step in fix["steps"]):
                 try:
-                    followed = follow(scheduler, record["cluster"]["items"], pod, fix)
+                    yield (
+                        fix,
+                        follow(
+                            scheduler, record["cluster"]["items"], pod, fix | {"replayed": True}
+                        ),
+                    )
                 except CannotFollowError as error:
-                    yield fix, str(error)
-                else:
-                    yield fix, followed.result if followed.works is False else ""
+                    yield fix, Followed(False, str(error))
 
 
 def records(folder: Path) -> Iterator[Raw]:

@@ -1,6 +1,7 @@
 """Text that the real kubectl printed, as it is and as people paste it."""
 
 import re
+import textwrap
 
 import pytest
 
@@ -12,6 +13,25 @@ PASTED = FIXTURES / "pasted"
 FULL = (PASTED / "cordoned-1.34.txt").read_text()
 MESSAGE = "0/3 nodes are available: 1 Insufficient cpu, 2 node(s) were unschedulable."
 ROW = f"  Warning  FailedScheduling  70s (x3 over 5m)  default-scheduler  {MESSAGE}\n"
+POD = """\
+Name:         web
+Namespace:    shop
+Node:         <none>
+Status:       Pending
+Containers:
+  app:
+    Image:  web:1
+    Requests:
+      cpu:  2
+Volumes:
+  data:
+    Type:       PersistentVolumeClaim (a reference to a PersistentVolumeClaim)
+    ClaimName:  files
+Node-Selectors:  disk=ssd
+Tolerations:     <none>
+Events:
+  Warning  FailedScheduling  5s  default-scheduler  {}
+"""
 
 
 def diagnosis(text):
@@ -39,6 +59,7 @@ def test_damage_is_named_and_the_message_decides(change, code, named):
 
     assert list(result.codes.values()) == [code]
     assert named in result.error
+    assert [named in note for note in result.report["notes"]] == [True]
 
 
 def test_prose_on_the_line_of_a_fence_hides_no_object():
@@ -51,7 +72,104 @@ def test_prose_on_the_line_of_a_fence_hides_no_object():
 
 
 def test_message_that_no_replay_gives_decides():
-    assert diagnosis((PASTED / "affinity-1.34.txt").read_text())["code"] == "fields-not-read"
+    assert diagnosis((PASTED / "anti-affinity-1.34.txt").read_text())["code"] == "fields-not-read"
+
+
+def test_unknown_node_affinity_that_no_node_matches_has_no_requirements():
+    found = diagnosis((PASTED / "affinity-1.34.txt").read_text())
+
+    assert (found["code"], found["facts"]["unmet"]) == ("no-matching-node", [])
+
+
+def with_message(reasons):
+    return re.sub(r"0/4 nodes are available: .*", f"0/4 nodes are available: {reasons}.", FULL)
+
+
+MISMATCH = "node(s) didn't match Pod's node affinity/selector"
+
+
+@pytest.mark.parametrize(
+    ("reasons", "code"),
+    [
+        (f"4 {MISMATCH}", "no-matching-node"),
+        (f"1 {MISMATCH}, 3 node(s) didn't satisfy plugin(s) [NodeAffinity]", "no-matching-node"),
+        (f"3 {MISMATCH}, 1 node(s) had untolerated taint(s)", "fields-not-read"),
+    ],
+)
+def test_message_proves_that_no_node_matches_only_if_it_has_no_other_reason(reasons, code):
+    result = answer(["why"], with_message(reasons), fixes=True)
+
+    assert list(result.codes.values()) == [code]
+
+
+NODE = """\
+Name:         w1
+Roles:        <none>
+Labels:       disk=ssd
+Taints:       <none>
+Allocatable:
+  cpu:     3
+  pods:    110
+Non-terminated Pods:  (1 in total)
+  Namespace  Name  CPU Requests  CPU Limits  Memory Requests  Memory Limits  Age
+  shop       {}    2 (66%)       0 (0%)      0 (0%)           0 (0%)         9d
+
+"""
+
+
+def full_node(neighbour="db-0", account="Service Account:  default\n", reason="1 Insufficient cpu"):
+    pod = re.sub(r"(?s)Volumes:.*files", "Volumes:  <none>", POD)
+    pod = pod.replace("Node: ", f"{account}Controlled By:  ReplicaSet/web-5d\nNode: ")
+    return NODE.format(neighbour) + pod.format(f"0/1 nodes are available: {reason}.")
+
+
+@pytest.mark.parametrize(
+    ("text", "tested"),
+    [
+        (full_node(), {"lower-request", "add-node"}),
+        (full_node(neighbour="web-4c-abcde"), {"add-node"}),
+        (full_node(account=""), set()),
+    ],
+    ids=["confirmed", "beside a replica", "a kubectl that may hide spread rules"],
+)
+def test_fix_is_tested_if_the_message_shows_that_its_node_meets_the_node_affinity(text, tested):
+    (explanation,) = answer(["why"], text, fixes=True).report["explanations"]
+
+    fixes = explanation["fixes"]["items"]
+    assert {fix["steps"][0]["code"] for fix in fixes if fix["replayed"]} == tested
+    assert all("affinity" in fix["sentences"][-1] for fix in fixes if fix["nodes"])
+
+
+def test_request_beyond_every_node_holds_whatever_else_the_message_says():
+    text = full_node(reason="1 Insufficient cpu, 1 Insufficient memory").replace(
+        "cpu:  2", "cpu:  5"
+    )
+
+    (explanation,) = answer(["why"], text, fixes=True).report["explanations"]
+
+    assert explanation["diagnosis"]["code"] == "pod-too-large"
+    assert not any(fix["replayed"] for fix in explanation["fixes"]["items"])
+
+
+@pytest.mark.parametrize("width", range(80, 140, 7))
+@pytest.mark.parametrize("between_words", [True, False])
+def test_wrapped_message_is_read_to_its_end(width, between_words):
+    row = (
+        "  Warning  FailedCreatePodSandBox  1s (x9 over 40m)  kubelet  Failed to create pod sandbox: "
+        'rpc error: code = Unknown desc = failed to setup network for sandbox "0a1b2c": plugin '
+        'type="aws-cni" name="aws-cni" failed (add): add cmd: failed to assign an IP address to container'
+    )
+    cut = [row[at : at + width] for at in range(0, len(row), width)]
+    lines = textwrap.wrap(row, width, break_on_hyphens=False) if between_words else cut
+
+    assert diagnosis("\n".join(("Events:", *lines)))["code"] == "no-ip-address"
+
+
+def test_damage_of_several_objects_is_one_warning():
+    result = answer(["why"], LOSSY["containers cut"](FULL))
+
+    assert sum("did not read" in note for note in result.report["notes"]) == 1
+    assert "did not read" not in result.error
 
 
 @pytest.mark.parametrize(
@@ -110,27 +228,6 @@ def test_other_commands_refuse_unknown_fields(command):
 
 def test_size_limit_holds():
     assert "error[too-large]" in answer(["why", "--max-size", "64Ki"], FULL).error
-
-
-POD = """\
-Name:         web
-Namespace:    shop
-Node:         <none>
-Status:       Pending
-Containers:
-  app:
-    Image:  web:1
-    Requests:
-      cpu:  2
-Volumes:
-  data:
-    Type:       PersistentVolumeClaim (a reference to a PersistentVolumeClaim)
-    ClaimName:  files
-Node-Selectors:  disk=ssd
-Tolerations:     <none>
-Events:
-  Warning  FailedScheduling  5s  default-scheduler  {}
-"""
 
 
 @pytest.mark.parametrize(

@@ -25,6 +25,7 @@ from kschedx.ecosystem.taints import CONTROL_PLANE
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.taints import fargate_steps
+from kschedx.explain.diagnoses.scheduler.not_replayed import FieldsNotRead
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import default_outlook
 from kschedx.explain.rejections.funnel import Stage, without_nodes
@@ -232,17 +233,19 @@ class NoMatchingNode(Diagnosis):
     unmet: tuple[str, ...]
     """The requirements that no node meets; empty if only their combination excludes all nodes."""
     closest: str
-    """The node that fails the fewest requirements."""
+    """The node that fails the fewest requirements. Both are empty if the input lacks the rule."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         causes = mismatches(evidence)
         if not causes:
-            return None
+            return cls((), "") if evidence.gap else None
         closest = min(causes, key=lambda node: len(causes[node].failed))
         return cls(tuple(map(requirement_words, _unmet(evidence))), closest)
 
     def reason(self, evidence: Evidence) -> str:
+        if evidence.gap:
+            return "its scheduler reports that no node matches its node affinity"
         unmet, nodes = _unmet(evidence), evidence.funnel.left_nodes
         allowed = " that it may use" if evidence.funnel.excluded else ""
         if not unmet:
@@ -261,7 +264,9 @@ class NoMatchingNode(Diagnosis):
     def story(self, evidence: Evidence) -> Iterator[str]:
         unmet = _unmet(evidence)
         if not unmet:
-            yield from self._on_combination(evidence)
+            yield from (
+                [evidence.gap.consequence] if evidence.gap else self._on_combination(evidence)
+            )
             return
         first = unmet[0]
         yield f"The rule is in its {rule_name(first, evidence.pod.spec)}."
@@ -303,6 +308,14 @@ class NoMatchingNode(Diagnosis):
         others = any(group.stage is not Stage.PINNED for group in evidence.funnel.excluded)
         return others or (not self.unmet and len(evidence.funnel.left) > 1)
 
+    def outlook(self, evidence: Evidence) -> Iterable[str]:
+        unread = FieldsNotRead.recognize(evidence)
+        return unread.outlook(evidence) if unread else super().outlook(evidence)
+
+    def manual_steps(self, evidence: Evidence) -> Iterable[ManualStep]:
+        unread = FieldsNotRead.recognize(evidence)
+        return unread.manual_steps(evidence) if unread else ()
+
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         for unmet in _unmet(evidence)[:1]:
             meant = typo = correction_of(unmet, evidence.cluster.nodes.values())
@@ -326,6 +339,8 @@ def _unmet(evidence: Evidence) -> list[FailedRequirement]:
     """Return the label requirements that no node meets."""
     causes = mismatches(evidence)
     selector = evidence.pod.spec.node_selector
+    if not causes:
+        return []
     several = next(iter(causes.values())).alternatives > 1
     return [each for each in unmet_everywhere(causes) if not several or each.key in selector]
 

@@ -16,6 +16,7 @@ from kschedx.cluster.units import Unit
 from kschedx.ecosystem.taints import CONTROL_PLANE, TROUBLES
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
+from kschedx.explain.reported.gaps import SELECTOR_REASON
 from kschedx.explain.reported.recorded import recorded_message
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.manual import ManualStep, reading_step
@@ -23,7 +24,6 @@ from kschedx.snapshot import unknown_fields as unknown
 
 _MAX_REASONS: Final = 3
 _NO_PORTS: Final = "node(s) didn't have free ports for the requested pod ports"
-_SELECTOR: Final = r"didn't match (?:Pod's )?node (?:selector|affinity)"
 _CLAIMS: Final = r"(?i)persistentvolume|volume node affinity|volume zone|persistent volumes"
 _NODES: Final = "describe nodes"
 _ADVICE: Final = (
@@ -56,7 +56,7 @@ _ADVICE: Final = (
     ),
     (r"were not ready|pressure|out of disk", "Read the conditions of the nodes.", _NODES),
     (
-        _SELECTOR,
+        SELECTOR_REASON,
         "Correct the pod's nodeSelector or node affinity, or label a node.",
         "get nodes --show-labels",
     ),
@@ -95,7 +95,7 @@ class NotReplayed(Diagnosis):
         ]:
             at_least = "at least " if lacks and pod.spec.init_containers else ""
             yield f"The pod requests {at_least}{join_names(short)}."
-        if self.has_reason(_SELECTOR) and unknown.NODE_SELECTOR not in lacks:
+        if self.has_reason(SELECTOR_REASON) and unknown.NODE_SELECTOR not in lacks:
             labels = few_names([f"{key}={value}" for key, value in pod.spec.node_selector.items()])
             yield f"Its nodeSelector is {labels}." if labels else "It has no nodeSelector."
         mounted = (volume.persistent_volume_claim for volume in pod.spec.volumes)
@@ -161,7 +161,7 @@ class NodesNotRead(NotReplayed):
     def reason(self, evidence: Evidence) -> str:
         if self.forbidden:
             return _reported(evidence.pod) or "its scheduler has recorded no reason"
-        nothing = "the snapshot contains neither nodes nor a message of the scheduler"
+        nothing = "the input has neither nodes nor a message of the scheduler"
         return _reported(evidence.pod) or nothing
 
     def story(self, evidence: Evidence) -> Iterator[str]:
@@ -171,8 +171,8 @@ class NodesNotRead(NotReplayed):
             yield f"Pod {evidence.name(key)} holds its host port {port} on {node}."
         elif holder := unread_holder(evidence):
             yield holder
-        why = "you may not list nodes" if self.forbidden else "the snapshot contains no nodes"
-        yield f"The scheduler was not replayed, because {why}."
+        why = "You may not list nodes" if self.forbidden else "The input has no nodes"
+        yield f"{why}, so the cause was not checked."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not self.forbidden:  # otherwise a note of the report names the missing rights
