@@ -14,7 +14,7 @@ _NESTED_ERROR: Final = r"(?:unexpected|failed|error|context|Get|Post|secrets?|se
 _TOKEN_PREFIXES: Final = (
     r"xox[a-z]-|xapp-\d-|gl(?:pat|dt|rt|ptt|cbt|ffct|ft|imt|oas|soat|agent)-|glc_|GR1348941|AIza|"
     r"sha256~|hv[sb]\.|[sr]k_(?:live|test|prod)_|sk-ant-|dp\.pt\.|dt0c01\.|sq0...-|PMAK-|HRKU-|"
-    r"pscale_|sntry[su]_|xkeysib-|sm_[aps]at_|FLWSECK|fio-u-|duffel_"
+    r"pscale_|sntry[su]_|xkeysib-|sm_[aps]at_|FLW(?:SEC|PUB)K|fio-u-|duffel_|pypi-AgE"
 )
 """The starts of tokens that vendors document for secret scanners."""
 _SHORT_PREFIXES: Final = (
@@ -22,15 +22,32 @@ _SHORT_PREFIXES: Final = (
     r"s\.(?=[A-Za-z\d]{24}\b)"
 )
 """More such starts. After a dot or a hyphen, they are more likely a part of a name."""
+_TOKEN_SHAPES: Final = {
+    "Airtable": r"pat\w{14}\.[a-f\d]{64}[\w~=.-]*",
+    "Alibaba Cloud": r"LTAI[A-Za-z\d]{20}\b",
+    "Authress": r"(?:sc|ext|scauth|authress)_\w{5,30}\.\w{4,6}\.acc[_-][\w+/=.-]{30,}",
+    "AWS": r"(?:A3T[A-Z\d]|AKIA|ASIA|ABIA|ACCA)[A-Z\d]{16}\b",
+    "Azure AD": r"\w{0,3}\dQ~[\w~=.-]{30,}",
+    "Facebook": r"\d{15,16}[|%][\w-]{27,}",
+    "Harness": r"[ps]at\.[\w-]{22}\.\w{24}\.\w{20,}",
+    "Infracost": r"ico-[A-Za-z\d]{32,}",
+    "JSON Web Token": r"ey(?:J|[A-Za-z\d]{17,200}\.ey)[\w.\\/-]{16,}",
+    "JSON Web Token in base64": r"ZXlK[\w+\\/=-]{5,}(?:[\r\n]+[\w+\\/=-]*)*",
+    "Scalingo": r"tk-us-(?=[\w-]{0,47}[A-Z_])[\w-]{48,}",
+    "Square": r"EAAA[\w-]{22,}",
+    "Terraform Cloud": r"\w{14}\.atlasv1\.[\w~=.-]{30,}",
+}
+"""The tokens whose start alone could be that of a name."""
 _PATTERNS: Final = (
     r"()-----BEGIN[A-Z ]{0,40}PRIVATE KEY(?s:.*?)(?:-----END[A-Z ]{0,50}-----|$)",
     r"(hooks\.slack\.com/|\.webhook\.office\.com/|discord\.com/api/webhooks/)[^\s\"']+",
-    r"""((?<!\S)(?:-u|--user)[ =]["']?[^\s:]{1,64}:)\S+""",
+    r"""((?<!\S)(?:--user[ ='"]|-u)[ =]{0,5}["']?[^\s:]{0,64}:)(?:"[^"]*"|'[^']*'|\S+)""",
+    r"(?i)(\bAuthorization:\s{0,5})(?!(?-i:[A-Za-z][a-z]*\b(?![=~@+/-])))[\w=~@.+/-]{8,}",
     r"(?i)(Mounting arguments: ).*",
     r"(://)[^\s/]*(?=@)",
     r"""(\w\?)[^\s"']*=[^\s"']*""",
-    r"(?i)(\b(?:Bearer|Basic) )(?!auth\b|token\b)\S+",
-    rf"(?i)({_SECRET_WORD}\w{{0,8}} ?= ?){_VALUE}",
+    r"(?i)(\b(?:Bearer|Basic|Authorization:\s{0,5}(?:Api-)?Token)[ \t])(?!auth\b|token\b)\S+",
+    rf"""(?i)({_SECRET_WORD}\w{{0,8}}(?:["']? ?=>| ?=) ?){_VALUE}""",
     rf"""(?i)({_SECRET_WORD}\\?["']: ?|{_SECRET_WORD}:(?! )|pass(?:word|wd|phrase): ){_VALUE}""",
     rf"(?i)(--[\w-]{{0,30}}{_SECRET_WORD} ){_VALUE}",
     rf"(?i)((?:api[-_]?key|secret|token): )(?!{_NESTED_ERROR}){_VALUE}",
@@ -39,9 +56,7 @@ _PATTERNS: Final = (
     r"(\b\w+:)[^\s@]+(?=@(?:tcp|unix)\()",
     rf"()(?:(?<![^\W_])(?:{_TOKEN_PREFIXES})|(?<![\w.-])(?:{_SHORT_PREFIXES}))[\w+/=.-]{{5,}}",
     r"()(?<![\w-])[a-z]{2,8}_(?:[a-z\d]{1,6}_)?[A-Za-z\d]{30}[\w=-]*",
-    r"()\b(?:AKIA|ASIA|ABIA|ACCA)[A-Z0-9]{16}\b",
-    r"()\b(?:\w{3}\dQ~|\w{14}\.atlasv1\.|pat\w{14}\.(?=[a-f\d]{64}))[\w~=.-]{30,}",
-    r"()\beyJ[\w.-]{16,}",
+    rf"()\b(?:{'|'.join(_TOKEN_SHAPES.values())})",
 )
 """Patterns of credentials. The first group is kept, and the rest of the match is hidden."""
 _LONG_WORD: Final = r"[\w+~][\w+~/=.-]{19,}"

@@ -41,6 +41,22 @@ FORMATS = [
     ("curl -u admin:", LOWER, 12),
     ("-----BEGIN RSA " + "PRIVATE KEY-----\n", MIXED + "/\n", 200),
     ("", URL_SAFE, 64),
+    ("A3T", string.ascii_uppercase + "234567", 17),
+    ("sc_" + "client.key1.acc-" + "a1b2c3d4e5.", LOWER + "/=", 30),
+    ("1234567890123456" + "|", LOWER, 27),
+    ("FLWPUBK" + "_TEST-", HEX, 32),
+    ("sat." + "a" * 22 + "." + "b" * 24 + ".", LOWER, 20),
+    ("ey" + "a" * 17 + ".ey", LOWER, 20),
+    ("ZXlK" + "aGJHY2lPaU", LOWER + "\n", 80),
+    ("EA" + "AA", LOWER + "-", 22),
+    ("'secret_key' => ", LOWER, 12),
+    ("Authorization: Token ", string.ascii_letters, 12),
+    ("Authorization: 1", LOWER, 12),
+    ("Authorization:Basic\t", LOWER, 8),
+    ("ico" + "-", LOWER, 32),
+    ("tk-us" + "-", URL_SAFE, 48),
+    ("LT" + "AI", LOWER, 20),
+    ("curl -uadmin:", LOWER, 12),
 ]
 
 
@@ -60,7 +76,7 @@ DISTINCT = """
     xoxa- xoxb- xoxp- xapp-1- glpat- gldt- glrt- glptt- glcbt- glffct- glft- glimt- gloas- glsoat-
     glagent- glc_ GR1348941 AIza sha256~ hvb. hvs. sk_test_ rk_live_ sk_prod_ sk-ant- dp.pt. dt0c01.
     sq0atp- sq0csp- PMAK- HRKU- pscale_tkn_ sntrys_ sntryu_ xkeysib- sm_aat_ sm_pat_ sm_sat_ FLWSECK-
-    fio-u- duffel_live_
+    fio-u- duffel_live_ pypi-AgE
 """
 SHORT = ("SG.", "A3-abcdef-ghijk-", "dapi", "pul-", "p8e-", "s-s4t2ud-", "s-s4t2af-", "v1.0-", "s.")
 
@@ -91,6 +107,11 @@ def test_token_with_a_short_prefix_is_hidden_at_the_start_of_a_word(prefix):
         "web_shop(40270b0e-bd29-5315-b9f0-55a38bcfe0d2)",
         "sk-learn-trainer-0",
         "vol-0a1b2c3d4e5f67890",
+        "ext_authz.filters.http.access-log",
+        "eye-tracker-production.eyewear.svc",
+        "authorization: forbidden",
+        "sat.example.com/images/web:1",
+        "123456789012.dkr.ecr.eu-west-1.amazonaws.com/web",
     ],
 )
 def test_name_stays_readable(name):
