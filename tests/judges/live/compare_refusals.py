@@ -22,8 +22,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from tests.form import flat
+from tests.judges.helm.troubles import now
 from tests.judges.live.control_plane import MERGE, Api, ControlPlane, Raw
-from tests.judges.live.machines import Machines
+from tests.judges.live.machines import STATUS, Machines
 from tests.judges.live.refusals import ENFORCE, RESTART
 from tests.judges.live.troubles import (
     ADMISSION,
@@ -202,8 +203,13 @@ def populate(plane: ControlPlane) -> None:
         elif case.phase == "edited":
             change = {"spec": {"template": {"spec": {FIELDS[case.cause]: None}}}}
             change["spec"]["template"]["spec"]["serviceAccount"] = None
+            # managedFields do not date a change that only removes fields.
+            change["metadata"] = {"annotations": {"kubernetes.io/change-cause": "corrected"}}
             api.call("PATCH", f"{case.listed}/web", change, MERGE)
     time.sleep(31)  # the API server caches LimitRanges
+    # Only a heartbeat dates the dump, and shows that the controllers are not yet late for the edits.
+    beat = {"type": "Ready", "lastHeartbeatTime": now()}
+    api.call("PATCH", "/api/v1/nodes/n1/status", {"status": {"conditions": [beat]}}, STATUS)
 
 
 def is_refused(api: Api, case: Case) -> bool:
@@ -247,8 +253,6 @@ def _verdict(command: str, code: int, screen: str, case: Case) -> str:
     is_named = NAMED[case.cause] in screen
     if command == "why":
         return "refused" if is_named and "no longer" not in screen else "accepted"
-    if case.phase == "edited" and "controller has not seen" in screen and not is_named:
-        return "accepted"  # the controllers are indeed stopped, and nothing else is said to fail
     if "not checked" in screen.lower():
         return "not-checked" if is_named else "unnamed"
     if code == 1 or (command == "drain" and "no workload ends with fewer" not in screen):
@@ -298,8 +302,12 @@ def main() -> int:
             "--cache-dir",
             folder,
         )
-        dump = json.loads(subprocess.check_output([*kubectl, "get", READ, "-A", "-o", "json"]))
+        get = "get", READ, "-A", "-o", "json", "--show-managed-fields"
+        dump = json.loads(subprocess.check_output([*kubectl, *get]))
         refused = [case.namespace for case in CASES if is_refused(plane.api, case)]
+    for item in dump["items"]:
+        if not item["metadata"].get("namespace", "").endswith("-edited"):
+            item["metadata"].pop("managedFields", None)  # only the edits need a date
     record = {"refused": refused, "items": dump["items"]}
     if given.record:
         given.record.write_bytes(gzip.compress(json.dumps(record).encode(), mtime=0))
