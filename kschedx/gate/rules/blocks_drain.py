@@ -89,6 +89,7 @@ class BlocksDrain(CheckRule):
                 f"{ObjectName.of(budget.item)} would never allow an eviction",
                 f"it has {limit}, and covers {pods} of {workloads}",
                 ("A node with such a pod cannot be drained.",),
+                remedy=_remedy(budget),
                 suspects=budget.suspects,
                 about=budget.item.name,
             )
@@ -162,10 +163,18 @@ class BlocksDrain(CheckRule):
             story.cause,
             story.sentences,
             (blocked[worst][0].message, *drains.run(worst).held_by, *lines),
+            remedy="Make room for the evicted pods on other nodes, or let the budget allow more evictions.",
             suspects=budget.suspects,
             about=f"nodes {budget.item.name}",
             amount=len(blocked),
         )
+
+
+def _remedy(budget: _Budget) -> str:
+    """Return the advice for a budget that never allows an eviction."""
+    instead = " instead of minAvailable" if budget.item.spec.max_unavailable is None else ""
+    downtime = " Add a second replica, or a drain causes downtime." if budget.pods == 1 else ""
+    return f"Set maxUnavailable to 1{instead}, so that one pod at a time can be evicted.{downtime}"
 
 
 def _pod_like(item: Object) -> Pod:
