@@ -18,14 +18,12 @@ from kschedx.gate.base import compare_with_base
 from kschedx.gate.baseline import with_current_names
 from kschedx.gate.check import Simulators, merge_both_cases, run_rules
 from kschedx.gate.delivery import ManifestChange, find_unknown_removals, plan_delivery
-from kschedx.gate.findings import Checked, Finding, worse_than
-from kschedx.gate.next_rollout import NEXT_ROLLOUT
+from kschedx.gate.findings import Checked, CheckOutcome, Finding, worse_than
 from kschedx.gate.pod_sets import resources_in
 from kschedx.gate.rules.already_failing import AlreadyFailing
 from kschedx.gate.rules.cannot_lose_a_node import CannotLoseANode
 from kschedx.gate.rules.not_checked import NotChecked
-from kschedx.gate.rules.rollout_at_risk import RolloutAtRisk
-from kschedx.gate.rules.table import RULE, is_error
+from kschedx.gate.rules.table import RULE, is_error, outcome_of
 from kschedx.gate.settings import CheckSettings
 from kschedx.gate.suspects import with_fields
 from kschedx.gate.targets import NEW
@@ -112,6 +110,9 @@ def check(  # noqa: PLR0913
         cluster_assumed=bool(assumed),
         checked=tuple(sorted({*targets, *hooks, *jobs, *resources, *queued}, key=_order)),
         findings=tuple(sorted(reported, key=lambda finding: finding.order)),
+        outcome=min(
+            map(outcome_of, new), key=list(CheckOutcome).index, default=CheckOutcome.PASSES
+        ),
         fail_on=settings.fail_on,
         accepted=len(enabled) - len(reported),
         in_base=len(settings.apply_to(in_base)),
@@ -128,12 +129,9 @@ def check(  # noqa: PLR0913
 
 def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
     """Yield the findings, but "already-failing" only if no other says that those pods may not run."""
-    doubts = (NotChecked.code, RolloutAtRisk.code)
-    named = {
-        own.object
-        for own in findings
-        if RULE[own.rule].stops_pods or (own.rule in doubts and own.about != NEXT_ROLLOUT)
-    }
+    others = (own for own in findings if own.rule != AlreadyFailing.code)
+    doubts = CheckOutcome.AT_RISK, CheckOutcome.NOT_CHECKED
+    named = {own.object for own in others if RULE[own.rule].stops_pods or outcome_of(own) in doubts}
     return (own for own in findings if own.rule != AlreadyFailing.code or own.object not in named)
 
 

@@ -41,6 +41,17 @@ class FailOn(StrEnum):
     NEVER = "never"
 
 
+class CheckOutcome(StrEnum):
+    """What would become of a change. The values are listed from worst to best."""
+
+    FAILS = "fails"
+    """The API server refuses it, or some of its pods would not run."""
+    AT_RISK = "at-risk"
+    """It completes only in some orders of events, or only if a failing workload recovers."""
+    NOT_CHECKED = "not-checked"
+    PASSES = "passes"
+
+
 class Suspect(Record):
     """A field that may be the cause of a finding.
 

@@ -10,7 +10,16 @@ from kschedx.api.record import Record
 from kschedx.api.words import format_count
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix
-from kschedx.gate.findings import Checked, FailOn, Finding, Severity, deletions, own_fix, position
+from kschedx.gate.findings import (
+    Checked,
+    CheckOutcome,
+    FailOn,
+    Finding,
+    Severity,
+    deletions,
+    own_fix,
+    position,
+)
 from kschedx.reports.report import Report
 from kschedx.snapshot.files.field_path import ManifestField
 from kschedx.snapshot.snapshot import Source
@@ -132,6 +141,11 @@ class CheckReport(Report, kw_only=True):
     checked: tuple[Checked, ...]
     findings: tuple[Finding, ...]
     """The findings, one for each object and cause, the most severe first."""
+    outcome: CheckOutcome = CheckOutcome.PASSES
+    """What would become of this change, whatever the settings and the baseline let through.
+
+    Findings of the --base manifests do not count, nor do those about later rollouts and drains.
+    """
     fail_on: FailOn = FailOn.ERROR
     """The lowest severity that makes the check fail."""
     cluster_assumed: bool = False
@@ -195,6 +209,8 @@ class CheckReport(Report, kw_only=True):
         if found or not self.not_checked:
             workloads = format_count(len(self.checked), "workload")
             sentence = f"{found or f'No {new}problems'} in {workloads}, {against}."
+            if found and self.outcome is CheckOutcome.AT_RISK:
+                sentence += " The change is at risk."
             return f"{sentence} {unchecked}" if self.not_checked else sentence
         rest = len({each.object for each in self.checked}.difference(self.not_checked))
         others = f" Nothing found in {format_count(rest, 'other workload')}, {against}."

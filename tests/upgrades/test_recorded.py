@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.judges.helm.record import read
-from tests.judges.helm.verdicts import NO_CLUSTER, verdicts
+from tests.judges.helm.verdicts import NO_CLUSTER, UNDECIDED, verdicts
 
 FOLDER = Path(__file__).parents[1] / "fixtures" / "upgrades"
 MAX_NOT_CHECKED = 0.05
@@ -21,7 +21,7 @@ def test_check_has_no_false_pass_and_no_false_error_on_recorded_upgrades(tmp_pat
         for record in records
         for how, said in verdicts(record, tmp_path).items()
     ]
-    unknown = Counter(how for _, how, said in found if said == "not checked" and how != NO_CLUSTER)
+    unknown = Counter(how for _, how, said in found if said in UNDECIDED and how != NO_CLUSTER)
 
     assert {record["outcome"] for record in records} == {"completes", "refused", "stuck"}
     assert [each for each in found if each[2].startswith("false")] == []
@@ -32,8 +32,8 @@ def test_check_has_no_false_pass_and_no_false_error_on_recorded_upgrades(tmp_pat
 @pytest.mark.parametrize(
     "record", read(FOLDER / "helm-failing-1.34.jsonl.gz"), ids=lambda record: record["seed"]
 )
-def test_workload_that_fails_before_and_after_an_upgrade_gets_a_warning(tmp_path, record):
+def test_workload_that_fails_before_and_after_an_upgrade_is_at_risk(tmp_path, record):
     """The upgrade that completes deletes a workload, whose pods decide where a surge pod goes."""
     said = verdicts(record, tmp_path)["snapshot and base"]
 
-    assert said == ("right" if record["outcome"] == "completes" else "not checked")
+    assert said == ("right" if record["outcome"] == "completes" else "at-risk")

@@ -41,6 +41,7 @@ class AlreadyFailing(CheckRule):
         "a workload whose pods are refused, Pending or not Ready now, and that the change does "
         "not repair; also with `--base`"
     )
+    puts_at_risk = True
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
         applied = context.applied

@@ -41,6 +41,7 @@ class RolloutAtRisk(CheckRule):
         "the moment"
     )
     scope = RuleScope.ROLLOUT
+    puts_at_risk = True
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
         for problem in context.rollouts:

@@ -61,6 +61,8 @@ class CheckRule(ABC):
     """
     leaves_unchecked: ClassVar[bool] = False
     """Whether a finding means that its object was not checked."""
+    puts_at_risk: ClassVar[bool] = False
+    """Whether a finding means that a tool which waits for the workload may never see it complete."""
 
     @abstractmethod
     def find(self, context: CheckContext) -> Iterator[Finding]:

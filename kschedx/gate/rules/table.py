@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final
 
-from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.findings import CheckOutcome, Finding, Severity
+from kschedx.gate.next_rollout import NEXT_ROLLOUT
 from kschedx.gate.rules.already_failing import AlreadyFailing
 from kschedx.gate.rules.blocks_drain import BlocksDrain
 from kschedx.gate.rules.can_never_roll import CanNeverRoll
@@ -54,3 +55,14 @@ RULE: Final[Mapping[str, CheckRule]] = MappingProxyType({rule.code: rule for rul
 def is_error(finding: Finding) -> bool:
     """Return whether the finding's rule is an error by default."""
     return RULE[finding.rule].severity is Severity.ERROR
+
+
+def outcome_of(finding: Finding) -> CheckOutcome:
+    """Return what the finding says about this change, as opposed to later rollouts and drains."""
+    if finding.about == NEXT_ROLLOUT:
+        return CheckOutcome.PASSES
+    if RULE[finding.rule].leaves_unchecked:
+        return CheckOutcome.NOT_CHECKED
+    if RULE[finding.rule].puts_at_risk:
+        return CheckOutcome.AT_RISK
+    return CheckOutcome.FAILS if is_error(finding) else CheckOutcome.PASSES

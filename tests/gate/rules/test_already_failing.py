@@ -47,3 +47,15 @@ def test_base_does_not_hide_the_finding() -> None:
     findings = report(PENDING, same, base=same).findings
 
     assert [(own.rule, own.severity) for own in findings] == [("already-failing", "warning")]
+
+
+@pytest.mark.parametrize(
+    ("replicas", "outcome", "failed"),
+    [(1, "passes", False), (2, "at-risk", False), (3, "fails", True)],
+)
+def test_outcome_says_what_the_exit_code_does_not(
+    replicas: int, outcome: str, failed: bool
+) -> None:
+    found = report(PENDING, manifests(*db(replicas)))
+
+    assert (found.outcome, found.failed) == (outcome, failed)

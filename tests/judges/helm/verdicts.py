@@ -13,18 +13,18 @@ from tests.judges.helm.release import NAMESPACE
 
 Raw = dict[str, Any]
 NEXT_ROLLOUT = "can-never-roll"
-UNDECIDED = ("not-checked", "rollout-at-risk", "already-failing")
+UNDECIDED = ("at-risk", "not-checked")
 NO_CLUSTER = "no cluster"
 LATER = timedelta(minutes=9)
 """For how long a trouble has lasted. After ten minutes, Deployments would change their status."""
 
 
-def kschedx(*arguments: str) -> str:
+def kschedx(*arguments: str) -> tuple[int, str]:
     out, err = io.StringIO(), io.StringIO()
     with contextlib.redirect_stdout(out), contextlib.redirect_stderr(err):
         code = run(arguments)
     assert code in (0, 1), err.getvalue()
-    return out.getvalue()
+    return code, out.getvalue()
 
 
 def aged(record: Raw) -> Raw:
@@ -60,7 +60,7 @@ def commands(record: Raw, folder: Path) -> dict[str, tuple[str, ...]]:
 
 def verdicts(record: Raw, folder: Path) -> dict[str, str]:
     said = {
-        how: verdict(record, json.loads(kschedx(*arguments, "-o", "json")))
+        how: verdict(record, *kschedx(*arguments, "-o", "json"))
         for how, arguments in commands(record, folder).items()
     }
     if record["outcome"] != "completes":  # without a cluster, only some failures can be known
@@ -68,24 +68,25 @@ def verdicts(record: Raw, folder: Path) -> dict[str, str]:
     return said
 
 
-def errors(report: Raw) -> set[str]:
-    return {each["rule"] for each in report["findings"] if each["severity"] == "error"}
+def verdict(record: Raw, code: int, output: str) -> str:
+    """right, false pass, false error, or the report's own outcome if that is undecided.
 
-
-def verdict(record: Raw, report: Raw) -> str:
-    """right, false pass, false error or not checked.
-
-    A warning that this rollout may get stuck, or that a workload is already failing, counts as not
-    checked: the gate lets it pass. An error about the next rollout is right only if that one really
-    got stuck, and it excuses nothing else.
+    A failure is caught only with exit code 1. An undecided outcome exits with 0, so it is never
+    right, and it is a false pass unless it names a workload that got stuck. An error about the next
+    rollout is right only if that one really got stuck, and it excuses nothing else.
     """
-    completes = record["outcome"] == "completes"
-    if errors(report) - {NEXT_ROLLOUT}:
-        return "false error" if completes else "right"
-    if completes and errors(report):
-        return "right" if record["restart"] == "stuck" else "false error"
-    if any(
-        each["rule"] in UNDECIDED and each["about"] != "next rollout" for each in report["findings"]
-    ):
-        return "not checked"
+    report, completes = json.loads(output), record["outcome"] == "completes"
+    outcome, findings = report["outcome"], report["findings"]
+    if outcome == "fails":
+        return "false error" if completes else "right" if code else "false pass"
+    if completes and code:
+        errors = {each["rule"] for each in findings if each["severity"] == "error"}
+        is_right = errors == {NEXT_ROLLOUT} and record["restart"] == "stuck"
+        return "right" if is_right else "false error"
+    named = {
+        "{kind}/{name}".format(**f["object"]) for f in findings if f["about"] != "next rollout"
+    }
+    stuck = set(record.get("incomplete", ()))  # the oldest records lack it
+    if outcome in UNDECIDED and (not stuck or named & stuck):
+        return outcome
     return "right" if completes else "false pass"
