@@ -88,6 +88,9 @@ def simulate_drain(
     seen = outlook(explored, on_progress)
     simulated, worst = seen.worst, describe(seen.worst)
     outcome = worst.outcome if seen.best is None else DrainOutcome.AT_RISK
+    completes = outcome is DrainOutcome.COMPLETES
+    if completes and simulated.needing_recovery(worst.losing):
+        outcome = DrainOutcome.NOT_CHECKED
     stuck, until_force = simulated, None
     if (
         outcome is DrainOutcome.BY_FORCE
@@ -115,7 +118,7 @@ def simulate_drain(
         blocking_budgets=tuple(sorted(blocking)),
         operators=simulated.operators.names,
     )
-    if plan.fixes and outcome is DrainOutcome.COMPLETES and order == "both":
+    if plan.fixes and completes and order == "both":
         accepted = refusal_fixes(simulated, simulated.refusals_of(worst.losing))
         placed = lost_pod_fixes(simulated, worst) or manual_fixes(simulated, worst)
         return replace(report, fixes=(*accepted, *placed)[:MAX_FIXES])

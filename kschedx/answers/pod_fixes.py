@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from kschedx.answers.unknown_fields import may_offer
@@ -15,7 +15,7 @@ from kschedx.cluster.node_kinds import is_autopilot, is_one_computer
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.revisions import is_first_of_revision
 from kschedx.ecosystem.service_pods import service_of
-from kschedx.engine.scheduler import Ability, Scheduler
+from kschedx.engine.scheduler import Ability, Budget, Scheduler
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.waiting import RolloutStuck
 from kschedx.explain.evidence import Evidence
@@ -38,7 +38,6 @@ from kschedx.fixes.pods import Hints, fixes_for_pod
 
 if TYPE_CHECKING:
     from kschedx.simulate.control_plane import ControlPlane
-    from kschedx.simulate.scenarios.stopped_rollout import RolloutBudget
 
 
 _APPROACHES: Final = {
@@ -48,7 +47,7 @@ _APPROACHES: Final = {
 }
 
 
-class PodFixSearch(Record):
+class PodFixSearch(Record, dict=True):
     """The inputs of the search for the fixes of one pod."""
 
     found: Investigation
@@ -182,12 +181,27 @@ class PodFixSearch(Record):
         if Ability.BATCH in self.scheduler.abilities or not (first or is_fixable(evidence.attempt)):
             return None
         search = partial(fixes_for_pod, evidence.attempt, evidence.cluster, self.scheduler)
-        rollouts = _Rollouts(self)
-        hints = Hints(
-            first, self._allows, rollouts.complete, self._adds_node_for, evidence.never_met
-        )
+        hints = Hints(first, self._allows, self._rolls_out, self._adds_node_for, evidence.never_met)
         fixes = search(hints=hints, thorough=thorough)
-        return replace(fixes, limit_hit=True) if rollouts.used_up else fixes
+        used_up = "_budget" in vars(self) and self._budget.used_up
+        return replace(fixes, limit_hit=True) if used_up else fixes
+
+    @cached_property
+    def _budget(self) -> Budget:
+        """The budget of the rollouts that the fixes would start. It loads the simulator."""
+        from kschedx.simulate.scenarios.stopped_rollout import rollout_budget
+
+        return rollout_budget(self.control_plane())
+
+    def _rolls_out(self, edits: Edits) -> bool | None:
+        """Return whether the workload's rollout completes with these edits; None if unknown."""
+        pod, cluster = self.evidence.pod, self.evidence.cluster
+        workload = rollable_owner(pod, cluster.snapshot)
+        if workload is None or not self.simulates:
+            return True
+        from kschedx.simulate.scenarios.stopped_rollout import rolls_out
+
+        return rolls_out(edits, pod, workload, cluster, self.control_plane(), budget=self._budget)
 
     def _adds_node_for(self, running: Pod) -> bool:
         """Return whether an autoscaler would add a node for the replacement of a running pod."""
@@ -293,30 +307,6 @@ class PodFixSearch(Record):
                 own.code == "revision-changed" and own.sentences for own in self.found.leads
             )
             yield replace(fix, approach=Approach.CORRECT if is_cause else Approach.GIVE_UP)
-
-
-class _Rollouts:
-    """The rollouts that the fixes of one search would start. They share a budget of work."""
-
-    def __init__(self, search: PodFixSearch) -> None:
-        self._search = search
-        self._budget: RolloutBudget | None = None
-
-    @property
-    def used_up(self) -> bool:
-        return self._budget is not None and self._budget.left <= 0
-
-    def complete(self, edits: Edits) -> bool | None:
-        """Return whether the workload's rollout completes with these edits; None if unknown."""
-        search = self._search
-        pod, cluster = search.evidence.pod, search.evidence.cluster
-        workload = rollable_owner(pod, cluster.snapshot)
-        if workload is None or not search.simulates:
-            return True
-        from kschedx.simulate.scenarios.stopped_rollout import RolloutBudget, rolls_out
-
-        self._budget = self._budget or RolloutBudget()
-        return rolls_out(edits, pod, workload, cluster, search.control_plane(), budget=self._budget)
 
 
 def _with_rollback_in_view(fixes: tuple[Fix, ...]) -> tuple[Fix, ...]:

@@ -139,6 +139,8 @@ def simulate_upgrade(
     simulated, new_pods, new_pod = explored.worst.without_recovery(), None, None
     if simulated.succeeds:
         simulated.world.doubt_new_pods([rollout.owner])
+    if simulated.succeeds == explored.best.succeeds:
+        simulated.doubt_taint_evictions()
     with_new_pods = options.new_pods and options.order != "best"
     if with_new_pods and simulated.succeeds and not simulated.world.not_checked:
         extra = extra_pods(control_plane, snapshot)

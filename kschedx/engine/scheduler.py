@@ -207,6 +207,17 @@ class Scheduler:
         raise NotImplementedError
 
 
+class Budget:
+    """A limit on the node evaluations that simulations cost from now on."""
+
+    def __init__(self, decisions: Decisions, limit: int) -> None:
+        self._decisions, self._end = decisions, decisions.node_evaluations + limit
+
+    @property
+    def used_up(self) -> bool:
+        return self._decisions.node_evaluations > self._end
+
+
 class Decisions:
     """The interface through which simulations ask a scheduler where it would place pods.
 

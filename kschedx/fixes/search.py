@@ -11,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Generic, TypeVar
 
 from kschedx.api.record import Record, replace
+from kschedx.engine.scheduler import Budget
 from kschedx.fixes.edits.edit import Edit, Edits
 from kschedx.fixes.edits.nodes import AddNode, LabelNode, LabelNodes
 from kschedx.fixes.edits.placement import ChangeHostPort, DropHostPort
@@ -72,6 +73,8 @@ class SearchLimits(Record):
     max_trials: float = math.inf
     max_work: float = math.inf
     """Value of `FixProblem.work` at which the search stops."""
+    budget: Budget | None = None
+    """The limit for a search whose replays are simulations."""
     max_per_kind: int | None = None
     """Maximum number of fixes that consist of the same kinds of edits.
 
@@ -92,7 +95,8 @@ def search(problem: FixProblem[T], limits: SearchLimits, known: Sequence[Fix] = 
     replays = 0
 
     def exhausted() -> bool:
-        return replays >= limits.max_trials or problem.work >= limits.max_work
+        used_up = limits.budget is not None and limits.budget.used_up
+        return used_up or replays >= limits.max_trials or problem.work >= limits.max_work
 
     for trial in problem.trials():
         outcome: Fix | T | None = trial

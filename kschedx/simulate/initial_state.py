@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import cache, cached_property
 from typing import Final
 
-from kschedx.api.node import NO_NETWORK_PLUGIN, Node
+from kschedx.api.node import NO_EXECUTE, NO_NETWORK_PLUGIN, Node
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
@@ -15,6 +15,7 @@ from kschedx.cluster.attachments import Attached, find_attachments
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Calendar, Seconds, timestamps_of
 from kschedx.cluster.ownership import Owner, labelled_owner, labelled_owners, owner_of
+from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.simulate.live_pod import LivePod
@@ -63,6 +64,18 @@ class InitialState(Record, dict=True):
         return UnreadyPods(
             self.starting_or_stopping, self.store, self.cluster, lambda: self.attached
         )
+
+    @cached_property
+    def evicted_by_taints(self) -> tuple[LivePod, ...]:
+        """The pods that do not tolerate a NoExecute taint of their node, or only for a while."""
+        found = []
+        for node in self.cluster.nodes.values():
+            taints = [own for own in node.node.spec.taints if own.effect == NO_EXECUTE]
+            for view in node.pods if taints else ():
+                lasting = [t for t in view.pod.spec.tolerations if t.toleration_seconds is None]
+                if not view.terminating and untolerated_taints(taints, lasting):
+                    found.append(view.key)
+        return tuple(self.store.pods[key] for key in sorted(found))
 
     def why_dead(self, name: str) -> str:
         """Return a clause on why one of the `dead_nodes` starts and stops no pod."""

@@ -23,7 +23,7 @@ from itertools import islice
 from typing import Final, Generic, Protocol, TypeVar
 
 from kschedx.api.record import Record
-from kschedx.engine.scheduler import Decisions
+from kschedx.engine.scheduler import Budget, Decisions
 
 MAX_RUNS: Final = 8
 """Maximum number of simulations in one search through possible orders of events.
@@ -136,7 +136,7 @@ def explore(
     such as `max_runs`. If `order` is "worst", only the least favourable order is simulated. If it
     is "best", only the most favourable one is.
     """
-    looked_at = decisions.node_evaluations
+    budget = Budget(decisions, MAX_NODE_EVALUATIONS)
     first = Choices(last=order == "best")
     worst = best = simulate(first)
     if order != "both" or not first.options:
@@ -145,7 +145,7 @@ def explore(
     queue = deque([Choices(last=True), *first.alternatives()])
     runs = 1
     while queue and worst.succeeds == best.succeeds:
-        if runs >= max_runs or decisions.node_evaluations - looked_at > MAX_NODE_EVALUATIONS:
+        if runs >= max_runs or budget.used_up:
             return Exploration(worst, best, runs, complete=False)
         choices = queue.popleft()
         fixed = choices.fixed

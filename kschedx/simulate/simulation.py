@@ -119,6 +119,12 @@ class Simulation:
         elif live.active and not world.stays_unready(live):
             kubelet.start(world, live)
 
+    def evict_by_taints(self) -> None:
+        """Delete the pods that a taint evicts sooner or later, and let their controllers react."""
+        for live in self.world.initial.evicted_by_taints:
+            self.world.delete(live.key, why=f"a taint of {live.node} evicts it")
+        self.run()
+
     def apply_workloads(self, workloads: Iterable[Workload]) -> None:
         """Apply the changed workloads in order, as kubectl does, and mark them as under test."""
         world = self.world

@@ -209,7 +209,77 @@ def test_node_without_network_can_be_drained_and_its_pods_recover() -> None:
     assert [(each.before, each.after) for each in report.worst.workloads] == [(0, 1)]
 
 
+def evicting(item: Raw) -> Raw:
+    item["spec"]["taints"].append(item["spec"]["taints"][0] | {"effect": "NoExecute"})
+    return item
+
+
+def tolerating(item: Raw, seconds: int | None) -> Raw:
+    rule = {"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": seconds}
+    item["spec"]["tolerations"] = [rule]
+    return unready(item)
+
+
+@pytest.mark.parametrize(("seconds", "outcome"), [(300, "at-risk"), (None, "stuck")])
+def test_budget_may_be_met_once_a_dead_node_loses_its_pod(
+    seconds: int | None, outcome: str
+) -> None:
+    web = deployment("web", "1", "n1", "n2", "n3")
+    tolerating(web[-1], seconds)
+    nodes = [*NODES[:2], evicting(not_ready_node("n3", "Unknown"))]
+
+    assert drain(now(nodes, web, budget("web", "web", maxUnavailable=1)), "n1").outcome == outcome
+
+
+@pytest.mark.parametrize(
+    ("status", "message", "outcome"),
+    [("False", NO_NETWORK, "not-checked"), ("Unknown", "", "deadlock")],
+)
+def test_stateful_set_goes_on_after_a_taint_evicts_its_pod_only_if_the_kubelet_lives(
+    status: str, message: str, outcome: str
+) -> None:
+    web = stateful_set("web", "1", "n1", "n3", "n2")
+    tolerating(web[-2], 300)
+    nodes = [*NODES[:2], evicting(not_ready_node("n3", status, message))]
+
+    assert upgrade(now(nodes, web)).outcome == outcome
+
+
+def test_rollout_is_not_checked_if_a_pod_of_a_dead_node_may_take_its_room() -> None:
+    other = deployment("other", "3", "n3")
+    tolerating(other[-1], 300)
+    nodes = [*NODES[:2], evicting(not_ready_node("n3", "Unknown"))]
+
+    report = upgrade(now(nodes, deployment("web", "3", "n1"), other))
+
+    assert report.outcome == "not-checked"
+    assert "n3" in report.message
+
+
+def test_drain_is_not_checked_if_ready_pods_come_back_only_with_a_recovery() -> None:
+    web = stateful_set("web", "1", "n1", "n1")
+    unready(web[-2])
+
+    report = drain(now(NODES, web), "n1")
+
+    assert (report.outcome, report.worst.outcome) == ("not-checked", "completes")
+    assert "StatefulSet default/web" in report.message
+
+
 # Assumptions
+
+
+@pytest.mark.parametrize("kind", WORKLOADS)
+def test_unrelated_pods_are_not_named(kind: str) -> None:
+    others = terminating(pod("term", "100m", on="n1")), unready(pod("crash", "100m", on="n1"))
+    snapshot = now(NODES, WORKLOADS[kind](), *others)
+
+    reports = upgrade(snapshot), drain(snapshot, "n2"), simulate_all(snapshot, choice(), options())
+
+    for report in reports:
+        said = " ".join((*report.story, *report.warnings, *report.assumptions))
+        assert "default/term" not in said
+        assert "default/crash" not in said
 
 
 @pytest.mark.parametrize(("cpu", "named"), [("1", False), ("3", True), ("5", False)])
@@ -330,3 +400,14 @@ def test_broken_autoscaler_adds_no_node(crashes: bool) -> None:
     assert report.outcome == ("deadlock" if crashes else "completes")
     assert bool(drained.worst.losing) is crashes
     assert ("crashing" in text(report), "crashing" in text(drained)) == (crashes, crashes)
+
+
+def test_quota_counts_the_replica_sets_that_a_dump_lacks() -> None:
+    three = {"count/replicasets.apps": "3"}
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "objects"}}
+    quota |= {"spec": {"hard": three}, "status": {"hard": three, "used": three}}
+
+    report = upgrade(now(NODES, deployment("web", "1", "n1"), quota))
+
+    assert report.outcome == "deadlock"
+    assert [fix.codes for fix in report.fixes[:1]] == [("raise-quota",)]

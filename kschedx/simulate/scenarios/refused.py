@@ -23,6 +23,7 @@ from kschedx.cluster.pod_creation import (
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload import WorkloadState, has_failure_on_record
 from kschedx.cluster.workload_progress import living
+from kschedx.engine.scheduler import Budget
 from kschedx.explain.evidence import Subject, workload_evidence
 from kschedx.explain.investigation import Investigation, investigate
 from kschedx.fixes.advice import advise
@@ -112,7 +113,8 @@ class RefusalProblem(FixProblem[_Trial]):
         if found is None and (refused := self._refusals(())):
             found = self._investigate(refused[0], self._item)
         self._advice = found.manual_steps if found else ()
-        tested = search(self, SearchLimits(max_per_kind=1, max_work=MAX_LOOKS_FOR_SEARCH))
+        budget = Budget(self._plane.decisions, MAX_LOOKS_FOR_SEARCH)
+        tested = search(self, SearchLimits(max_per_kind=1, budget=budget))
         is_solved = any(fix.approach is not Approach.GIVE_UP for fix in tested.items)
         kept = (s for s in self._advice if not (tested.items and s.approach is Approach.GIVE_UP))
         items = (*tested.items, *map(Fix.of_manual_step, () if is_solved else kept))
@@ -137,9 +139,7 @@ class RefusalProblem(FixProblem[_Trial]):
                 if goes_on and trial.depth < _MAX_EDITS
                 else None
             )
-        before = self._plane.decisions.node_evaluations
         fix = self._outcome(trial.edits)
-        self.work += self._plane.decisions.node_evaluations - before
         return fix and replace(
             fix, approach=trial.approach, targeted=trial.approach < Approach.GIVE_UP
         )

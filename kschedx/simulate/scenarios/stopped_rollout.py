@@ -19,6 +19,7 @@ from kschedx.cluster.node_kinds import is_autopilot
 from kschedx.cluster.ownership import Owner, ordinal, pods_of, rollable_owner
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
+from kschedx.engine.scheduler import Budget
 from kschedx.explain.forecasts.what_if import Outdated
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.corrections import UndoRollout
@@ -59,11 +60,9 @@ It counts how often the scheduler checks a pod against a node. The limit is enou
 """
 
 
-class RolloutBudget:
-    """The node evaluations that are left for all the rollouts of one search for fixes."""
-
-    def __init__(self) -> None:
-        self.left = MAX_LOOKS_FOR_SEARCH
+def rollout_budget(control_plane: ControlPlane) -> Budget:
+    """Return a budget for all the calls of `rolls_out` in one search for fixes."""
+    return Budget(control_plane.without_ties.decisions, MAX_LOOKS_FOR_SEARCH)
 
 
 class _TooLongError(Exception):
@@ -74,21 +73,17 @@ class _LimitedPolicy(SchedulingPolicy):
     """A scheduling policy that aborts a simulation after too many node evaluations.
 
     A node evaluation is one check of a pod against a node. Once a pod is preempted, or a pod of
-    another workload is bound, the simulation goes on up to `end_of_budget`, to show the effect on
-    those pods.
+    another workload is bound, the simulation goes on until `of_search` is used up, to show the
+    effect on those pods.
     """
 
-    max_evaluations: int
-    end_of_budget: int
+    of_fix: Budget
+    of_search: Budget
 
     def on_assumed(self, world: World, live: LivePod) -> None:
-        if world.decisions.node_evaluations > self.end_of_budget:
+        if self.of_search.used_up:
             raise _TooLongError
-        if (
-            world.decisions.node_evaluations <= self.max_evaluations
-            or world.evictions
-            or not world.changes
-        ):
+        if not self.of_fix.used_up or world.evictions or not world.changes:
             return
         _, began = world.changes[0]
         bound = (
@@ -106,7 +101,7 @@ def rolls_out(  # noqa: PLR0913
     control_plane: ControlPlane,
     *,
     completely: bool = False,
-    budget: RolloutBudget | None = None,
+    budget: Budget | None = None,
 ) -> bool | None:
     """Return whether applying `edits` to the workload gives a rollout that replaces the pod.
 
@@ -116,8 +111,8 @@ def rolls_out(  # noqa: PLR0913
     """
     if workload.paused:
         return False
-    budget = budget or RolloutBudget()
-    if why_not_simulated(workload) or budget.left <= 0:
+    budget = budget or rollout_budget(control_plane)
+    if why_not_simulated(workload) or budget.used_up:
         return None
     changed = workload
     for edit in edits:
@@ -127,16 +122,13 @@ def rolls_out(  # noqa: PLR0913
     if not workload.replaces_waiting_pods and pod.key in snapshot.all(Pod):
         snapshot = snapshot.without_object(Pod, pod.key)
     control_plane = control_plane.without_ties
-    before_run = control_plane.decisions.node_evaluations
-    limited = _LimitedPolicy(before_run + MAX_LOOKS_FOR_FIX, before_run + budget.left)
+    limited = _LimitedPolicy(Budget(control_plane.decisions, MAX_LOOKS_FOR_FIX), budget)
     end = CertainEnd(Owner.of(changed))
     rollout = Rollout(control_plane, snapshot, [changed], policy=limited, until=end.check)
     try:
         simulated = rollout.simulate()
     except _TooLongError:
         return None
-    finally:
-        budget.left -= control_plane.decisions.node_evaluations - before_run
     if not simulated.world.settled:
         return False
     if not end.reached and any(live.key == pod.key for live in simulated.old):

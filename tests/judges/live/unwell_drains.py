@@ -9,7 +9,6 @@ cases are also written to that file, one JSON object for each line.
 from __future__ import annotations
 
 import json
-import math
 import random
 import subprocess
 import sys
@@ -144,6 +143,9 @@ class Case:
         for name in draw.sample(("web", "api", "db", "cache"), 2):
             self.workloads[name] = "StatefulSet" if name in ("db", "cache") else "Deployment"
             self.add_workload(self.workloads[name], name)
+        until = time.monotonic() + 120  # on a busy machine, the controllers may not have begun yet
+        while not any(map(_is_ready, self.pods_of_first())) and time.monotonic() < until:
+            time.sleep(1)
         self.settle()
 
     def add_workload(self, kind: str, name: str) -> None:
@@ -334,22 +336,16 @@ def answer(record: Mapping[str, Any], version: str = "1.34") -> DrainReport:
 def verdict(record: Mapping[str, Any]) -> str:
     """Return kschedx's outcome. It begins with "FALSE" if the real drain contradicts it.
 
-    If the drain completes, the same workloads must lose Ready pods, and end with as many. A
-    workload may end with more only if the answer assumes that its pods do not recover.
+    If the drain completes, the same workloads must lose Ready pods, and end with as many.
     """
     report, real = answer(record), record["outcome"]
     outcome = report.outcome.value
     if outcome in ("completes", "stuck") and real["completes"] != (outcome == "completes"):
         return f"FALSE {outcome}"
     fewer = {own.workload.rpartition("/")[2]: own.after for own in report.worst.losing}
-    really = real["fewer_ready"]
-    if outcome != "completes" or fewer == really:
-        return outcome
-    assumed = " ".join(own for own in report.warnings if "do not recover" in own)
-    wrong = {app for app in (*fewer, *really) if fewer.get(app) != really.get(app)}
-    if all(f"/{app} " in assumed and fewer[app] < really.get(app, math.inf) for app in wrong):
-        return "completes-after-recovery"
-    return f"FALSE Ready pods: {fewer}, really {really}"
+    if outcome == "completes" and fewer != real["fewer_ready"]:
+        return f"FALSE Ready pods: {fewer}, really {real['fewer_ready']}"
+    return outcome
 
 
 def main() -> int:

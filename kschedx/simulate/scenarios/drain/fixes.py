@@ -16,6 +16,7 @@ from kschedx.cluster.clock import format_duration
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.ownership import Owner, is_custom_workload
 from kschedx.ecosystem.taints import NOT_READY
+from kschedx.engine.scheduler import Budget
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.drains import (
     AddDrainOptions,
@@ -76,9 +77,8 @@ def drain_fixes(simulated: SimulatedMaintenance, blocking: Sequence[UnevictedPod
     """
     if not _is_stuck(simulated):
         return Fixes()
-    limits = SearchLimits(
-        max_trials=_MAX_TRIALS, max_work=_MAX_NODE_EVALUATIONS + 1, only_minimal=True
-    )
+    work = Budget(simulated.world.decisions, _MAX_NODE_EVALUATIONS)
+    limits = SearchLimits(max_trials=_MAX_TRIALS, budget=work, only_minimal=True)
     fixes = search(_DrainProblem(simulated, blocking), limits)
     pod, cluster = simulated.blocked[0].pod.pod, simulated.world.initial.cluster
     fixes = advise(fixes, pod, cluster, namespace="")
@@ -106,16 +106,13 @@ class _DrainProblem(FixProblem[DrainTrial]):
 
     The search builds one sequence of edits for each remedy, such as adding a node. Whenever a pod
     blocks the drain, a sequence tries its own remedy first. If that does not apply, it uses the
-    first other remedy that does. Work is measured by how often the scheduler checks a pod against a
-    node.
+    first other remedy that does.
     """
 
     def __init__(self, stuck: SimulatedMaintenance, blocking: Sequence[UnevictedPod]) -> None:
         self.stuck = stuck
         self.first = stuck.blocked[0]
         self.blocking = blocking
-        self.decisions = stuck.maintenance.control_plane.decisions
-        self.evaluations_before = self.decisions.node_evaluations
         self.remedies: tuple[Remedy, ...] = (
             self._wait_differently,
             self._respect_cordon,
@@ -162,7 +159,6 @@ class _DrainProblem(FixProblem[DrainTrial]):
         if trial.edits not in self._runs:
             self._runs[trial.edits] = self._simulate(trial.plan)
         simulated = self._runs[trial.edits]
-        self.work = self.decisions.node_evaluations - self.evaluations_before
         if _is_stuck(simulated):
             last = trial.depth + 1 == _MAX_DEPTH
             return None if last else self._extend_for_all(trial, simulated, simulated.blocked)

@@ -102,6 +102,8 @@ class Maintenance(Record):
     timing: Timing = field(default_factory=Timing)
     recovery: Recovery = Recovery.NONE
     """What becomes of pods that are not Ready. A revision that has long had no Ready pod gets none."""
+    after_taint_evictions: bool = False
+    """Whether to begin only when NoExecute taints have evicted their pods, as on a dead node."""
     first: tuple[Workload, ...] = ()
     """Workload changes that are applied before the first node is drained.
 
@@ -179,6 +181,12 @@ class SimulatedMaintenance(Record):
 
         return set(filter(ails, world.watched & started))
 
+    def needing_recovery(self, losing: Iterable[WorkloadReadiness]) -> list[str]:
+        """Return those of the workloads whose new pods are only feared to stay not Ready."""
+        feared = {event.workload for event in self.world.events if event.code == "not-ready"}
+        names = set(map(str, feared - self.broken_workloads))
+        return sorted(each.workload for each in losing if each.workload in names)
+
     @property
     def stopped_at(self) -> str:
         """The name of the node whose failed drain ended the maintenance; empty if none did."""
@@ -254,6 +262,8 @@ class _Run:
         self.world.recovery = self._plan.recovery
         self.world.watched.update(filter(None, map(self.world.store.workload_of, self._pods)))
         self.simulation.start()
+        if self._plan.after_taint_evictions:
+            self.simulation.evict_by_taints()
         if self._plan.first:
             for name in self._plan.nodes if self._plan.replacement is None else ():
                 self._record_step("cordoned", name)

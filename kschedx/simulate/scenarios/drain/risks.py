@@ -1,8 +1,8 @@
 """The verdict on a drain whose outcome depends on things that a snapshot does not show.
 
 These are the order of events and of the nodes, the zone of a surge node, how long pods take to stop,
-whether a pod returns to its node or recovers, and whether an operator lifts its budget. The drain is
-simulated both ways.
+whether a pod returns to its node or recovers, when a taint evicts pods, and whether an operator lifts
+its budget. The drain is simulated both ways.
 """
 
 from __future__ import annotations
@@ -13,8 +13,9 @@ from typing import Final
 from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
-from kschedx.api.words import OnProgress
+from kschedx.api.words import OnProgress, few_names
 from kschedx.cluster.placement import ZONE
+from kschedx.engine.scheduler import Budget
 from kschedx.simulate.controllers.disruption import covered_pods
 from kschedx.simulate.orders import MAX_NODE_EVALUATIONS, Exploration
 from kschedx.simulate.scenarios.drain.kubectl import BlockReason, UnevictedPod, is_skipped
@@ -53,7 +54,8 @@ def outlook(explored: Exploration[SimulatedMaintenance], on_progress: OnProgress
         timing = f"That depends on timing: in another order of events, the {what} completes."
         return Outlook(worst, explored.best, (timing,))
     others = []
-    for variant, sentence in (*_other_surge_zones(plan), *_other_node_orders(worst)):
+    variants = *_other_surge_zones(plan), *_other_node_orders(worst), *_after_taints(worst)
+    for variant, sentence in variants:
         other = variant.simulate(on_progress=on_progress)
         if other.succeeds != worst.succeeds:
             bad, good = (other, worst) if worst.succeeds else (worst, other)
@@ -124,6 +126,13 @@ def _other_node_orders(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance,
             yield replace(plan, nodes=order), _ORDER_RISK
 
 
+def _after_taints(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance, str]]:
+    """Yield the plan as it goes once taints have evicted their pods, as on a node that just died."""
+    if nodes := sorted({live.node for live in run.world.initial.evicted_by_taints}):
+        risk = f"That depends on when a taint evicts the pods of {few_names(nodes)}, which are then replaced."
+        yield replace(run.maintenance, after_taint_evictions=True), risk
+
+
 def _hope(stuck: SimulatedMaintenance) -> Maintenance | None:
     """Return the plan without an obstacle that is only assumed; None if it has no such obstacle."""
     plan, operators = stuck.maintenance, stuck.operators
@@ -185,15 +194,14 @@ def blocking_pods(stuck: SimulatedMaintenance, on_progress: OnProgress) -> dict[
     """
     found: dict[str, UnevictedPod] = {}
     run, plan = stuck, stuck.maintenance
-    decisions = plan.control_plane.decisions
-    max_evaluations = decisions.node_evaluations + MAX_NODE_EVALUATIONS
+    work = Budget(plan.control_plane.decisions, MAX_NODE_EVALUATIONS)
     for _ in range(_MAX_ROUNDS):
         blocked = [each for node in run.drained if not node.out_of_time for each in node.blocked]
         new = {key: each for each in blocked for key in each.budgets if key not in found}
         if not new:
             break
         found |= new
-        if len(plan.nodes) == 1 or decisions.node_evaluations > max_evaluations:
+        if len(plan.nodes) == 1 or work.used_up:
             break
         for key, each in _never_evicted(stuck):
             found.setdefault(key, each)

@@ -133,6 +133,14 @@ class DrainTeller:
             return Story("the snapshot has no pods", ("Without them, every node looks empty.",))
         if self._world.not_checked:
             return story.undecided_story(self._world)
+        if run.outcome is DrainOutcome.COMPLETES:
+            return Story(
+                f"{few_names(self._simulated.needing_recovery(run.losing))} may lose Ready pods",
+                (
+                    f"The {self._what} completes, but it evicts pods that are not Ready now.",
+                    "Nothing shows whether they recover. The rest of this answer assumes that they do not.",
+                ),
+            )
         return Story(
             "the snapshot has no PodDisruptionBudgets",
             (
@@ -425,9 +433,6 @@ class DrainTeller:
         losing = {each.workload for each in self._run.losing}
         if ailing := sorted(set(map(str, self._simulated.ailing_workloads)) - losing):
             yield f"This assumes that the new pods of {few_names(ailing)} start, although others are refused, Pending or not Ready now."
-        feared = {event.workload for event in self._world.events if event.code == "not-ready"}
-        if names := sorted(losing & set(map(str, feared - self._simulated.broken_workloads))):
-            yield f"This assumes that the pods of {few_names(names)} that are not Ready now do not recover by their eviction."
 
     def _other_losses(self) -> Iterator[str]:
         """Yield sentences that explain why workloads end with fewer Ready pods.

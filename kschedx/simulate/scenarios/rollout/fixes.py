@@ -22,6 +22,7 @@ from kschedx.cluster.ownership import owner_of, template_of, template_owner
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
+from kschedx.engine.scheduler import Budget
 from kschedx.fixes.advice import advise
 from kschedx.fixes.candidates import MAX_USER_PRIORITY
 from kschedx.fixes.edits.deletions import EndDeletion, RecreatePods
@@ -112,7 +113,8 @@ class RolloutFixes(Record):
 def rollout_fixes(stuck: StuckRollout) -> RolloutFixes:
     """Search for fixes that let the rollout complete. Each fix is simulated."""
     problem = RolloutFixProblem(stuck)
-    fixes = search(problem, SearchLimits(max_per_kind=1, max_work=MAX_LOOKS_FOR_SEARCH))
+    budget = Budget(stuck.worst.world.decisions, MAX_LOOKS_FOR_SEARCH)
+    fixes = search(problem, SearchLimits(max_per_kind=1, budget=budget))
     found = problem.with_runs(advise(fixes, stuck.pod, stuck.cluster, new=True))
     manual = map(Fix.of_manual_step, () if found.items else steps_for_stuck_pod(stuck))
     return replace(found, items=(*found.items, *manual))
@@ -126,7 +128,7 @@ class RolloutFixProblem(FixProblem[Trial]):
 
     def __init__(self, stuck: StuckRollout) -> None:
         self.stuck = stuck
-        self.simulate = cache(self._simulate)
+        self.simulate = cache(stuck.replay)
         self._of_pod: dict[Edits, Fix] = {}
         """The fixes of the Pending pod that were tried. Their edits are known to be harmless."""
         self.runs: dict[Edits, RolloutRun] = {}
@@ -147,13 +149,6 @@ class RolloutFixProblem(FixProblem[Trial]):
             tuple(failure for codes, failure in self.failed.items() if codes not in helping),
             fixes.limit_sentence,
         )
-
-    def _simulate(self, edits: Edits) -> StuckRollout:
-        decisions = self.stuck.worst.rollout.control_plane.decisions
-        before = decisions.node_evaluations
-        again = self.stuck.replay(edits)
-        self.work += decisions.node_evaluations - before
-        return again
 
     def trials(self) -> Iterator[Trial]:
         return map(Trial, self._candidates())

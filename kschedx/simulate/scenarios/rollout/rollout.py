@@ -13,6 +13,7 @@ from typing import TypeGuard
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field, replace
+from kschedx.api.words import few_names
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.attachments import AttachedElsewhere
@@ -49,6 +50,8 @@ class Rollout(Record):
     never_ready: bool = False
     """Whether to assume that the first version in `steps` has pods that never become Ready."""
     recovery: Recovery = Recovery.BY_RESTART
+    after_taint_evictions: bool = False
+    """Whether to begin only when NoExecute taints have evicted their pods, as on a dead node."""
     also: tuple[Workload, ...] = ()
     """Other workloads that are changed when the rollout starts, in this order.
 
@@ -98,6 +101,8 @@ class Rollout(Record):
         world.watched.update(map(Owner.of, self.first_changes))
         simulation = Simulation(world)
         simulation.start()
+        if self.after_taint_evictions:
+            simulation.evict_by_taints()
         change = change_and_delete if self.deletes_old_pods else Simulation.apply_workloads
         change(simulation, self.first_changes)
         simulation.run(None if self.until is None else partial(self.until, world))
@@ -268,6 +273,15 @@ class SimulatedRollout(Record, dict=True):
             return self
         feared = replace(rollout, recovery=Recovery.NONE).simulate(self.choices.repeat())
         return self if feared.succeeds else feared
+
+    def doubt_taint_evictions(self) -> None:
+        """Mark the run as not checked if it ends otherwise once taints have evicted their pods."""
+        if (evicted := self.world.initial.evicted_by_taints) and not self.world.not_checked:
+            later = replace(self.rollout, after_taint_evictions=True)
+            if later.simulate(self.choices.repeat()).succeeds != self.succeeds:
+                nodes = few_names(sorted({live.node for live in evicted}))
+                why = f"it depends on when a taint evicts the pods of {nodes}"
+                self.world.not_checked[str(self.owner)] = why
 
     @property
     def doubted_pods(self) -> list[LivePod]:
