@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable
 from typing import Final
 
@@ -169,7 +170,7 @@ def may_offer(edit: Edit, evidence: Evidence) -> bool:
 
 
 def with_doubts(fixes: Fixes, evidence: Evidence) -> Fixes:
-    """Say what each fix assumes about unknown fields, or else that it is not tested."""
+    """Say of each fix that an unknown field could defeat what it assumes, or that it is not tested."""
     if not (lacks := lacking(evidence.pod, evidence.snapshot)):
         return fixes
     offered = [
@@ -177,34 +178,37 @@ def with_doubts(fixes: Fixes, evidence: Evidence) -> Fixes:
         for fix in fixes.items
         if not fix.replayed or all(may_offer(own, evidence) for own in fix.edits)
     ]
-    tested = [fix for fix in offered if fix.replayed and _is_tested(fix, evidence)]
-    untested = f"{'This fix is not' if tested else 'No fix is'} tested against {few_names(lacks)}"
-    untested += "." if tested else ", which the input lacks."
+    likely = [fix for fix in offered if fix.replayed and _is_confirmed(fix, evidence)]
+    untested = f"No fix is tested against {few_names(lacks)}, which the input lacks."
+    if likely:
+        untested = f"This fix is not tested against {few_names(lacks)}."
 
     def with_doubt(fix: Fix) -> Fix:
-        doubt = _ASSUMED if fix in tested else untested
+        is_likely = fix in likely
+        fix = replace(fix, steps=tuple(_without_blind_patch(step, evidence) for step in fix.steps))
+        if is_likely and _replicas_prove(fix, evidence):
+            return fix
+        doubt = _ASSUMED if is_likely else untested
+        lasting = fix.lasting if likely and not is_likely else (*fix.lasting, doubt)
         return replace(
-            fix,
-            replayed=fix in tested,
-            complete=False,
-            told=(*fix.sentences, doubt),
-            lasting=fix.lasting if tested and fix not in tested else (*fix.lasting, doubt),
-            steps=tuple(_without_blind_patch(step, evidence) for step in fix.steps),
+            fix, replayed=False, complete=False, told=(*fix.sentences, doubt), lasting=lasting
         )
 
     return replace(fixes, items=tuple(with_doubt(fix) if fix.replayed else fix for fix in offered))
 
 
-def _is_tested(fix: Fix, evidence: Evidence) -> bool:
+def _is_confirmed(fix: Fix, evidence: Evidence) -> bool:
     """Return whether the message leaves only an affinity to other pods that could defeat the fix.
 
     The scheduler records the first filter that rejects a node, and that of such rules comes last.
     """
     pod, attempt, snapshot = evidence.pod, evidence.attempt, evidence.snapshot
-    is_known = lacking(pod, snapshot) == (AFFINITY,) and unknown.SPREAD not in snapshot.unknown_of(
-        pod
-    )
-    if not is_known or not gives_same_reasons(evidence.agreement.recorded, attempt.message):
+    if lacking(pod, snapshot) != (AFFINITY,) or unknown.SPREAD in snapshot.unknown_of(pod):
+        return False
+    has_claims = any(own.persistent_volume_claim or own.ephemeral for own in pod.spec.volumes)
+    if (
+        has_claims or pod.spec.topology_spread_constraints
+    ) and unknown.LABELS in snapshot.unknown_in(Pod):
         return False
     added = [edit for edit in fix.edits if isinstance(edit, AddNode)]
     if fix.evicts or any(own in _UNPROVEN for own in fix.codes) or any(own.labels for own in added):
@@ -213,13 +217,23 @@ def _is_tested(fix: Fix, evidence: Evidence) -> bool:
     rejections = (own.first if (own := attempt.traces.get(node)) else None for node in nodes)
     if not nodes or not all(own and own.plugin not in _UP_TO_LABELS for own in rejections):
         return False
-    # Replicas often avoid each other. A table of a node's pods has their names, but not their owners.
-    owner = pod.metadata.controller
-    name = owner and (owner.name.rpartition("-")[0] if owner.kind == "ReplicaSet" else owner.name)
-    others = (
-        own.key for node in ([] if added else nodes) for own in evidence.cluster.nodes[node].pods
+    return gives_same_reasons(evidence.agreement.recorded, attempt.message)
+
+
+def _replicas_prove(fix: Fix, evidence: Evidence) -> bool:
+    """Return whether the pods of the same ReplicaSet show that no affinity defeats the fix.
+
+    One on the fix's node meets all rules about other pods, and two on any node do not repel each other.
+    """
+    pod, owner = evidence.pod, evidence.pod.metadata.controller
+    if owner is None or owner.kind != "ReplicaSet" or AddNode.code in fix.codes:
+        return False
+    replicas = Counter(  # a table of a node's pods has their names, but not their owners
+        own.spec.node_name
+        for key, own in evidence.snapshot.all(Pod).items()
+        if key.rpartition("-")[0] == f"{pod.namespace}/{owner.name}" and own.spec.node_name
     )
-    return not (name and any(key.startswith(f"{pod.namespace}/{name}-") for key in others))
+    return all(replicas[node] for node in fix.nodes) and max(replicas.values()) > 1
 
 
 def _without_blind_patch(step: Step, evidence: Evidence) -> Step:

@@ -276,7 +276,7 @@ _VOLUME: Final = (
     _FINALIZERS,
     Row("StorageClass", "spec.storageClassName"),
     _PHASE,
-    Row("Claim", "spec.claimRef", line("{namespace:name}/{name:name}")),
+    Row("Claim", "spec.claimRef", line("(?:{namespace:name}/{name:name})?")),
     Row("Reclaim Policy", "spec.persistentVolumeReclaimPolicy"),
     *_ACCESS,
     Row("Capacity", "spec.capacity.storage", sections.amount),

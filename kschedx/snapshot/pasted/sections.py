@@ -181,7 +181,7 @@ def template(pattern: str) -> Callable[[str], Raw]:
 def line(pattern: str) -> Reader:
     """Return a reader of a section whose value fits the pattern of a `template`."""
     read = template(pattern)
-    return lambda section: None if section.value in NOTHING else read(section.value)
+    return lambda section: read(section.value) or None
 
 
 def lines(pattern: str, *, table: bool = False) -> Reader:

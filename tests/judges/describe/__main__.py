@@ -47,12 +47,24 @@ def verdicts(record: Raw, options: argparse.Namespace) -> Iterator[tuple[str, st
             short = answer(["why", f"pod/{pod}"], excerpt(text, [pod]))
             right = whole._replace(codes={pod: whole.codes[pod]})
             yield f"{kubectl}, pod and nodes", *verdict(right, short)
-        for fix, (works, said) in followed_fixes(record, plain) if options.fixes else ():
-            failed = WRONG if fix["replayed"] else "fail"
-            result = {True: "work", False: failed, None: "cannot be typed"}[works]
-            which = "tested" if fix["replayed"] else "untested"
-            yield f"{kubectl}, {which} fixes", result, f"{fix['message']}: {said}"
+        yield from fix_verdicts(record, kubectl, plain) if options.fixes else ()
         yield from disturbed_verdicts(plain) if options.disturbed else ()
+
+
+def fix_verdicts(record: Raw, kubectl: str, plain: Result) -> Iterator[tuple[str, str, str]]:
+    """Yield what each fix does on the whole cluster. Only a tested one must work."""
+    for fix, (works, said) in followed_fixes(record, plain):
+        failed = WRONG if fix["replayed"] else "fail"
+        result = {True: "work", False: failed, None: "cannot be typed"}[works]
+        assumes = fix["sentences"][-1].startswith("The replay assumes")
+        which = (
+            "tested fixes"
+            if fix["replayed"]
+            else "fixes with one assumption"
+            if assumes
+            else "untested fixes"
+        )
+        yield f"{kubectl}, {which}", result, f"{fix['message']}: {said}"
 
 
 def disturbed_verdicts(plain: Result) -> Iterator[tuple[str, str, str]]:

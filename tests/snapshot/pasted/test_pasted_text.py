@@ -110,34 +110,36 @@ Taints:       <none>
 Allocatable:
   cpu:     3
   pods:    110
-Non-terminated Pods:  (1 in total)
+Non-terminated Pods:  (2 in total)
   Namespace  Name  CPU Requests  CPU Limits  Memory Requests  Memory Limits  Age
-  shop       {}    2 (66%)       0 (0%)      0 (0%)           0 (0%)         9d
+  shop       {}    1 (33%)       0 (0%)      0 (0%)           0 (0%)         9d
+  shop       {}    1 (33%)       0 (0%)      0 (0%)           0 (0%)         9d
 
 """
+REPLICAS = ("web-5d-abcde", "web-5d-fghij")
 
 
-def full_node(neighbour="db-0", account="Service Account:  default\n", reason="1 Insufficient cpu"):
+def full_node(others=REPLICAS, account="Service Account:  default\n", reason="1 Insufficient cpu"):
     pod = re.sub(r"(?s)Volumes:.*files", "Volumes:  <none>", POD)
     pod = pod.replace("Node: ", f"{account}Controlled By:  ReplicaSet/web-5d\nNode: ")
-    return NODE.format(neighbour) + pod.format(f"0/1 nodes are available: {reason}.")
+    return NODE.format(*others) + pod.format(f"0/1 nodes are available: {reason}.")
 
 
 @pytest.mark.parametrize(
-    ("text", "tested"),
+    ("text", "tested", "assuming"),
     [
-        (full_node(), {"lower-request", "add-node"}),
-        (full_node(neighbour="web-4c-abcde"), {"add-node"}),
-        (full_node(account=""), set()),
+        (full_node(), {"lower-request"}, {"add-node"}),
+        (full_node(("web-5d-abcde", "web-4c-abcde")), set(), {"lower-request", "add-node"}),
+        (full_node(account=""), set(), set()),
     ],
-    ids=["confirmed", "beside a replica", "a kubectl that may hide spread rules"],
+    ids=["two replicas share the node", "they may repel each other", "spread rules may be hidden"],
 )
-def test_fix_is_tested_if_the_message_shows_that_its_node_meets_the_node_affinity(text, tested):
+def test_fix_is_tested_only_if_no_hidden_rule_can_defeat_it(text, tested, assuming):
     (explanation,) = answer(["why"], text, fixes=True).report["explanations"]
 
-    fixes = explanation["fixes"]["items"]
-    assert {fix["steps"][0]["code"] for fix in fixes if fix["replayed"]} == tested
-    assert all("affinity" in fix["sentences"][-1] for fix in fixes if fix["nodes"])
+    fixes = {fix["steps"][0]["code"]: fix for fix in explanation["fixes"]["items"]}
+    assert {code for code, fix in fixes.items() if fix["replayed"]} == tested
+    assert {code for code, fix in fixes.items() if "assumes" in fix["sentences"][-1]} == assuming
 
 
 def test_request_beyond_every_node_holds_whatever_else_the_message_says():
