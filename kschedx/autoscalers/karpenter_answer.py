@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Final
 
@@ -296,26 +297,19 @@ class KarpenterAnswers:
         return pod.key in known[name]
 
 
+@dataclass
 class _NodePoolProblem(FixProblem[Trial]):
     """The search for NodePool edits that make Karpenter create a node for a pod.
 
     Testing an edit takes a whole provisioning pass.
     """
 
-    def __init__(
-        self,
-        edits: Iterable[NodePoolEdit],
-        pod: Pod,
-        cluster: ClusterView,
-        snapshot: Snapshot,
-        make_plan: Callable[[Snapshot], Plan],
-    ) -> None:
-        self.edits = edits
-        self.pod = pod
-        self.cluster = cluster
-        self.snapshot = snapshot
-        """The cluster's snapshot, with the pod marked as unschedulable."""
-        self.make_plan = make_plan
+    edits: Iterable[NodePoolEdit]
+    pod: Pod
+    cluster: ClusterView
+    snapshot: Snapshot
+    """The cluster's snapshot, with the pod marked as unschedulable."""
+    make_plan: Callable[[Snapshot], Plan]
 
     def trials(self) -> Iterator[Trial]:
         return (Trial((edit,)) for edit in self.edits)
@@ -359,16 +353,11 @@ def _may_offer(resource: str, amount: int, template: Template) -> bool:
 
 
 def _mark_unschedulable(pod: Pod) -> Pod:
-    if any(
-        (condition.type, condition.status, condition.reason)
-        == (_UNSCHEDULABLE.type, _UNSCHEDULABLE.status, _UNSCHEDULABLE.reason)
-        for condition in pod.status.conditions
-    ):
+    conditions, mark = pod.status.conditions, _UNSCHEDULABLE
+    if any(PodCondition(own.type, own.status, own.reason) == mark for own in conditions):
         return pod
-    others = tuple(
-        condition for condition in pod.status.conditions if condition.type != _UNSCHEDULABLE.type
-    )
-    return replace(pod, status=replace(pod.status, conditions=(*others, _UNSCHEDULABLE)))
+    others = (own for own in conditions if own.type != mark.type)
+    return replace(pod, status=replace(pod.status, conditions=(*others, mark)))
 
 
 def _new_node(node: PlannedNode, pod: Pod) -> NewNode:
@@ -415,14 +404,8 @@ def launch_failure(node_pool: NodePool) -> str:
 
     Upstream: pkg/controllers/nodeclaim/lifecycle/liveness.go updateNodePoolRegistrationHealth.
     """
-    health = next(
-        (
-            condition
-            for condition in node_pool.status.conditions
-            if condition.type == REGISTRATION_HEALTHY
-        ),
-        None,
-    )
+    conditions = node_pool.status.conditions
+    health = next((own for own in conditions if own.type == REGISTRATION_HEALTHY), None)
     if health is None or health.status != "False":
         return ""
     if health.reason == REGISTRATION_FAILED:

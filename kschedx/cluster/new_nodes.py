@@ -28,13 +28,8 @@ def lasting_taints(node: Node) -> tuple[Taint, ...]:
     Temporary taints, such as "not-ready", are left out because a new, healthy node does not have
     them.
     """
-    return tuple(
-        [
-            own
-            for own in node.spec.taints
-            if not own.key.startswith(TEMPORARY) and not own.key.endswith(STARTING)
-        ]
-    )
+    taints = (own for own in node.spec.taints if not own.key.startswith(TEMPORARY))
+    return tuple([own for own in taints if not own.key.endswith(STARTING)])
 
 
 def is_per_node_label(key: str, node: Node, snapshot: Snapshot) -> bool:

@@ -204,11 +204,8 @@ def _may_be_stuck(item: Workload, pods: Sequence[Pod], snapshot: Snapshot) -> bo
 def _desired_pods(snapshot: Snapshot, workload: Workload) -> int:
     sets = replica_sets_of(snapshot, workload)
     # In a rollout old and new pods exist side by side.
-    return (
-        max(workload.desired_pods, sum(item.replicas for item in sets))
-        if sets
-        else workload.desired_pods
-    )
+    wanted = workload.desired_pods
+    return max(wanted, sum(item.replicas for item in sets)) if sets else wanted
 
 
 def _obstacles(

@@ -94,6 +94,11 @@ class Workload(Object, frozen=True, kw_only=True):
     def with_template(self, template: PodTemplate) -> Self:
         return self._with_spec(template=template)
 
+    def with_template_annotation(self, key: str, value: str) -> Self:
+        metadata = self.template.metadata
+        metadata = replace(metadata, annotations={**metadata.annotations, key: value})
+        return self.with_template(replace(self.template, metadata=metadata))
+
     @property
     def main_container(self) -> str:
         """The container that a change means if it names none; empty if the kind has no such one."""

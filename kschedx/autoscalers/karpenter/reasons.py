@@ -11,7 +11,7 @@ from typing import Final
 
 from kschedx.api.quantity import milli
 from kschedx.api.selectors import NodeSelectorRequirement, show_requirement
-from kschedx.api.words import format_count, join_names
+from kschedx.api.words import agree, format_count, join_names
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import clash
 from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
@@ -41,9 +41,8 @@ def explain_refusal(refusal: NodePoolRefusal, template: Template, request: PodTo
     match refusal:
         case Untolerated():
             taints = join_names([str(taint) for taint in refusal.taints])
-            return (
-                f"the pod does not tolerate taint{'s' if len(refusal.taints) > 1 else ''} {taints}"
-            )
+            noun = agree(len(refusal.taints), "taint", "taints")
+            return f"the pod does not tolerate {noun} {taints}"
         case Incompatible():
             where = "the volume needs" if refusal.of_volumes else "the pod requires"
             return _labels(refusal.reason, where)

@@ -83,10 +83,8 @@ def _with_helper(stated: list[Plain], helper: Helper, place: Place) -> list[Plai
 def unknown_additions(place: Place, spec: Plain) -> Iterator[str]:
     """Yield the fields with which the operator adds something to the pods that is not derived."""
     yield from (path for path in place.additions.unknown if place.value(path) is not None)
-    if (
-        spec.get(HOST_NETWORK) and place.is_compared
-    ):  # it turns the operator's ports into host ports
-        yield HOST_NETWORK
+    if spec.get(HOST_NETWORK) and place.is_compared:
+        yield HOST_NETWORK  # it turns the operator's ports into host ports
 
 
 def overriding_fields(place: Place) -> Iterator[str]:

@@ -123,9 +123,8 @@ class SnapshotLacks(Cause):
 
     @property
     def _objects(self) -> str:
-        return f"{self.kind} objects" + (
-            f" of namespace {self.namespace}" if self.namespace else ""
-        )
+        place = f" of namespace {self.namespace}" if self.namespace else ""
+        return f"{self.kind} objects{place}"
 
     def sentence(self) -> str:
         looked_up = f" ({self.what})" if self.what else ""

@@ -10,10 +10,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final
 
 from kschedx.api.lazy_regex import lazy_compile
+from kschedx.api.node import Taint
 from kschedx.api.published import published
 from kschedx.api.quantity import is_quantity, nano
 from kschedx.api.record import Record
-from kschedx.api.words import format_count, join_names
+from kschedx.api.words import agree, format_count, join_names
 
 _QUANTITY: Final = lazy_compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
 _MAX_TEXT_LENGTH: Final = 120
@@ -54,7 +55,6 @@ class Obstacle(Record):
 
 
 def _rest_in_use_suffix(claims: Sequence[str]) -> str:
-    """Return ", the rest in use" if any ResourceClaims use part of the device, otherwise ""."""
     return ", the rest in use" if claims else ""
 
 
@@ -216,7 +216,7 @@ class Tainted(Obstacle):
     """The DeviceTaintRule that adds the taint; empty if the taint is from the ResourceSlice."""
 
     def text(self) -> str:
-        taint = f"{self.key}{f'={self.value}' if self.value else ''}:{self.effect}"
+        taint = Taint(self.key, self.value, self.effect)
         rule = f" of DeviceTaintRule {self.rule}" if self.rule else ""
         return f"with taint {taint}{rule}, which the request does not tolerate"
 
@@ -346,7 +346,7 @@ class RequestFindings(Record):
         parts = list(_obstacles(groups))
         if len(parts) == 1 and not self.free:
             _, one, every = parts[0]
-            return f"{devices}, {every if number > 1 else one}"
+            return f"{devices}, {agree(number, one, every)}"
         texts = [f"{count} {text}" for count, text, _ in parts]
         if self.free:
             texts.append(f"{self.free} free")
@@ -364,11 +364,7 @@ def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
             groups_by_text.setdefault(key, []).append(group)
     for (text, every), members in groups_by_text.items():
         obstacles = [group.obstacle for group in members if group.obstacle is not None]
-        values = [
-            value
-            for value in dict.fromkeys(obstacle.describe_values() for obstacle in obstacles)
-            if value
-        ]
+        values = list(filter(None, dict.fromkeys(own.describe_values() for own in obstacles)))
         holders = list(dict.fromkeys(name for obstacle in obstacles for name in obstacle.holders()))
         more = f" ({join_names(values)})" if values else ""
         more += f" by {join_names(holders)}" if holders else ""

@@ -44,11 +44,9 @@ class UnreadFieldEdit(PodEdit):
         return pod
 
     def apply_to_workload(self, workload: W) -> W:
-        metadata = workload.template.metadata
-        fields = filter(None, (metadata.annotations.get(CHANGED_FIELDS), self.field))
-        notes = {**metadata.annotations, CHANGED_FIELDS: ", ".join(fields)}
-        changed = replace(workload.template, metadata=replace(metadata, annotations=notes))
-        return workload.with_template(changed)
+        before = workload.template.metadata.annotations.get(CHANGED_FIELDS)
+        fields = ", ".join(filter(None, (before, self.field)))
+        return workload.with_template_annotation(CHANGED_FIELDS, fields)
 
     def workload_step(self, workload: Templated) -> Step:
         patch = self.unread_patch(None, "/spec/template/spec")

@@ -23,6 +23,7 @@ from kschedx.api.devices import (
 )
 from kschedx.api.json_patch import json_patch
 from kschedx.api.meta import Object
+from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.cluster.device_claims import device_claim_name
@@ -168,8 +169,8 @@ class TolerateDeviceTaint(DeviceEdit):
 
     @property
     def message(self) -> str:
-        value = f"={self.value}" if self.value else ""
-        return f"add a toleration for {self.key}{value}:{self.effect} to request {self.request}"
+        taint = Taint(self.key, self.value, self.effect)
+        return f"add a toleration for {taint} to request {self.request}"
 
     def apply_to_request(self, request: R) -> R:
         toleration = DeviceToleration(

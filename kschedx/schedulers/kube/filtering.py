@@ -7,7 +7,6 @@ scheduler checks no node, and so does not show which nodes would reject the pod 
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Any
 
@@ -138,17 +137,6 @@ class Filters(PluginRules):
         # Until 1.36 a gated pod is not nominated; from 1.37 on it is.
         gated = self.profile.release.minor >= 37
         return cluster.nominated.rivals_of(self.pod, self._served, gated=gated)
-
-    def reuse_for(self, pod: PodView, cluster: ClusterView) -> Filters:
-        """Return a copy of these filters for another, identical pod.
-
-        `cluster` must be the cluster that the filters were prepared for, except that its nominated
-        pods may differ.
-        """
-        equal = copy.copy(self)
-        equal.pod = pod
-        equal.nominated = equal._nominated_pods(cluster)
-        return equal
 
 
 def assume_resolved(

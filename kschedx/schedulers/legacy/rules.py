@@ -7,7 +7,6 @@ scheduler says nothing about the nodes.
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Collection, Iterable
 
 from kschedx.api.record import replace
@@ -71,12 +70,6 @@ class PredicateRules(PluginRules):
                 ]
             )
         }
-
-    def reuse_for(self, pod: PodView, cluster: ClusterView) -> PredicateRules:
-        equal = copy.copy(self)
-        equal.pod = pod
-        equal.nominated = equal._nominated_pods(cluster)
-        return equal
 
     @property
     def failure(self) -> Verdict | None:

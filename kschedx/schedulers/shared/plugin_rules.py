@@ -7,9 +7,10 @@ Differences: all plugins can run, not only those up to the first rejection.
 
 from __future__ import annotations
 
+import copy
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, Self
 
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
@@ -93,6 +94,15 @@ class PluginRules(Rules):
             node = node.with_pod(other)
             states = self.after(states, node, added=(other,))
         return node, states
+
+    def reuse_for(self, pod: PodView, cluster: ClusterView) -> Self:
+        equal = copy.copy(self)
+        equal.pod = pod
+        equal.nominated = equal._nominated_pods(cluster)
+        return equal
+
+    def _nominated_pods(self, cluster: ClusterView) -> Mapping[str, Sequence[PodView]]:
+        raise NotImplementedError
 
     def trace(
         self,

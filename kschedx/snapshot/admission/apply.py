@@ -273,14 +273,8 @@ def _with_spec(before: Any, spec: Any, template_fields: tuple[str, ...]) -> Obje
         if not template_fields:
             item = item.with_templates_of(before)
         elif item.templates == before.templates:
-            item = _annotated(item, CHANGED_FIELDS, join_names(template_fields))
+            item = item.with_template_annotation(CHANGED_FIELDS, join_names(template_fields))
         if item.pod_update_policy in IN_PLACE and not IN_PLACE_FIELDS.issuperset(template_fields):
-            item = _annotated(item, UNSEEN_CHANGE, "true")
+            item = item.with_template_annotation(UNSEEN_CHANGE, "true")
     result: Object = before if item.spec == before.spec else item
     return result
-
-
-def _annotated(item: Workload, key: str, value: str) -> Any:
-    metadata = item.template.metadata
-    metadata = replace(metadata, annotations={**metadata.annotations, key: value})
-    return item.with_template(replace(item.template, metadata=metadata))

@@ -107,12 +107,8 @@ def immutable_in_pod(last: Pod, manifest: Pod) -> Iterator[InvalidField]:
     `manifest` is compared with the previous manifest, `last`. The stored pod cannot be used for
     this, because admission has changed it.
     """
-    fields = [
-        f
-        for f in changed_fields(as_document(last), as_document(manifest))
-        if f not in _MUTABLE_IN_PODS
-    ]
-    if fields:
+    changed = changed_fields(as_document(last), as_document(manifest))
+    if fields := [name for name in changed if name not in _MUTABLE_IN_PODS]:
         yield InvalidField(
             "spec", f"of a pod cannot change its {join_names(fields)}", "Delete the pod first."
         )
@@ -120,10 +116,8 @@ def immutable_in_pod(last: Pod, manifest: Pod) -> Iterator[InvalidField]:
 
 def invalid_fields(item: Object) -> Iterator[InvalidField]:
     """Yield the fields of a defaulted object that have invalid values."""
-    if isinstance(item, PodDisruptionBudget) and None not in (
-        item.spec.min_available,
-        item.spec.max_unavailable,
-    ):
+    spec = item.spec if isinstance(item, PodDisruptionBudget) else None
+    if spec and None not in (spec.min_available, spec.max_unavailable):
         yield InvalidField("spec.maxUnavailable", "cannot be set beside minAvailable")
     if isinstance(item, Workload):
         yield from item.validate()

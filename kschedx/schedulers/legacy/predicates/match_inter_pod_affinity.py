@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar
 
 from kschedx.api.record import Record, replace
+from kschedx.api.words import agree
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
@@ -224,7 +225,7 @@ def _not_near(near: MatchingPods, node: NodeView) -> Iterator[Cause]:
             yield AffinityLabelMissing(term.topology_key, selector)
         else:
             names = sorted(namespaces_of(term, near.pod.namespace))
-            where = f"namespace{'s' if len(names) > 1 else ''} {', '.join(names)}"
+            where = f"{agree(len(names), 'namespace', 'namespaces')} {', '.join(names)}"
             count = len(near.terms)
             yield NoPodToBeNear(term.topology_key, domain, selector, where, count, near.any)
 
