@@ -9,7 +9,7 @@ from typing import Literal
 
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import join_names
+from kschedx.api.words import agree, join_names
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.edits.edit import POD_SPEC_PATHS
@@ -191,7 +191,7 @@ def position(place: Source | None) -> str:
 
 def part_of(count: int, total: int, noun: str) -> str:
     """Format a part of a total, such as "2 of 5 pods", or "its only pod" if the total is 1."""
-    return f"its only {noun}" if total == 1 else f"{count} of {total} {noun}s"
+    return agree(total, f"its only {noun}", f"{count} of {total} {noun}s")
 
 
 def pods_would_not(count: int, total: int, name: ObjectName, verb: str, noun: str = "pod") -> str:

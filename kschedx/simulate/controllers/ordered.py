@@ -16,7 +16,7 @@ from kschedx.api.meta import kind_name
 from kschedx.api.pod import Pod, PodSpec, PodStatus, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY, milli
 from kschedx.api.record import Record, replace
-from kschedx.api.words import as_sentence, format_count, join_names
+from kschedx.api.words import agree, as_sentence, format_count, join_names
 from kschedx.api.workloads.named_pods import NamedPod, NamedPods
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.pod_replacement import UNLISTED, Guard, Replacement, Role, StuckPod
@@ -435,7 +435,7 @@ class OrderedController(Controller[NamedPods]):
             return ""
         pace = "one pod" if row.max_unavailable <= 1 else f"up to {row.max_unavailable} pods"
         last, count = list(counts.items())[-1]
-        order = f", the {last}{'s' * (count > 1)} last" if len(counts) > 1 else ""
+        order = f", the {agree(count, last, f'{last}s')} last" if len(counts) > 1 else ""
         return f"{row.operator} replaces {pace} at a time{order}."
 
     def stated_assumptions(self) -> Iterator[str]:

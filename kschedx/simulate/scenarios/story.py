@@ -80,7 +80,7 @@ def name_pods(pods: Iterable[LivePod], world: World, namespace: str = "") -> str
             return f"{first} and {count - 1} other pods"
         return f"{count} pods of {first} and {len(by_workload) - 1} other workloads"
     return " and ".join(
-        name if keys == {""} else f"{'a pod' if len(keys) == 1 else f'{len(keys)} pods'} of {name}"
+        name if keys == {""} else f"{agree(len(keys), 'a pod', f'{len(keys)} pods')} of {name}"
         for name, keys in by_workload.items()
     )
 

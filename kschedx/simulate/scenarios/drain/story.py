@@ -211,7 +211,7 @@ class DrainTeller:
         spared = self._spared()
         stopped = (each.workload for each in run.workloads if each.lowest == 0 < each.before)
         if down := [workload for workload in stopped if workload not in spared]:
-            who = down[0] if len(down) == 1 else f"{len(down)} workloads"
+            who = agree(len(down), down[0], f"{len(down)} workloads")
             yield f"{who} would be down for a while"
         if run.preempted:
             yield f"{format_count(len(run.preempted), 'other pod')} would be preempted"
@@ -562,6 +562,6 @@ def _loss(losing: Sequence[WorkloadReadiness]) -> str:
     if not first.after:
         return f"{first.workload} would stay down"
     lost = first.before - first.after
-    pods = f"{'a pod' if lost == 1 else f'{lost} pods'} of {first.workload}"
+    pods = f"{agree(lost, 'a pod', f'{lost} pods')} of {first.workload}"
     fate = "not be created again" if first.is_refused else "not become Ready"
     return f"{pods} would {'stay Pending' if first.pending else fate}"

@@ -225,7 +225,7 @@ class Search(Record):
 
     @property
     def orders(self) -> str:
-        return "1 order of events" if self.runs == 1 else f"{self.runs} orders of events"
+        return f"{format_count(self.runs, 'order')} of events"
 
     @published
     def message(self) -> str:

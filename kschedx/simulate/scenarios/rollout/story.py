@@ -260,7 +260,7 @@ class RolloutTeller:
         old = sum(live.active and live != self._stuck for live in self._rollout.old)
         if not old:
             return "The rollout waits for it forever."
-        pods = "the old pod" if old == 1 else f"{old} old pods"
+        pods = agree(old, "the old pod", f"{old} old pods")
         item = self._rollout.item
         if isinstance(item, DaemonSet) and item.has_simple_rollout:
             limit, down = item.limits(self._run.wanted).max_unavailable, self._rollout.not_ready
@@ -270,7 +270,7 @@ class RolloutTeller:
                 )
                 return f"{used}, so the rollout keeps {pods} forever."
         if (step := self._run.strategy_step) is not None and self._stuck in self._rollout.new:
-            new = "the new one is" if step.new_pods == 1 else f"{step.new_pods} new ones are"
+            new = agree(step.new_pods, "the new one is", f"{step.new_pods} new ones are")
             return f"The rollout keeps {pods} until {new} Ready, so it cannot go on."
         if item.surge_pods and self._stuck in self._rollout.new:
             return f"The rollout keeps {pods} until the new one is Ready, so it waits forever."
