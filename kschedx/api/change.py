@@ -1,7 +1,5 @@
 """Helpers to hash and merge immutable API values."""
 
-from __future__ import annotations
-
 from typing import Any, TypeVar, cast
 
 import msgspec

@@ -3,8 +3,6 @@
 Upstream: kubernetes/autoscaler clusterstate/api (YAML since 1.30).
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.api.meta import Struct

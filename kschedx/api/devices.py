@@ -5,8 +5,6 @@ Differences: two kinds of data are left out, because they may contain anything: 
 configuration, and what drivers report about allocated devices.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

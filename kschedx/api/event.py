@@ -1,7 +1,5 @@
 """Event, with the fields that explain a Pending pod. Upstream: api/core/v1/types.go (v1.35.4)."""
 
-from __future__ import annotations
-
 from kschedx.api.meta import Object, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.storage import ObjectReference

@@ -6,8 +6,6 @@ Upstream: pkg/features/kube_features.go and those of apiserver, apiextensions-ap
 controller-manager, component-base and client-go, 1.30.14 to 1.38.0-beta.0.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """HorizontalPodAutoscaler. Upstream: api/autoscaling/v1 and v2 (v1.35.4), which share these fields."""
 
-from __future__ import annotations
-
 from kschedx.api.meta import Object, Struct
 from kschedx.api.numbers import Int32
 

@@ -1,7 +1,5 @@
 """The JSON patch (RFC 6902) that turns one API value into another."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, TypeVar

@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/karpenter pkg/apis/v1/{nodepool,nodeclaim}.go (v1.15.0).
 Differences: only the fields that affect whether Karpenter adds a node are included.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

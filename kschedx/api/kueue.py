@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/kueue apis/kueue/v1beta2, apis/config/v1beta2 (v0.19.2).
 Differences: only the fields that affect admission. The defaults are those of Kueue's CRDs.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.api.meta import LabelSelector, Object, StringMap, Struct

@@ -4,8 +4,6 @@ Upstream: apimachinery pkg/api/validate/content/kube.go, dns.go, errors.go (v0.3
 Differences: these are the messages of 1.35; `reword_for_version` returns those of older versions.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from functools import lru_cache

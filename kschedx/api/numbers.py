@@ -3,8 +3,6 @@
 Decoding rejects a number that is out of range, as an API server does.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from typing import Annotated, Final

@@ -1,7 +1,5 @@
 """The status of an object of any kind, such as an operator's resource that owns pods."""
 
-from __future__ import annotations
-
 from kschedx.api.meta import Object, Struct
 from kschedx.api.numbers import Int64
 from kschedx.api.workloads.workload import WorkloadCondition

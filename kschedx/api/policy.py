@@ -1,7 +1,5 @@
 """Disruption budgets, limit ranges and quotas. Upstream: api/policy/v1, api/core/v1 (v1.35.4)."""
 
-from __future__ import annotations
-
 from kschedx.api.meta import IntOrString, LabelSelector, Object, Struct
 from kschedx.api.numbers import Int32, Int64
 from kschedx.api.quantity import Quantity

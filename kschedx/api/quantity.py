@@ -5,8 +5,6 @@ Differences: the functions `nano`, `milli` and `whole` are not limited to 64 bit
 `amount` has that limit, as the scheduler does.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Annotated, Final

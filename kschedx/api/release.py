@@ -1,7 +1,5 @@
 """Release: a version of Kubernetes with its feature gates."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import Final

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/api/v1/types.go (v1.11.10).
 Differences: only fields that affect a decision. Unknown fields are ignored, as upstream does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream: api/scheduling/v1, api/node/v1 (v1.35.4); for gangs, api/scheduling (v1alpha1 on).
 """
 
-from __future__ import annotations
-
 from kschedx.api.meta import Condition, Object, StringMap, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import ResourceList, Toleration

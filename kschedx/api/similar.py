@@ -1,7 +1,5 @@
 """Finds the name that someone probably meant."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 from typing import Final

@@ -1,7 +1,5 @@
 """Splitting work into independent parts that can run in parallel."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final, Protocol, TypeVar
 

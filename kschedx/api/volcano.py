@@ -5,8 +5,6 @@ Differences: a queue's `weight` defaults to 1 and `reclaimable` to true. In Volc
 these defaults.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.api.meta import LabelSelector, Object, Struct

@@ -1,7 +1,5 @@
 """Helpers that format names and numbers, and that escape untrusted text for output."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """The interface that all autoscaler models implement, and its settings and result types."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import Protocol

@@ -1,7 +1,5 @@
 """The catalogue of known instance types that Karpenter can choose from."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Final
 

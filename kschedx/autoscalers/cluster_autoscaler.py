@@ -8,8 +8,6 @@ Differences: a group that spans several zones is checked in each zone, because i
 start in any of them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final

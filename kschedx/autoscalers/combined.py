@@ -1,7 +1,5 @@
 """The model for a cluster that runs both Karpenter and Cluster Autoscaler."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from kschedx.api.pod import Pod

@@ -1,7 +1,5 @@
 """Predicts whether Karpenter adds a node for a pod, and finds fixes if it does not."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial

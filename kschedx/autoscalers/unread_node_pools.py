@@ -1,7 +1,5 @@
 """The fallback for a cluster that has Karpenter nodes, but whose NodePools were not read."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kschedx.api.pod import Pod

@@ -6,8 +6,6 @@ Upstream: cel-go checker/checker.go, cel/validator.go (v0.26.0).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Final
 

@@ -6,8 +6,6 @@ Differences: functions for networks and named formats always cost 1. The cost of
 endsWith() depends on the length of the string; upstream 1.37 uses the length of the argument.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Final
 

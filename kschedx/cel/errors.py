@@ -3,8 +3,6 @@
 Their messages are exactly those of Kubernetes, unless a class says otherwise.
 """
 
-from __future__ import annotations
-
 
 class CelError(Exception):
     """Base class of the errors that keep a CEL expression from giving true or false."""

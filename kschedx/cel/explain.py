@@ -1,7 +1,5 @@
 """Explains a CEL result: which subexpression decided it, and from which device values."""
 
-from __future__ import annotations
-
 from kschedx.api.label_syntax import go_quote
 from kschedx.api.record import Record
 from kschedx.cel import tree

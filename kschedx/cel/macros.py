@@ -5,8 +5,6 @@ cel/library.go (v0.26.0).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -5,8 +5,6 @@ Differences: it stops at the first unexpected token, and its error does not alwa
 tokens.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import unicodedata

@@ -5,8 +5,6 @@ Differences: other spellings of Unicode classes, such as `\p{Letter}` or `\p{gre
 evaluated. `\p{C}` lacks the unassigned characters. RE2 has its own version of Unicode.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from functools import lru_cache

@@ -4,8 +4,6 @@ Upstream: cel-go common/types/duration.go, timestamp.go, overflow.go (v0.26.0); 
 Differences: a timestamp forgets its time zone; functions with a time zone are not evaluated.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta

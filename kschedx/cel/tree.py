@@ -1,7 +1,5 @@
 """The nodes of a CEL syntax tree. Macros are already expanded, as in cel-go."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kschedx.api.record import Record

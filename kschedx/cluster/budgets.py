@@ -4,8 +4,6 @@ Upstream: pkg/controller/disruption/disruption.go getPodsForPdb, getExpectedPodC
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from kschedx.api.numbers import scaled_value

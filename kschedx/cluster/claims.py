@@ -7,8 +7,6 @@ the first in its cache. VolumeAttributesClass names are ignored before 1.34, bec
 servers dropped the field.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final

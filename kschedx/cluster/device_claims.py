@@ -5,8 +5,6 @@ Differences: the controller acts instantly. When a pod is gone, its claims are d
 deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kschedx.api.devices import ResourceClaim, ResourceClaimTemplate

@@ -1,7 +1,5 @@
 """The host ports that pods use, and the conflicts between them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

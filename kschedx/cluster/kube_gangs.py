@@ -1,7 +1,5 @@
 """Finds a pod's group for the gang scheduling that is built into kube-scheduler."""
 
-from __future__ import annotations
-
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.api.scheduling import GroupPolicy, KubePodGroup, KubeWorkload

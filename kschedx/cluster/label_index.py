@@ -4,8 +4,6 @@ For example, the items can be local volumes that each select one node. A lookup 
 then returns only that node's volume, so the others need not be checked.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Generic, TypeVar

@@ -1,7 +1,5 @@
 """The objects that a pod names, and without which the API server refuses it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Short names for pods, workloads and topology keys, for use in messages."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.api.meta import Object

@@ -1,7 +1,5 @@
 """Creates a simulated node, and what drivers publish for it, by copying an existing node."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from typing import Final

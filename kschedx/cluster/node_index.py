@@ -1,7 +1,5 @@
 """The nodes of a cluster, grouped by what scheduling rules read of them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import TypeVar

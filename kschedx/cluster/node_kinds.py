@@ -1,7 +1,5 @@
 """Detects special nodes that users cannot freely change, such as Fargate or Autopilot nodes."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ Each of many such pods is tried again whenever a victim stops. What their attemp
 the others is therefore computed once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from functools import cached_property
 

@@ -6,8 +6,6 @@ Differences: Volcano's annotations are read only from the pod, not from its owne
 only the fields that affect scheduling, and those of each task are numbered from 0.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final

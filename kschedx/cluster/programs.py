@@ -1,7 +1,5 @@
 """The programs that run in a cluster, and how well their names match what a pod waits for."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

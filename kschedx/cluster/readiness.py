@@ -1,7 +1,5 @@
 """The number of Ready pods of a workload before, during and after a disruption."""
 
-from __future__ import annotations
-
 from kschedx.api.published import Hidden
 from kschedx.api.record import Record
 

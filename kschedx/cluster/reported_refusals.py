@@ -3,8 +3,6 @@
 A controller tries again after up to 17 minutes, so its report can outlast the cause.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple

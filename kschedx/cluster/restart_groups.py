@@ -1,7 +1,5 @@
 """Finds the pods that stop too if a pod is deleted, such as the workers of a leader."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kschedx.api.pod import Pod

@@ -3,8 +3,6 @@
 A snapshot file lacks most fields of a template, so it has these facts in one annotation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ kubernetes pkg/scheduler/framework/plugins/helper/spread.go (v1.35.4), GetPodSer
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kschedx.api.core import Service

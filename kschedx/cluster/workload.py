@@ -1,7 +1,5 @@
 """Counts a workload's desired, existing and pending pods, and explains the missing ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The result of one scheduling cycle for one pod: filter verdicts, scores and preemption."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import cached_property
 from typing import Final

@@ -1,7 +1,5 @@
 """The result of one session (scheduling cycle) of a batch scheduler such as Volcano."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kschedx.api.record import Record, field

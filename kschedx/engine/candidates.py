@@ -5,8 +5,6 @@ pkg/scheduler/core/generic_scheduler.go (v1.11.10), pickOneNodeForPreemption.
 Differences: if several nodes tie for first place, all are returned. Upstream picks one of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """A summary of a scheduling attempt, reduced to what a simulation needs."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from itertools import chain

@@ -5,8 +5,6 @@ Differences: a plugin yields Cause objects instead of returning a status. A reje
 does not keep the other plugins from running.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final

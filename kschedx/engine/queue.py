@@ -1,7 +1,5 @@
 """The interface of a scheduling queue, and the cluster events that requeue pending pods."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Turns the fixes that a search found into advice for people: sentences and diffs."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from itertools import accumulate

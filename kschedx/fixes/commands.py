@@ -1,7 +1,5 @@
 """Builders of the commands that users paste. Names and values are quoted for the shell."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The edits that are worth a try against each reason why the API server refuses a workload's pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

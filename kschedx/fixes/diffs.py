@@ -1,7 +1,5 @@
 """Small YAML diffs that show what a JSON patch changes in a manifest."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from difflib import SequenceMatcher

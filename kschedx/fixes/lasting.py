@@ -3,8 +3,6 @@
 Commands whose change would be reverted are removed from the fix.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

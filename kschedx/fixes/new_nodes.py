@@ -1,7 +1,5 @@
 """Proposes new nodes that a user can really add, for pods, pod groups, rollouts and drains."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final

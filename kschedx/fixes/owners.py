@@ -1,7 +1,5 @@
 """Finds the operator or deployment tool that manages an object and may revert changes to it."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.api.meta import Object, OwnerReference

@@ -4,8 +4,6 @@ A fix may change the group, its queue or other groups. Each edit is replayed in 
 that includes all queues.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import chain, islice

@@ -1,7 +1,5 @@
 """The side effects of a fix: a rollout, fewer Ready pods, downtime and evictions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kschedx.api.pod import Pod

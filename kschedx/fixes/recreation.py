@@ -1,7 +1,5 @@
 """Commands that change what cannot be patched: a pod, a Job, the Jobs of a CronJob, a claim."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any, Final

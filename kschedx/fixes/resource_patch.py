@@ -1,7 +1,5 @@
 """Builds the patch that makes edits of a pod in its operator's custom resource."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Compares the node rules of an operator's pod with those of its custom resource."""
 
-from __future__ import annotations
-
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.cluster.operated.places import Place, places_of

@@ -3,8 +3,6 @@
 Upstream: kueue pkg/controller/core/workload_controller.go, pkg/cache/scheduler (v0.19.2).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime

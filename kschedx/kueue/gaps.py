@@ -1,7 +1,5 @@
 """What the replay of Kueue does not model or did not read, for each queue and Workload."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Final

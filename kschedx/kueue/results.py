@@ -3,8 +3,6 @@
 Amounts are millicores for cpu, and otherwise whole units. A Workload's key is "namespace/name".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from enum import Enum, auto
 

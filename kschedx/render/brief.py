@@ -4,8 +4,6 @@ Each statement has a code that gives its kind, such as "fix". Its `proof` is a J
 6901) to the supporting part of the `-o json` output.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import singledispatch
 from typing import Any, Final

@@ -3,8 +3,6 @@
 Upstream: actions/toolkit packages/core/src/command.ts (escapeData, escapeProperty).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Renders any report as JSON. The fields of the report's classes become the JSON keys."""
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping
 from fractions import Fraction

@@ -3,8 +3,6 @@
 Upstream: the schema of Jenkins' xUnit plugin, junit-10.xsd.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 from xml.etree import ElementTree

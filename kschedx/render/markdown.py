@@ -1,7 +1,5 @@
 """Renders a CheckReport as Markdown, for a pull request comment or a job summary."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Renders a WatchReport in Prometheus' text format."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

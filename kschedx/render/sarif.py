@@ -3,8 +3,6 @@
 Upstream: OASIS Static Analysis Results Interchange Format 2.1.0.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote

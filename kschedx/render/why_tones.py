@@ -3,8 +3,6 @@
 This is separate from the module `tones`, so that `why` need not import the reports of all commands.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.explain.rejections.node_report import RuleResult

@@ -1,7 +1,5 @@
 """Renders reports as YAML, with the same content as JSON."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import yaml

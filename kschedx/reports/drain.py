@@ -1,7 +1,5 @@
 """The report of `kschedx simulate-drain` and `kschedx simulate-upgrade --nodes`."""
 
-from __future__ import annotations
-
 from kschedx.api.published import published
 from kschedx.api.words import MAX_NAMES_LISTED, after_outcome, agree, format_count, join_names
 from kschedx.cluster.clock import format_duration

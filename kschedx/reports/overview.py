@@ -1,7 +1,5 @@
 """The overview of many Pending pods, with one row for each cause."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kschedx.api.published import Hidden

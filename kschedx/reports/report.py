@@ -1,7 +1,5 @@
 """The base classes of reports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kschedx.api.published import Hidden, NodeNames, published

@@ -1,7 +1,5 @@
 """The report of `kschedx snapshot`, which describes the saved file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The reports of `kschedx simulate-upgrade`, for one workload and for all workloads."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The report of `kschedx verify`, which compares the replay with the cluster's scheduler."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """The report of `kschedx why`, for one pod, a workload's pods or all Pending pods."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Final

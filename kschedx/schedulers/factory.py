@@ -1,7 +1,5 @@
 """The scheduler factory, which is the only module that creates schedulers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 

@@ -5,8 +5,6 @@ to each declared field that holds strings. A string field that is not in TEXTS c
 newly added field cannot leak.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from enum import Enum
 from functools import cache

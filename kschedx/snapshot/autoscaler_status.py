@@ -1,7 +1,5 @@
 """Reading and trimming of the cluster-autoscaler-status ConfigMap."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

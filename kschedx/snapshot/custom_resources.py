@@ -4,8 +4,6 @@ Such resources can hold secrets, so all fields that ecosystem/operators.py does 
 when the object is created.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache

@@ -4,8 +4,6 @@ These are all Events of Pending pods and of their volume claims, the Warnings of
 one Event of each program that reports any, which shows which pod runs that program.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache

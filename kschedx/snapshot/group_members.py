@@ -3,8 +3,6 @@
 The status names the groups but not their nodes, so nodes are matched by name, label or count.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 

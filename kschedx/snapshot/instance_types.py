@@ -5,8 +5,6 @@ the defaults of an EC2NodeClass.
 Differences: disks are 20 GiB; maxPods and reserves set in the EC2NodeClass do not count.
 """
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Iterator, Mapping
 from functools import cache

@@ -3,8 +3,6 @@
 Upstream: `kubectl api-resources` (1.35).
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 from urllib.parse import quote

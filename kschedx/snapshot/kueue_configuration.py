@@ -1,7 +1,5 @@
 """Reading of Kueue's settings from its ConfigMap, and their trimming for a snapshot file."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 That is all that is kept of a node's managedFields, in one annotation.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

@@ -1,7 +1,5 @@
 """Reduces objects of any custom kind to their status, and finds the owners among them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice

@@ -3,8 +3,6 @@
 `Snapshot.unknown` lists them for each object. Such a field holds its default, which means nothing.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 LABELS: Final = "metadata.labels"

@@ -1,7 +1,5 @@
 """Trimming of the Volcano scheduler's ConfigMap to the settings that affect scheduling."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

@@ -3,8 +3,6 @@
 Upstream: argo-rollouts pkg/apis/rollouts/v1alpha1/types.go, validation/validation.go (v1.10.2).
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Collection, Iterator, Mapping

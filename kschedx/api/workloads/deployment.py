@@ -1,7 +1,5 @@
 """Deployment. Upstream: api/apps/v1, pkg/apis/apps/validation/validation.go (v1.35.4)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar, Self
 

@@ -5,8 +5,6 @@ Differences: any Job may change `completions` together with `parallelism`. Upstr
 for an Indexed Job. A CronJob's schedule is not read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import ClassVar, Final, Self
 

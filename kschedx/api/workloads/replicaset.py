@@ -1,7 +1,5 @@
 """ReplicaSet and ReplicationController. Upstream: api/apps/v1, api/core/v1 (v1.35.4)."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kschedx.api.meta import LabelSelector, StringMap, Struct

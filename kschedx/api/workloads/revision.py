@@ -3,8 +3,6 @@
 Upstream: api/apps/v1 (v1.35.4).
 """
 
-from __future__ import annotations
-
 from kschedx.api.meta import Object, Struct
 from kschedx.api.numbers import Int64
 from kschedx.api.pod import PodTemplate

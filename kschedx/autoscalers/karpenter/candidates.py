@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/karpenter pkg/utils/pod/scheduling.go, pkg/utils/pdb/pdb.g
 pkg/controllers/provisioning/provisioner.go Validate, pkg/apis/v1/nodeclaim_validation.go (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

@@ -3,8 +3,6 @@
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/requirements.go Compatible, Intersects (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kschedx.api.selectors import DOES_NOT_EXIST, NOT_IN

@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/karpenter pkg/utils/daemonset/daemonset.go,
 pkg/controllers/provisioning/{provisioner,scheduling/scheduler}.go (v1.15.0), buildDaemonOverheadGroups.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 

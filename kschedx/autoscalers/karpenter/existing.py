@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/state/{cluster,statenode}.go,
 pkg/controllers/provisioning/scheduling/existingnode.go (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

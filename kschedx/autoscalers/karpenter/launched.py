@@ -5,8 +5,6 @@ Differences: spot instances are chosen by price alone. AWS also considers how mu
 each type has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kschedx.api.karpenter import NodeClaim

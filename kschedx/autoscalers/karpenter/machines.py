@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/karpenter pkg/cloudprovider/types.go,
 pkg/controllers/provisioning/scheduling/nodeclaim.go filterInstanceTypesByRequirements (v1.15.0).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Mapping
 from functools import lru_cache

@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/nodeclai
 filterInstanceTypesByRequirements.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence, Set
 
 from kschedx.api.record import Record

@@ -6,8 +6,6 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{nodecla
 nodeclaimtemplate}.go (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kschedx.api.karpenter import NodePool

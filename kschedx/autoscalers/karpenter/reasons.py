@@ -4,8 +4,6 @@ Karpenter's own messages are misleading if several checks fail at once. For exam
 lists three causes even if none of them applies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import Final
 

@@ -5,8 +5,6 @@ scheduler}.go, pkg/scheduling/{requirements,taints}.go (v1.15.0).
 Differences: parts that upstream prints in random order are sorted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import reduce
 from typing import ClassVar, Final

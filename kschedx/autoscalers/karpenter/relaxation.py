@@ -3,8 +3,6 @@
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/preferences.go (v1.15.0).
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.api.node import PREFER_NO_SCHEDULE

@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/reservat
 nodeclaim.go offeringsToReserve (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kschedx.autoscalers.karpenter.machines import ParsedInstanceType

@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/karpenter pkg/utils/resources/resources.go (v1.15.0).
 Differences: a sum is printed in the unit of its first non-zero term.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from typing import Final

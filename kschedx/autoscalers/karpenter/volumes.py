@@ -4,8 +4,6 @@ Upstream: sigs.k8s.io/karpenter pkg/scheduling/volumeusage.go,
 pkg/controllers/provisioning/scheduling/volumetopology.go (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ The texts built here are meant to follow a node's name, as in "n1 has 8 devices:
 train/old-0; 1 free; 2 needed".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final
 

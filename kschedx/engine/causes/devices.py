@@ -4,8 +4,6 @@ The details in `NoDevices.requests` and `NoDevices.stopped_at` are optional. The
 if the caller asks for all the reasons why a node rejects the pod.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kschedx.api.words import format_count, join_names

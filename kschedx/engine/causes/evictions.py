@@ -1,7 +1,5 @@
 """Causes that stop a batch scheduler from evicting a running pod for a pending PodGroup."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kschedx.api.words import format_count

@@ -1,7 +1,5 @@
 """Causes that only kube-scheduler 1.11 reports: node conditions, and the rules of its Policy."""
 
-from __future__ import annotations
-
 from typing import ClassVar, Final
 
 from kschedx.engine.causes.cause import Cause, Outcome

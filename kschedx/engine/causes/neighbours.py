@@ -1,7 +1,5 @@
 """Causes related to other pods: pod affinity, pod anti-affinity and topology spread."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kschedx.api.words import format_count

@@ -1,7 +1,5 @@
 """Causes that keep a pod out of the scheduling queue."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kschedx.api.words import agree

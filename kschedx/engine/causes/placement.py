@@ -1,7 +1,5 @@
 """Causes that restrict the nodes on which a pod may run: node names, labels and taints."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 from typing import ClassVar, NamedTuple

@@ -1,7 +1,5 @@
 """Causes that keep a PodGroup pending in a batch scheduler: queue limits and group sizes."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kschedx.api.quantity import show_each

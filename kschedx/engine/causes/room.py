@@ -1,7 +1,5 @@
 """Causes related to node capacity: resources, pod count, host ports and volume attachments."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import ClassVar
 

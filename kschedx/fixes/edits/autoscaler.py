@@ -1,7 +1,5 @@
 """Edits that let the autoscaler add a node."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final
 

@@ -1,7 +1,5 @@
 """Edits that let a workload create its pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final
 

@@ -1,7 +1,5 @@
 """Edits that delete pods, to free capacity or to have the pods recreated."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kschedx.api.pod import Pod

@@ -3,8 +3,6 @@
 ResourceClaims and their templates are immutable, so they are recreated from changed manifests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, TypeVar
 

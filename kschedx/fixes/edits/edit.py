@@ -1,7 +1,5 @@
 """The base class of edits, and their wording. An edit is one change to a pod or its cluster."""
 
-from __future__ import annotations
-
 import enum
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """The edit for advice that cannot be simulated, such as installing a driver."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kschedx.api.pod import Pod

@@ -4,8 +4,6 @@ The priority of an existing pod is immutable, so the pod is recreated, from its 
 or by hand.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kschedx.api.meta import ObjectMeta

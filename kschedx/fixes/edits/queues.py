@@ -1,7 +1,5 @@
 """Edits of Volcano's queues and PodGroups. Their commands use merge patches."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final

@@ -1,7 +1,5 @@
 """Renders a CheckReport as HTML."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.render import tones

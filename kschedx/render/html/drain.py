@@ -1,7 +1,5 @@
 """Renders a DrainReport as HTML."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.cluster.clock import format_duration

@@ -1,7 +1,5 @@
 """Renders fixes as HTML, each with its description, its diffs and its commands."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Draws the timeline of a simulation: each node is a strip, or lane, with its pods as bars."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from math import log2
 from typing import Final

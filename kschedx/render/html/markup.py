@@ -1,7 +1,5 @@
 """Builds HTML safely. All text is escaped unless it is already Markup."""
 
-from __future__ import annotations
-
 import html
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """The HTML document around every report, and the elements that several reports use."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from collections.abc import Iterable, Sequence

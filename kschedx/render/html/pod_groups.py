@@ -1,7 +1,5 @@
 """Renders a PodGroupReport or a QueueReport as HTML."""
 
-from __future__ import annotations
-
 from kschedx.render.html.fixes import fixes_section
 from kschedx.render.html.markup import Markup
 from kschedx.render.html.page import page, paragraphs, section, table

@@ -1,7 +1,5 @@
 """Renders a PreemptReport as HTML."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.api.words import format_count, join_names

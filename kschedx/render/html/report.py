@@ -1,7 +1,5 @@
 """Selects the HTML renderer for a report."""
 
-from __future__ import annotations
-
 from kschedx.render.html.check import render_check
 from kschedx.render.html.drain import render_drain
 from kschedx.render.html.pod_groups import render_group, render_queue

@@ -1,7 +1,5 @@
 """Renders a RolloutReport or a RolloutList as HTML."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

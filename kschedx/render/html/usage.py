@@ -1,7 +1,5 @@
 """Draws each node's resource usage, with one bar for each resource that the pod requests."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Renders a WhyReport as HTML."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Renders a DrainReport as text."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

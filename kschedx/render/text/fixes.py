@@ -1,7 +1,5 @@
 """Renders fixes as text, each with its effect and its commands."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from typing import Final

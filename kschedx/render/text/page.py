@@ -3,8 +3,6 @@
 docs/answers.md describes the layout of headline, sentences, table rows and footer.
 """
 
-from __future__ import annotations
-
 import io
 import textwrap
 from collections.abc import Iterable, Sequence

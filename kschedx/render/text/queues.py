@@ -1,7 +1,5 @@
 """Renders a QueuesReport as text, with one row for each queue."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from rich.text import Text

@@ -1,7 +1,5 @@
 """Renders a ScoreReport as text, with the winner and each node's score by plugin."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from rich.text import Text

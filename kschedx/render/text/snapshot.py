@@ -1,7 +1,5 @@
 """Renders a SnapshotReport as text."""
 
-from __future__ import annotations
-
 from rich.text import Text
 
 from kschedx.render.text.page import Page, Style

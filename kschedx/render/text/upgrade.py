@@ -1,7 +1,5 @@
 """Renders a RolloutReport or a RolloutList as text."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Renders a VerifyReport as text: messages that differ, and pods that no longer fit their node."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The parts of `why` that --details, --nodes and --node add: all causes on all nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

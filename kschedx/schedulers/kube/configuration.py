@@ -7,8 +7,6 @@ do not affect scheduling, such as leader election, are ignored, but a misspelled
 is still an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, TypeAlias
 

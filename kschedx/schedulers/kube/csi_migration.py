@@ -5,8 +5,6 @@ migrated: plugins/nodevolumelimits/utils.go, plugins/volumebinding/binder.go (v1
 Differences: characters escaped with % in the URL of an EBS volume are not decoded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

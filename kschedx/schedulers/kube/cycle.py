@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/schedule_one.go (v1.35.4), schedulePod, findNodesThatFit
 Differences: all nodes are checked; if several nodes have the best score, all are reported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final

@@ -6,8 +6,6 @@ node reports it, and as unknown otherwise. Version 1.34 with the alpha feature g
 treated like 1.35.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

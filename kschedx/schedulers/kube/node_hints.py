@@ -6,8 +6,6 @@ Differences: a new node and its CSINode arrive as one event. When queueing hints
 node's resources and ports are not checked before the pod is requeued.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

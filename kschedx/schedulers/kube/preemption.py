@@ -5,8 +5,6 @@ preemption.go, pkg/scheduler/util/utils.go (v1.35.4; framework/preemption/util.g
 Differences: every potential node is tried; upstream stops at a random sample in large clusters.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime

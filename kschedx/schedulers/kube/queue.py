@@ -5,8 +5,6 @@ Differences: an attempt takes no time, so that no event arrives during one. Erro
 rejections.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable
 from typing import ClassVar, Final

@@ -7,8 +7,6 @@ Differences: DRA devices that provide an extended resource are not counted. Pods
 devices are reported as not checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -5,8 +5,6 @@ framework/runtime/framework.go (v1.35.4) RunPreScorePlugins, RunScorePlugins.
 Differences: all nodes with the best score win; upstream picks one of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final

@@ -5,8 +5,6 @@ pkg/scheduler/framework/types.go (v1.35.4), FitError.Error.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain

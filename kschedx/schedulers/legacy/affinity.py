@@ -1,7 +1,5 @@
 """Matching of inter-pod affinity terms in 1.11, which has no namespaceSelector."""
 
-from __future__ import annotations
-
 from kschedx.cluster.affinity import AffinityTerm
 from kschedx.cluster.pod_view import PodView
 

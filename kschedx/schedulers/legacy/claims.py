@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), podPassesBasicChec
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kschedx.api.storage import PersistentVolumeClaim

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/core/generic_scheduler.go (v1.11.10), Schedule, Prioriti
 Differences: if several nodes have the best score, all are reported; upstream takes them in turn.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kschedx.api.record import replace

@@ -5,8 +5,6 @@ Differences: Go's fallback to heapsort is left out. Only input that is crafted t
 would trigger it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final, Generic, TypeVar
 

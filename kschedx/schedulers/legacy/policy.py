@@ -5,8 +5,6 @@ Upstream: pkg/scheduler/factory/{factory,plugins}.go, pkg/scheduler/api/validati
 Differences: YAML is read as well as JSON. kind and apiVersion must be stated.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final

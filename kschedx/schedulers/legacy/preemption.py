@@ -5,8 +5,6 @@ pickOneNodeForPreemption.
 Differences: all nodes that tie are reported; upstream takes one of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/core/scheduling_queue.go, pkg/scheduler/factory/factory.
 Differences: an attempt takes no time, so that no event arrives during one.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable
 from typing import ClassVar

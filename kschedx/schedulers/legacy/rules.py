@@ -5,8 +5,6 @@ Differences: none, but `assume_resolved` has no counterpart. After an error abou
 scheduler says nothing about the nodes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from kschedx.api.record import replace

@@ -4,8 +4,6 @@ Upstream: api/core/v1/types.go (v1.35.4, compared with v1.11.10).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 

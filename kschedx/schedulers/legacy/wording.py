@@ -5,8 +5,6 @@ Upstream: pkg/scheduler/algorithm/predicates/error.go, pkg/scheduler/core/generi
 Differences: several errors are sorted; upstream gives them in any order.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Reads the values of a scheduler's configuration, which is given as parsed YAML or JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ pkg/scheduler/algorithm/predicates/predicates.go (v1.11.10).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kschedx.api.pod import RBDVolume, Volume

@@ -1,7 +1,5 @@
 """Scheduler extenders, the webhooks that a scheduler calls. kschedx does not model them."""
 
-from __future__ import annotations
-
 from kschedx.api.record import Record
 
 

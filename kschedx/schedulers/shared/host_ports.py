@@ -1,7 +1,5 @@
 """Host port conflicts between a pod and the pods that already run on a node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kschedx.cluster.host_ports import HostPort, HostPorts

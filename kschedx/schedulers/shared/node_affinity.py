@@ -1,7 +1,5 @@
 """Reasons why a node does not match a pod's nodeSelector or required node affinity."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

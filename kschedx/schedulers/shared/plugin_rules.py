@@ -5,8 +5,6 @@ pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode.
 Differences: all plugins can run, not only those up to the first rejection.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress

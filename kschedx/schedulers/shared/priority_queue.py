@@ -5,8 +5,6 @@ pkg/scheduler/backend/queue/scheduling_queue.go (v1.35.4).
 Differences: an attempt takes no time, so that no event arrives during one.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import insort
 from collections import deque

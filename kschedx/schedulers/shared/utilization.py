@@ -5,8 +5,6 @@ pkg/scheduler/algorithm/priorities/requested_to_capacity_ratio.go.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.api.record import Record

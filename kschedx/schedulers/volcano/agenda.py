@@ -1,7 +1,5 @@
 """The work list of an action: the queues to process, with their jobs and tasks."""
 
-from __future__ import annotations
-
 from kschedx.api.volcano import Queue
 from kschedx.schedulers.volcano.heap import Heap
 from kschedx.schedulers.volcano.jobs import JobInfo, Task

@@ -6,8 +6,6 @@ plugins/gang (OnSessionClose) (v1.15).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from typing import Final

@@ -5,8 +5,6 @@ Differences: a switch with a value of the wrong type is an error. An argument wi
 wrong type gets its default, as it does upstream.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

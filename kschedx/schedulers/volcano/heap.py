@@ -5,8 +5,6 @@ Differences: none. Python's heapq is not used because it compares items in a dif
 gives different results once sort keys have changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Generic, TypeVar
 

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/api/job_info.go, pod_info.go, types.go (v1.15).
 Differences: sub-jobs are not modelled.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable, Mapping
 from typing import Final

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/plugins/util/k8s/snapshot.go, pkg/scheduler/api/node_inf
 Differences: none.
 """
 
-from __future__ import annotations
-
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

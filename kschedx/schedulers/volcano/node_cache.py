@@ -1,7 +1,5 @@
 """A cache of per-node results, each valid until the pods on its node change."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Set
 from typing import Any, TypeVar

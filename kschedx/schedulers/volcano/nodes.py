@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/api/node_info.go (v1.15).
 Differences: oversubscription is not modelled.
 """
 
-from __future__ import annotations
-
 from kschedx.cluster.node_view import NodeView
 from kschedx.schedulers.volcano.jobs import Task, TaskStatus
 from kschedx.schedulers.volcano.resources import TOLERANCE, Resources

@@ -1,7 +1,5 @@
 """Conversion of a session's results into the Batch that the rest of kschedx reads."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

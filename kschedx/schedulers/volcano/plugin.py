@@ -5,8 +5,6 @@ Differences: a plugin registers a callback by defining the method of that name. 
 reported as a cause object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from typing import ClassVar, Final
 

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/plugins/proportion/proportion.go, capacity/capacity.go (
 Differences: hierarchical queues are not modelled.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/scheduler.go runOnce (v1.15).
 Differences: gangpreempt and gangreclaim are not modelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import ClassVar, Final
 

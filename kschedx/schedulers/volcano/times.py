@@ -1,7 +1,5 @@
 """Conversion of Kubernetes timestamps and Go durations to seconds."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final
 

@@ -4,8 +4,6 @@ It follows the rules of Volcano's `preempt` and `reclaim` actions. Each pod that
 is reported with the first rule that protects it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kschedx.engine.batch import BatchVictim

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/cache/cache.go Snapshot, framework/session.go openSessio
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

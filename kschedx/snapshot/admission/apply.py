@@ -5,8 +5,6 @@ variable starts a rollout. A file from `kschedx snapshot` lacks such fields. Cha
 then found by comparing the manifest with the previously applied one.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final, cast
 
 from kschedx.api.errors import KschedxError

@@ -4,8 +4,6 @@ A live cluster shows this in labels, annotations and managedFields. A file from 
 has a single annotation instead, with the paths of the saved fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

@@ -7,8 +7,6 @@ Differences: a server-side apply removes a field if the manifest now has {} for 
 empty.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -7,8 +7,6 @@ merge keys are those of api/core/v1/types.go.
 Differences: `$patch` and other directives in a manifest are ignored.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final

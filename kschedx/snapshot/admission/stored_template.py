@@ -5,8 +5,6 @@ Differences: unlike defaults.py, this module also covers fields that scheduling 
 uses their defaults only to compare templates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """What admission needs to know of a template's fields that kschedx's types lack."""
 
-from __future__ import annotations
-
 from typing import Any, Final, TypeVar
 
 from kschedx.api.meta import Object

@@ -6,8 +6,6 @@ only the fields that scheduling reads are compared. The rules for each workload 
 file in api/workloads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

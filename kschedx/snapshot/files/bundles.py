@@ -5,8 +5,6 @@ bundles of Troubleshoot and of Harvester and Longhorn, results of Sonobuoy, and 
 dump`. Files that cannot hold objects for scheduling, such as logs, are skipped.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import PurePosixPath

@@ -1,7 +1,5 @@
 """What `kubectl cluster-info dump` writes to one file, apart from its lists."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

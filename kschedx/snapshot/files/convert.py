@@ -4,8 +4,6 @@ Upstream: encoding/json. A null leaves a field unset; in a list or map it is the
 no, on and off are booleans in YAML 1.1, which sigs.k8s.io/yaml reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from typing import Any, Final, TypeVar

@@ -1,7 +1,5 @@
 """Detection of nodes and pods that the input files lack, which makes the results unreliable."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

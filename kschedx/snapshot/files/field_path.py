@@ -1,7 +1,5 @@
 """Types that describe where a field is in a manifest, and how it is written there."""
 
-from __future__ import annotations
-
 from kschedx.api.published import Hidden
 from kschedx.api.record import Record
 from kschedx.snapshot.snapshot import Source

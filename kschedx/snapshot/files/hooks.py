@@ -6,8 +6,6 @@ Differences: a hook that keeps running, such as a Deployment, is applied togethe
 manifests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Limits on the size of input, so that a small compressed file cannot exhaust memory."""
 
-from __future__ import annotations
-
 import gzip
 import io
 from typing import IO, Final

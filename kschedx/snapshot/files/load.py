@@ -1,7 +1,5 @@
 """Loading of a Snapshot from files: `-f`, `--with` and `--without`, then defaults and admission."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

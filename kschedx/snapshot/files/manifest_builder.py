@@ -1,7 +1,5 @@
 """ManifestBuilder, which collects the objects of manifests, including unknown custom resources."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

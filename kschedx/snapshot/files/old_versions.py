@@ -4,8 +4,6 @@ Upstream: api/resource/v1alpha3, v1beta1 (v0.35.4); kueue apis/kueue/v1beta1 (v0
 openkruise/kruise apis/apps/v1alpha1/cloneset_conversion.go (1.9).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 

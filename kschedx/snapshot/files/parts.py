@@ -5,8 +5,6 @@ does not end inside an item. Only Lists as written by kubectl, an API server or 
 streamed. Other input has to be read in one piece.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, Generic, TypeVar
 

@@ -1,7 +1,5 @@
 """The documents that `-f` names: files, folders, archives, standard input and bundled examples."""
 
-from __future__ import annotations
-
 import codecs
 import gzip
 import io

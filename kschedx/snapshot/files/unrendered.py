@@ -3,8 +3,6 @@
 Upstream: kustomize api/konfig/general.go (the names of a kustomization file); Helm's Chart.yaml.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from posixpath import join, normpath
 from typing import Any, Final

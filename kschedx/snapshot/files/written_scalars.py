@@ -5,8 +5,6 @@ quotes that Kubernetes' YAML parser requires. For example, PyYAML writes the lab
 without quotes, so it looks like a number.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec.inspect as types

@@ -6,8 +6,6 @@ Any other entry goes to the YAML parser by itself. If a split falls inside quote
 entry before it does not parse, and the caller has to parse the whole text.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable

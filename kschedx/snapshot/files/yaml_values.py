@@ -7,8 +7,6 @@ Differences: yes, no, on, off, y and n stay strings, and become booleans only in
 the expansion of aliases are limited. Text after the end of a document is an error.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import math

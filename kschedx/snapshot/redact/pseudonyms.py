@@ -4,8 +4,6 @@ So a node's name still equals its hostname label, and ties are broken as before.
 other integers in the same order, because selectors compare them (Gt, Lt).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, Protocol
 

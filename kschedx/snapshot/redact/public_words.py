@@ -1,7 +1,5 @@
 """Public words: the strings that redaction keeps, because they reveal nothing about a cluster."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Redaction of a snapshot, which replaces all strings except public words with pseudonyms."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import cache, partial

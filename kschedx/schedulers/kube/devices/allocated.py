@@ -5,8 +5,6 @@ GatherAllocatedState.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 

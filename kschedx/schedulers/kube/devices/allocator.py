@@ -4,8 +4,6 @@ Upstream: plugins/dynamicresources/dynamicresources.go (v1.35.4, v1.36.3, v1.37.
 Filter.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Sequence

@@ -5,8 +5,6 @@ Upstream: dynamic-resource-allocation structured/internal/incubating/consumable_
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

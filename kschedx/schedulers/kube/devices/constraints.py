@@ -5,8 +5,6 @@ constraint.go (v0.36.8, v0.37.3), matchAttributeConstraint, distinctAttributeCon
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from kschedx.cel.selector import Version

@@ -5,8 +5,6 @@ It keeps the search from repeating a failed attempt with interchangeable devices
 Upstream: none. The real scheduler tries every combination until its timeout.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Sequence
 from typing import Final

@@ -6,8 +6,6 @@ Upstream: plugins/dynamicresources/extendeddynamicresources.go (v1.36.3, v1.37.2
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.api.devices import (

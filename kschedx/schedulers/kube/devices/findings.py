@@ -5,8 +5,6 @@ Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_i
 Differences: selectors are checked first, so a device is reported as in use only if it matches them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Final, TypeVar

@@ -6,8 +6,6 @@ Differences: up to and including 1.36.7, upstream mixes up the counters of pools
 name but different drivers. kschedx keeps them apart.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 

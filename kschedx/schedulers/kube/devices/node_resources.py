@@ -5,8 +5,6 @@ Differences: the per-container overhead of a device is not counted if the device
 an extended resource.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Final

@@ -6,8 +6,6 @@ Differences: if the time of the snapshot is unknown, devices that are not ready 
 exceeded their binding timeout.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final
 

@@ -5,8 +5,6 @@ PreFilter; dynamic-resource-allocation resourceclaim/resourceclaim.go.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kschedx.api.devices import DeviceClass, ResourceClaim

@@ -4,8 +4,6 @@ Upstream: plugins/dynamicresources/dynamicresources.go (v1.37.2), stateData, Pos
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import cached_property
 

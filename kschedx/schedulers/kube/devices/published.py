@@ -6,8 +6,6 @@ Differences: in 1.34 and 1.35, upstream tries pools and slices in an unspecified
 the order of 1.36 for those versions too.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property

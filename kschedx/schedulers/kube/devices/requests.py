@@ -6,8 +6,6 @@ Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_i
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Final

@@ -7,8 +7,6 @@ upstream would take in that time. Steps that would only repeat an attempt with i
 devices count towards that number, but are skipped.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable, Generator, Sequence
 from typing import Final

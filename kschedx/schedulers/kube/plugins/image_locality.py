@@ -7,8 +7,6 @@ by name. The real scheduler does the same after a restart. Later, it uses the si
 that reported the image first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar, Final
 

@@ -5,8 +5,6 @@ Filter; component-helpers nodedeclaredfeatures/features (v0.35.4 to v0.38.0-beta
 Differences: ephemeral containers are ignored, because a pod that is not scheduled yet has none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import ClassVar, Final
 

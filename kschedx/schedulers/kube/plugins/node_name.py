@@ -4,8 +4,6 @@ Upstream: plugins/nodename/node_name.go (v1.35.4), Filter; v1.37.2 for PreFilter
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar
 

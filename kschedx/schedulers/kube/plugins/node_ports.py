@@ -6,8 +6,6 @@ Differences: every conflicting port is reported, together with a pod that uses i
 the first conflict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar
 

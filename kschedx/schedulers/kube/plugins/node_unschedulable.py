@@ -4,8 +4,6 @@ Upstream: plugins/nodeunschedulable/node_unschedulable.go (v1.35.4), Filter.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import ClassVar
 

@@ -8,8 +8,6 @@ limit, the result is NOT_CHECKED. Before 1.32, limits in a node's own status are
 drivers with short names.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

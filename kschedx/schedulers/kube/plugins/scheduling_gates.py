@@ -4,8 +4,6 @@ Upstream: plugins/schedulinggates/scheduling_gates.go (v1.35.4), PreEnqueue.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar
 

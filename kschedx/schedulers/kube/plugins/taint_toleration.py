@@ -4,8 +4,6 @@ Upstream: plugins/tainttoleration/taint_toleration.go (v1.35.4), Filter, PreScor
 Differences: all untolerated taints are reported; upstream stops at the first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, ClassVar

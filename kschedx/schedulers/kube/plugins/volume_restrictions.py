@@ -6,8 +6,6 @@ Differences: none. A preemption dry run compares claims by name and ignores thei
 upstream does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar
 

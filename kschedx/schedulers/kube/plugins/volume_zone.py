@@ -4,8 +4,6 @@ Upstream: plugins/volumezone/volume_zone.go (v1.35.4), PreFilter, Filter.
 Differences: all labels that differ are reported, not only the first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import ClassVar
 

@@ -5,8 +5,6 @@ Differences: all claims that fail are reported. WaitForFirstConsumer classes nev
 volume, because the feature gate DynamicProvisioningScheduling is off in 1.11 and is not modelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import ClassVar

@@ -6,8 +6,6 @@ Differences: all disks in use and all labels that differ are reported; upstream 
 CheckVolumeBinding reports problems with a claim itself. The variable KUBE_MAX_PD_VOLS is not read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import ClassVar, Final, NamedTuple
 

@@ -5,8 +5,6 @@ PodFitsResources, PodFitsHost, PodFitsHostPorts, PodMatchNodeSelector.
 Differences: all ports in use are reported with a pod that uses them; upstream stops at the first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final
 

@@ -6,8 +6,6 @@ pkg/apis/core/v1/helper/qos/qos.go, GetPodQOS.
 Differences: all untolerated taints and all wrong labels are reported; upstream stops at the first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar, Final
 

@@ -6,8 +6,6 @@ Differences: the feature gate TaintNodesByCondition and its predicate CheckNodeU
 modelled.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.engine.plugin import FilterPlugin

@@ -5,8 +5,6 @@ Differences: if the Service's pods run on nodes with different labels, the first
 decides; upstream takes any of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar
 

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/algorithm/priorities/interpod_affinity.go (v1.11.10).
 Differences: terms with an invalid selector count for nothing; upstream ends the cycle with an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar, Final
 

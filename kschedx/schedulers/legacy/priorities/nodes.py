@@ -7,8 +7,6 @@ Differences: a term of node affinity that the API server would reject gets a gen
 A term's `matchFields` are ignored, as they are upstream.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Final

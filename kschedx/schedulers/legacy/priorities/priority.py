@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/api/types.go (v1.11.10), MaxPriority.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.cluster.pod_view import PodView

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/algorithmprovider/defaults/defaults.go (v1.11.10).
 Differences: the gated ResourceLimitsPriority is not modelled.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from kschedx.schedulers.legacy.priorities.inter_pod_affinity import InterPodAffinity

@@ -5,8 +5,6 @@ most_requested.go, balanced_resource_allocation.go, requested_to_capacity_ratio.
 Differences: the gated BalanceAttachedNodeVolumes is not modelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar, Final, NamedTuple
 

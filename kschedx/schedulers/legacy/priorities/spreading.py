@@ -6,8 +6,6 @@ Differences: a Service or controller with an invalid selector is ignored; upstre
 objects of that kind. Of several Services that select the pod, the first in the snapshot counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar, Final
 

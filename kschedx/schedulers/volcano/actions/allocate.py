@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/actions/allocate/allocate.go (v1.15).
 Differences: network topologies and sub-jobs are not modelled.
 """
 
-from __future__ import annotations
-
 from kschedx.schedulers.volcano.agenda import Agenda
 from kschedx.schedulers.volcano.heap import Heap
 from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus

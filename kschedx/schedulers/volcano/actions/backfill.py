@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/actions/backfill/backfill.go (v1.15).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kschedx.engine.plugin import CycleError

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/actions/enqueue/enqueue.go (v1.15).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from kschedx.schedulers.volcano.agenda import Agenda
 from kschedx.schedulers.volcano.session import Session
 from kschedx.schedulers.volcano.wording import not_enqueued_message

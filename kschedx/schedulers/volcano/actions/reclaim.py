@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/actions/reclaim/reclaim.go (v1.15).
 Differences: network topologies and sub-jobs are not modelled.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.schedulers.volcano.agenda import Agenda

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/plugins/overcommit/overcommit.go, sla/sla.go (v1.15).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Final
 
 from kschedx.engine.causes.cause import Cause

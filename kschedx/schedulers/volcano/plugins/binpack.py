@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/plugins/binpack/binpack.go (v1.15).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import ClassVar
 

@@ -6,8 +6,6 @@ Upstream: pkg/scheduler/plugins/capacity/capacity.go (v1.15).
 Differences: hierarchical queues are not modelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar
 

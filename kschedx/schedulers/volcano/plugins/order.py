@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/plugins/{priority,gang,drf,conformance} (v1.15).
 Differences: gang's sub-jobs and drf's hierarchical mode are not modelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar, Final
 

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/plugins/proportion/proportion.go (v1.15).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar
 

@@ -5,8 +5,6 @@ GetNamespaceLabelsSnapshot.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

@@ -6,8 +6,6 @@ Differences: if the snapshot has no Namespaces, the filter treats namespace labe
 scoring treats them as empty.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 

@@ -6,8 +6,6 @@ spread.go, DefaultSelector, GetPodServices.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 

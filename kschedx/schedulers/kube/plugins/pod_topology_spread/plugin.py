@@ -5,8 +5,6 @@ Filter, AddPod, RemovePod, PreScore, Score, NormalizeScore.
 Differences: see the other modules of this package.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Self
 

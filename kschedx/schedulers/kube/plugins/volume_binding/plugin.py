@@ -7,8 +7,6 @@ first. When scoring, a CSIStorageCapacity without a `capacity` counts as full. U
 that case.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self

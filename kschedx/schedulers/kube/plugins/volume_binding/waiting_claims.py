@@ -8,8 +8,6 @@ first. If several CSIStorageCapacities are large enough, kschedx uses the first 
 uses the first in its cache.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
