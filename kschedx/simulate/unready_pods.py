@@ -6,6 +6,7 @@ import enum
 from collections.abc import Callable, Iterable, Mapping
 
 from kschedx.api.node import Node
+from kschedx.api.pod import PodSpec
 from kschedx.cluster.attachments import Attached, attached_elsewhere
 from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.views import ClusterView
@@ -114,7 +115,9 @@ class UnreadyPods:
     def inherits_fault(self, live: LivePod, store: ObjectStore) -> bool:
         """Return whether a new pod stays not Ready, if no failing pod recovers by a restart."""
         revision = live.owner, live.revision
-        failing = [own for own in self.of(store.workload_of(live)) if self._may_recur(own, live)]
+        failing = [
+            own for own in self.of(store.workload_of(live)) if self.may_recur(own, live.pod.spec)
+        ]
         if not failing or live.owner is None:
             return False
         if revision in self._revisions:
@@ -136,10 +139,10 @@ class UnreadyPods:
         )
         return sum(not own.ready for own in started) < len(failing)
 
-    def _may_recur(self, old: LivePod, new: LivePod) -> bool:
+    def may_recur(self, old: LivePod, new: PodSpec) -> bool:
         """Return False if the old pod cannot pull an image, and the new one has other images."""
         was, now = (
-            {c.image for c in (*p.spec.init_containers, *p.spec.containers)}
-            for p in (old.pod, new.pod)
+            {c.image for c in (*spec.init_containers, *spec.containers)}
+            for spec in (old.pod.spec, new)
         )
         return old.key not in self._without_image or was <= now

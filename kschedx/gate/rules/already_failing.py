@@ -8,9 +8,8 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.daemon_pods import misspelled_selector
-from kschedx.cluster.ownership import pods_of, template_of
+from kschedx.cluster.ownership import Owner, template_of
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.workload_progress import unready
 from kschedx.gate.applied import Applied
 from kschedx.gate.diagnosed_pod import DiagnosedPod
 from kschedx.gate.findings import Finding, Severity
@@ -19,6 +18,7 @@ from kschedx.gate.rules.rule import CheckContext, CheckRule
 from kschedx.gate.targets import CHANGED, CheckTarget
 from kschedx.simulate.scenarios.story import state_on_node, why_not_removed
 from kschedx.snapshot.kinds import ROLLED_OUT
+from kschedx.snapshot.redact.pseudonyms import split_image
 from kschedx.snapshot.snapshot import key_of
 
 _WAITS: Final = (
@@ -66,21 +66,25 @@ class AlreadyFailing(CheckRule):
                 yield Finding(self.code, name, f"{name} is already failing", why, (_WAITS,))
 
     def _successor(self, applied: Applied, target: CheckTarget) -> Iterator[Finding]:
-        """Report a new workload that has the images of a failing one whose place it takes."""
+        """Report a new workload that takes the place of a failing one, by its name or its images."""
         name, before = target.shown, applied.before
         namesakes = (before.get(kind, key_of(target.item)) for kind in ROLLED_OUT)
-        for old in (*namesakes, *applied.delivery.pruned):
-            if isinstance(old, Rollable) and _images(old) == _images(target.item):
-                for pod in unready(pods_of(before, old))[:1]:
-                    shown = ObjectName.of(old)
-                    headline = f"{name} has the images of {shown}, which is already failing"
-                    why = f"pod {pod.name} is not Ready"
+        pruned = (own for own in applied.delivery.pruned if isinstance(own, Rollable))
+        alike = (own for own in pruned if _repositories(own) & _repositories(target.item))
+        for old in filter(None, (*namesakes, *alike)):
+            unready = applied.control_plane.initial_state(before).unready
+            for live in unready.of(Owner.of(old)):
+                if unready.may_recur(live, target.template.spec):
+                    headline = (
+                        f"{name} takes the place of {ObjectName.of(old)}, which is already failing"
+                    )
+                    why = f"pod {live.pod.name} is not Ready"
                     yield Finding(self.code, name, headline, why, (_WAITS,))
                     return
 
 
-def _images(item: Object) -> set[str]:
-    return {own.image for own in template_of(item).spec.containers}
+def _repositories(item: Object) -> set[str]:
+    return {split_image(own.image)[0] for own in template_of(item).spec.containers}
 
 
 def _failure(applied: Applied, target: CheckTarget) -> str:
