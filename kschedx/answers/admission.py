@@ -22,13 +22,11 @@ from kschedx.cluster.clock import latest_time
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.explain.explanation import Explanation
-from kschedx.explain.kueue.diagnoses import Admitted, diagnose_admission
+from kschedx.explain.kueue.diagnoses import Admitted, diagnose_admission, explain_admission
 from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis, check_controller
-from kschedx.explain.kueue.evidence import AdmissionEvidence, KueueView
-from kschedx.explain.kueue.explain import explain_admission
+from kschedx.explain.kueue.evidence import AdmissionEvidence, KueueView, NodeCheck
 from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.kueue.never_admitted import NoWorkload
-from kschedx.explain.kueue.nodes import NodeCheck
 from kschedx.explain.kueue.owners import (
     Queued,
     QueuedIndex,

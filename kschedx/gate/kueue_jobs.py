@@ -19,10 +19,9 @@ from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
 from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis
-from kschedx.explain.kueue.evidence import AdmissionEvidence, KueueView
+from kschedx.explain.kueue.evidence import AdmissionEvidence, KueueView, NodeCheck, NodeFit
 from kschedx.explain.kueue.fixes import AdmissionFixSearch
 from kschedx.explain.kueue.never_admitted import NoWorkload, is_managed
-from kschedx.explain.kueue.nodes import NodeCheck, NodeFit
 from kschedx.explain.kueue.owners import Queued, planned_workload, pod_set_of
 from kschedx.explain.kueue.sentences import flavor_rows, in_flavors
 from kschedx.fixes.fix import Fix, for_manifests

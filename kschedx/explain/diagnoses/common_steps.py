@@ -14,7 +14,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import name_pods
 from kschedx.explain.forecasts.what_if import PreemptionVerdict
 from kschedx.explain.situation import Situation
-from kschedx.fixes.commands import delete_command, kubectl
+from kschedx.fixes.commands import delete_command, describe_command, kubectl
 from kschedx.fixes.edits.edit import Approach, Edit
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.owners import operator_of_pod
@@ -69,6 +69,11 @@ def edit_step(edit: Edit, evidence: Evidence, *notes: str) -> ManualStep:
     return ManualStep(action, notes, edits=(edit,), in_template=True, approach=Approach.CORRECT)
 
 
+def events_step(evidence: Evidence, action: str = "Read the pod's events.") -> ManualStep:
+    """Return advice that changes nothing, with the command that shows the pod's events."""
+    return ManualStep(action, command=describe_command(evidence.pod), changes=False)
+
+
 def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """Yield one general piece of advice for a Pending pod for which no fix was found."""
     pod, scale_up, situation = evidence.pod, evidence.scale_up, evidence.situation
@@ -91,8 +96,6 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
             ("With --details, kschedx lists every rule that rejects a node.",),
         )
     elif pod.metadata.uid:
-        command = kubectl("describe", "pod", pod.name, "-n", pod.namespace)
-        action = "Read the pod's events, where its scheduler may say more."
-        yield ManualStep(action, command=command, changes=False)
+        yield events_step(evidence, "Read the pod's events, where its scheduler may say more.")
     else:
         yield ManualStep("Create the pod in a test cluster, and read its events.", changes=False)

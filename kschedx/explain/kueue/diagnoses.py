@@ -1,4 +1,4 @@
-"""The diagnoses of workloads that wait for quota or have it, and the table of all diagnoses."""
+"""The reasons why a workload waits for Kueue, their table, and the explanation that follows."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import ClassVar, Final, Self
 from kschedx.api.kueue import NEVER, QUEUE_LABEL, AdmissionCheck
 from kschedx.api.words import agree, as_sentence, few_names
 from kschedx.cluster.units import Unit
+from kschedx.explain.explanation import ReportedDiagnosis
 from kschedx.explain.kueue import never_admitted, sentences
 from kschedx.explain.kueue.diagnosis import (
     AdmissionDiagnosis,
@@ -15,12 +16,12 @@ from kschedx.explain.kueue.diagnosis import (
     describe_workload,
     kubectl_step,
 )
-from kschedx.explain.kueue.evidence import AdmissionEvidence, missing
-from kschedx.explain.kueue.nodes import no_node_reason
+from kschedx.explain.kueue.evidence import AdmissionEvidence, missing, no_node_reason
+from kschedx.explain.kueue.explanation import AdmissionExplanation, QuotaHolder
 from kschedx.fixes.commands import kschedx
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
-from kschedx.kueue.results import AdmissionState, Obstacle, QuotaInUse
+from kschedx.kueue.results import AdmissionState, KueueGap, Obstacle, QuotaInUse
 
 
 class AdmissionCheckOpen(AdmissionDiagnosis):
@@ -432,3 +433,62 @@ def diagnose_admission(
     """Return the first diagnosis that applies."""
     found = (own for kind in kinds if (own := kind.recognize(evidence)) is not None)
     return next(found, AdmissionNotChecked("a new try could end otherwise than Kueue's last one"))
+
+
+_TOPOLOGY: Final = (KueueGap.TOPOLOGY, KueueGap.TOPOLOGY_REQUEST)
+_MAX_HOLDERS: Final = 20
+
+
+def explain_admission(
+    evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis
+) -> AdmissionExplanation:
+    """Write the sentences and collect the facts about one Workload."""
+    queued, verdict, workload = evidence.queued, evidence.verdict, evidence.workload
+    reason, story = diagnosis.reason(evidence), tuple(diagnosis.story(evidence))
+    has_quota = verdict.had_quota and not evidence.waits
+    starts = not (has_quota and verdict.state is AdmissionState.ADMITTED)
+    starts &= all(part.gap not in _TOPOLOGY for part in verdict.not_checked)
+    fit = evidence.fit if starts else None
+    outlook = [*diagnosis.outlook(evidence)]
+    if starts and not (fit and fit.unplaced and fit.reason in reason):
+        outlook += filter(None, [sentences.nodes(evidence)])
+    table = sentences.flavor_rows(evidence) if diagnosis.shows_flavors else []
+    held = evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
+    table += sentences.holder_rows(evidence) if held else []
+    recorded = workload.status.condition("QuotaReserved")
+    fits = False if evidence.pending else None if fit is None else fit.unplaced is None
+    replayed = queued.workload is not None and verdict.obstacle is not Obstacle.NOT_READ
+    return AdmissionExplanation(
+        workloads=(str(queued.owner),),
+        pod_count=queued.pod_count,
+        diagnosis=ReportedDiagnosis(
+            diagnosis.code,
+            diagnosis.state,
+            reason,
+            diagnosis.shared_reason(evidence),
+            story,
+            tuple(outlook),
+            {name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
+        ),
+        target=queued.target,
+        finding=fits is False or not isinstance(diagnosis, AdmissibleNow | Admitted),
+        workload=workload.key if queued.workload else "",
+        local_queue=workload.spec.queue_name,
+        cluster_queue=verdict.cluster_queue,
+        has_quota=has_quota,
+        place=verdict.place,
+        table=tuple(table),
+        holders=tuple(_holder(evidence, key) for key in held[:_MAX_HOLDERS]),
+        evicts=tuple(_holder(evidence, victim.key) for victim in verdict.victims),
+        fits_nodes=fits,
+        nodes_replayed=fits is not None,
+        caveats=tuple(sentences.caveats(evidence, reason)),
+        replayed_with=sentences.KUEUE if replayed else "",
+        recorded_message=sentences.quote(recorded.message) if recorded and recorded.message else "",
+    )
+
+
+def _holder(evidence: AdmissionEvidence, key: str) -> QuotaHolder:
+    other = evidence.about(key)
+    queue, priority = other.verdict.cluster_queue, other.workload.spec.priority
+    return QuotaHolder(str(other.queued.owner), key, queue, priority)

@@ -128,7 +128,7 @@ class LowerPartition(SetPartition):
     def message(self) -> str:
         return f"set partition {self.partition} in StatefulSet {self.stateful_set}"
 
-    def notes(self, words: Wording) -> tuple[str, ...]:
+    def caveats(self, words: Wording) -> tuple[str, ...]:
         return ("Its other outdated pods from that number up restart too.",)
 
     def describe(self, words: Wording) -> str:

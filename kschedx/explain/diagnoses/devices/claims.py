@@ -10,7 +10,7 @@ from kschedx.api.similar import closest_names
 from kschedx.api.words import agree, few_names
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.engine.causes import devices
-from kschedx.explain.diagnoses.common_steps import edit_step
+from kschedx.explain.diagnoses.common_steps import edit_step, events_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import early_causes, if_tried, is_short, plain
 from kschedx.explain.evidence import Evidence
@@ -22,7 +22,7 @@ from kschedx.explain.forecasts.outlook import (
 )
 from kschedx.explain.needs import Need
 from kschedx.explain.remark import Remark, remark
-from kschedx.fixes.commands import describe_command, kubectl
+from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
@@ -110,7 +110,7 @@ class DeviceClaimNotCreated(Diagnosis):
             yield ManualStep(action, approach=Approach.JOIN)
         elif pod.metadata.uid:
             action = "If it stays Pending, read in the pod's events why the claim is not created."
-            yield ManualStep(action, command=describe_command(pod), changes=False)
+            yield events_step(evidence, action)
 
 
 class DeviceClassMissing(Diagnosis):

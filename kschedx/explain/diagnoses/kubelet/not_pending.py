@@ -13,6 +13,7 @@ from kschedx.cluster.health import fault_of
 from kschedx.cluster.ownership import is_one_per_node, template_of, template_owner
 from kschedx.cluster.units import Unit
 from kschedx.ecosystem.kubelet import OUT_OF
+from kschedx.explain.diagnoses.common_steps import events_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import is_short
 from kschedx.explain.evidence import Evidence
@@ -198,8 +199,7 @@ class BeingDeleted(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if (evidence.seconds_since(self.deadline) or 0) > RETRY_SECONDS:
-            action = "Find out what holds the pod: a finalizer, or its node."
-            yield ManualStep(action, command=describe_command(evidence.pod), changes=False)
+            yield events_step(evidence, "Find out what holds the pod: a finalizer, or its node.")
 
 
 def placed_state(pod: Pod) -> str:
@@ -243,7 +243,7 @@ class HasANode(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if fault_of(evidence.pod, evidence.cluster):
             action = "Read its probes and events, and then the log of the container that fails."
-            yield ManualStep(action, command=describe_command(evidence.pod), changes=False)
+            yield events_step(evidence, action)
 
 
 _MAX_CAUSES: Final = 2

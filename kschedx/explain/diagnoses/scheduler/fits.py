@@ -15,7 +15,7 @@ from kschedx.cluster.events import events_of, latest_event
 from kschedx.cluster.ownership import workload_kind
 from kschedx.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
-from kschedx.explain.diagnoses.common_steps import recreate_step
+from kschedx.explain.diagnoses.common_steps import events_step, recreate_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.not_replayed import save_step, unread_holder
 from kschedx.explain.diagnoses.scheduler.sentences import (
@@ -34,7 +34,6 @@ from kschedx.explain.remark import Remark, remark
 from kschedx.explain.reported.agreement import parse_fit_error
 from kschedx.explain.reported.recorded import quoted_reason, recorded_message
 from kschedx.explain.situation import Situation
-from kschedx.fixes.commands import describe_command
 from kschedx.fixes.edits.manual import ManualStep
 
 _ERROR: Final = lazy_compile(r'Binding rejected|running \w+ plugin "|(Get|Post|Put|Patch) "http')
@@ -164,10 +163,8 @@ class SchedulerDisagrees(Diagnosis):
         if _misses_pods(evidence):
             yield save_step("the pods of all namespaces", "pods")
             return
-        yield ManualStep(
-            "If it stays Pending, read the scheduler's latest reason in the pod's events.",
-            command=describe_command(evidence.pod),
-            changes=False,
+        yield events_step(
+            evidence, "If it stays Pending, read the scheduler's latest reason in the pod's events."
         )
         if _repeats_node_state(evidence):
             step = restart_step(evidence, "nodes")
@@ -388,8 +385,7 @@ class SchedulerSilent(Diagnosis):
             yield from (recreate_step(evidence, *notes), restart_step(evidence, "pods"))
         elif self.handles_newer_pods:
             if not evidence.has_no_events:
-                command = describe_command(evidence.pod)
-                yield ManualStep("Read the pod's events.", command=command, changes=False)
+                yield events_step(evidence)
             yield _check_scheduler(evidence)
 
 

@@ -27,7 +27,7 @@ from kschedx.ecosystem.schedulers import (
     Independent,
 )
 from kschedx.engine.causes.never_tried import SchedulerNotServed
-from kschedx.explain.diagnoses.common_steps import edit_step
+from kschedx.explain.diagnoses.common_steps import edit_step, events_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.foreign_rules import ForeignRule
 from kschedx.explain.diagnoses.scheduler.sentences import (
@@ -250,7 +250,7 @@ class OtherScheduler(Diagnosis):
         logs = list(log_steps(evidence))
         if not quotable and not evidence.has_no_events:
             action = "Read the pod's events, where its scheduler may say more."
-            yield ManualStep(action, command=describe_command(pod), changes=False)
+            yield events_step(evidence, action)
         elif not logs:
             yield ManualStep(f"Read the log of {self.scheduler_name}.", changes=False)
         yield from logs

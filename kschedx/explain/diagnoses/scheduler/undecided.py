@@ -9,6 +9,7 @@ from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplat
 from kschedx.api.volcano import PodGroup, Queue
 from kschedx.api.words import agree, few_names, join_names, quoted
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, SnapshotLacks
+from kschedx.explain.diagnoses.common_steps import events_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import (
     early_causes,
@@ -23,7 +24,7 @@ from kschedx.explain.forecasts.outlook import NOTHING_HELPS
 from kschedx.explain.remark import Remark, ignored_fields_sentence, remark
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.situation import Situation
-from kschedx.fixes.commands import describe_command, kubectl
+from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.snapshot.kinds import ALL
@@ -232,5 +233,4 @@ class RuleNotReplayed(Diagnosis):
         if evidence.has_no_events or quoted_reason(evidence.pod) or any(tell_event(evidence)):
             yield from log_steps(evidence)
         else:
-            command = describe_command(evidence.pod)
-            yield ManualStep("Read the pod's events.", command=command, changes=False)
+            yield events_step(evidence)

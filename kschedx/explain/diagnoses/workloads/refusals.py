@@ -328,6 +328,10 @@ class RefusalEnded(WorkloadDiagnosis):
 
     code = ENDED
     helps = "Wait for the next try, which comes within 17 minutes, or restart the workload."
+    fixed_outlook = (
+        "A working controller retries at least every 17 minutes, and when the workload changes.",
+        "If the refusal ended before that, check kube-controller-manager.",
+    )
     fixed_reason = "its controller has not tried again since a refusal ended"
 
     @classmethod
@@ -337,7 +341,3 @@ class RefusalEnded(WorkloadDiagnosis):
     def story(self, evidence: Evidence) -> Iterator[str]:
         if own := cause_of(evidence, self.code):
             yield as_sentence(own.message)
-
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
-        yield "A working controller retries at least every 17 minutes, and when the workload changes."
-        yield "If the refusal ended before that, check kube-controller-manager."

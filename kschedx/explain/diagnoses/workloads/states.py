@@ -94,7 +94,7 @@ class WorkloadDiagnosis(Diagnosis):
         return "has no Pending pod" if state.existing else "has no pods"
 
     def outlook(self, evidence: Evidence) -> Iterable[str]:
-        return ()
+        return self.fixed_outlook
 
 
 class Suspended(WorkloadDiagnosis):
