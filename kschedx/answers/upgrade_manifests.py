@@ -65,10 +65,10 @@ def simulate_manifests(
             not_checked=tuple(unchecked),
             why_not_checked="; ".join(dict.fromkeys(unchecked.values())),
         )
-    chosen = _choose_workloads(variants, change, selection)
     refusals = [list(_refusals(way, selection)) for way in variants]
     if all(refusals):
         raise KschedxError("immutable-field", refusals[0][0])
+    chosen = _choose_workloads(variants, change, selection)
     answer = _simulate_delivery(delivery, chosen, selection, setup, options)
     completing = {name for name, outcome in _outcomes(answer).items() if not outcome.stops}
     reasons = {

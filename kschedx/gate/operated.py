@@ -14,7 +14,9 @@ from typing import Any, Final
 
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod, PodTemplate
+from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record, field, replace
+from kschedx.api.validation import InvalidField
 from kschedx.api.words import join_names
 from kschedx.api.workloads.named_pods import NamedPod, NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
@@ -25,7 +27,7 @@ from kschedx.cluster.operated.pod_sets import PodSet
 from kschedx.cluster.operated.run_pods import STAGES, Stage, overcommitted_machine
 from kschedx.cluster.ownership import Owner, controllers
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.operators import REPLICAS, SPREAD, Scalar
+from kschedx.ecosystem.operators import REPLICAS, RESOURCES, SPREAD, Scalar
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.fixes.owners import Operated, operators_of_pod
 from kschedx.gate.findings import Change, Checked, Suspect
@@ -78,6 +80,8 @@ class ResourceChange(Record):
     suspension: str = ""
     """The field that stops some or all pods for now, such as "spec.suspend: true"."""
     without_target: Change = SAME
+    refused: InvalidField | None = None
+    """The field that the operator's webhook refuses."""
 
     @property
     def is_new(self) -> bool:
@@ -217,10 +221,10 @@ class _Planner:
         pause = next(filter(None, (item.pause for item in new.values())), "")
         resumes = not pause and any(item.pause for item in old.values())
         unchanged = all(order(item)[0] for item in written) and not resumes
-        if pause:
-            reason = f"{pause}, so the change is not rolled out"
-            return change if unchanged else replace(change, unchecked=reason)
-        if reason := _why_unknown(written, sets, has_pods=bool(pods)):
+        if refused := next(filter(None, (_refusal(own) for own in sets if not unchanged)), None):
+            return replace(change, refused=refused, without_target=CHANGED if old else NEW)
+        paused = pause and f"{pause}, so the change is not rolled out"
+        if reason := paused or _why_unknown(written, sets, has_pods=bool(pods)):
             return change if unchanged else replace(change, unchecked=reason)
         exists = all(self._cluster.get(type(item), key_of(item)) for item in written)
         suspension = next(filter(None, (own.suspension for own in sets)), "")
@@ -463,6 +467,15 @@ def _members(item: NamedPods, pods: PodSet) -> list[NamedPod]:
     return [pod for pod in item.pods if pods.has(pod.name, pod.labels)]
 
 
+def _refusal(pods: PodSet) -> InvalidField | None:
+    place = pods.place
+    is_read = not any((*place.resource.unreadable_paths(), *invalid_fields(place)))
+    if is_read and (why := memory_refusal(place)):
+        path = f"{place.resource.known.path_of(RESOURCES)}.requests.{MEMORY}"
+        return InvalidField(path, f"is too low: {why}", "Raise the request, or lower that value.")
+    return None
+
+
 def _why_unknown(
     written: Sequence[CustomResource], sets: Sequence[PodSet], *, has_pods: bool
 ) -> str:
@@ -477,9 +490,8 @@ def _why_unknown(
             return "Kueue decides when its pods are created"
     for pods in sets:
         place, rules = pods.place, pods.place.rules
-        invalid = (f"the value of {own} is not valid" for own in invalid_fields(place))
-        if reason := next(invalid, "") or memory_refusal(place):
-            return reason
+        for invalid in invalid_fields(place):
+            return f"the value of {invalid} is not valid"
         for name in overriding_fields(place):
             return f"its {name} is not modelled"
         inherits = rules.own_template and place.value(rules.own_template) is None

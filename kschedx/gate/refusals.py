@@ -28,6 +28,7 @@ def refused_fields(
     """
     for target in delivery.targets if certain else ():
         yield from ((target.shown, _with_way_out(own, target, delivery)) for own in target.refused)
+    yield from ((own.shown, own.refused) for own in delivery.resources if own.refused and certain)
     hook_rules = delivery.manifests.hook_rules
     for item in delivery.manifests.items:
         if not isinstance(item, WITH_PODS) and not hook_rules.events(item):

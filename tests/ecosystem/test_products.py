@@ -88,8 +88,8 @@ def changed(name: str, kind: str, **spec: Any) -> list[Any]:
     return [own | {"spec": own["spec"] | spec} for own in items_of(name) if own["kind"] == kind]
 
 
-@pytest.mark.parametrize(("memory", "rules"), [("7Gi", ["not-checked"]), ("0", [])])
-def test_check_does_not_pass_memory_below_shared_buffers(
+@pytest.mark.parametrize(("memory", "rules"), [("7Gi", ["immutable-field"]), ("0", [])])
+def test_check_refuses_memory_below_shared_buffers(
     report: Any, memory: str, rules: list[str]
 ) -> None:
     new = changed("cnpg-buffers", "Cluster", resources={"requests": {"memory": memory}})

@@ -17,7 +17,7 @@ from kschedx.api.words import agree, few_names, join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node, template_owner
-from kschedx.cluster.placement import HOSTNAME
+from kschedx.cluster.placement import HOSTNAME, REGION, ZONE
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import GROUP_LABELS
 from kschedx.ecosystem.node_selectors import RENAMED_LABELS
@@ -312,10 +312,6 @@ class NoMatchingNode(Diagnosis):
         unread = FieldsNotRead.recognize(evidence)
         return unread.outlook(evidence) if unread else super().outlook(evidence)
 
-    def manual_steps(self, evidence: Evidence) -> Iterable[ManualStep]:
-        unread = FieldsNotRead.recognize(evidence)
-        return unread.manual_steps(evidence) if unread else ()
-
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         for unmet in _unmet(evidence)[:1]:
             meant = typo = correction_of(unmet, evidence.cluster.nodes.values())
@@ -327,6 +323,17 @@ class NoMatchingNode(Diagnosis):
             yield (edit,)
             if meant.renamed and meant.key in CONTROL_PLANE:  # the taint was renamed with the label
                 yield edit, AddToleration(meant.key, "", NO_SCHEDULE)
+
+    def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
+        if unread := FieldsNotRead.recognize(evidence):
+            yield from unread.manual_steps(evidence)
+        nodes = evidence.cluster.nodes.values()
+        for unmet in _unmet(evidence)[:1]:
+            is_about_place = unmet.operator == "Exists" and unmet.key in (ZONE, REGION)
+            if is_about_place and correction_of(unmet, nodes) is None:
+                place = unmet.key.rpartition("/")[2]
+                action = f"Give each node the label {unmet.key}, with the name of its {place}."
+                yield ManualStep(action, approach=Approach.JOIN)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
