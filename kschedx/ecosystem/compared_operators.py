@@ -92,7 +92,7 @@ COMPARED: Final[Mapping[tuple[str, str], Additions]] = {
         unknown=("init_containers", "pod_priority_class_name"),
     ),
     ("rabbitmq.com", "RabbitmqCluster"): Additions(
-        helpers=(Helper("setup-container", _sized("20m", "64Mi")),),
+        helpers=(Helper("setup-container", _sized("20m", "64Mi"), is_first=False),),
         spreads_by="app.kubernetes.io/name",
         overriding=("override.statefulSet.spec.replicas",),
     ),

@@ -13,13 +13,12 @@ from typing import TYPE_CHECKING, Any, Final
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.quantity import MEMORY
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.budgets import BudgetIndex
-from kschedx.cluster.claims import bound_volumes
+from kschedx.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.names import workload_name
 from kschedx.cluster.node_kinds import INCIDENTAL_LABELS
@@ -82,25 +81,25 @@ def harm(edits: Sequence[Edit], pod: Pod, cluster: ClusterView, forced: Sequence
     """
     judged = (edit for edit in edits if edit not in forced and type(edit) in _RULES)
     reasons = (reason for edit in judged for reason in _RULES[type(edit)](edit, pod, cluster))
-    cuts = (own.after for own in edits if isinstance(own, LowerRequest) and own.resource == MEMORY)
-    return _join((*(refusal_of_memory(own, pod, cluster) for own in cuts), *reasons))
+    cuts = {own.resource: own.after for own in edits if isinstance(own, LowerRequest)}
+    return _join((refusal_of_memory(cuts, pod, cluster) if cuts else "", *reasons))
 
 
-def refusal_of_memory(request: int, pod: Pod, cluster: ClusterView) -> str:
-    """Return why the pod's operator would refuse this memory request; empty if it would not."""
+def refusal_of_memory(cuts: Mapping[str, int], pod: Pod, cluster: ClusterView) -> str:
+    """Return why the pod's operator would refuse these lower requests; empty if it would not."""
     top = operator_of_pod(pod, cluster.snapshot)
     item = top and cluster.snapshot.custom_resource(top.group, top.kind, pod.namespace, top.name)
-    return memory_refusal(Place(item), request) if item else ""
+    return memory_refusal(Place(item), cuts) if item else ""
 
 
 def preemption_harm(
-    pod: Pod, candidate: Candidate, get_nodes: Callable[[Sequence[Pod]], bool]
+    pod: Pod, cluster: ClusterView, candidate: Candidate, get_nodes: Callable[[Sequence[Pod]], bool]
 ) -> str:
     """Return the reason not to raise a pod's priority, given the evictions that would follow.
 
-    Evictions count as harm, except for a DaemonSet pod, which can use no other node. It may evict
-    pods if their replacements get a node and no disruption budget is violated. `get_nodes` returns
-    whether the replacements of the given pods all get a node, possibly a new one.
+    Evictions count as harm, except for a pod that is tied to its node. It may evict pods if their
+    replacements get a node and no disruption budget is violated. `get_nodes` returns whether the
+    replacements of the given pods all get a node, possibly a new one.
     """
     victims = [victim.pod for victim in candidate.victims]
     evicts = f"it would evict {join_names([victim.key for victim in victims])}"
@@ -109,7 +108,16 @@ def preemption_harm(
         return f"{evicts}, which nothing recreates"
     if not all(owned) or any(map(is_one_per_node, victims)) or not get_nodes(victims):
         return _left_without_node(victims)
-    return "" if is_one_per_node(pod) and not candidate.violations else evicts
+    return "" if _is_tied(pod, cluster) and not candidate.violations else evicts
+
+
+def _is_tied(pod: Pod, cluster: ClusterView) -> bool:
+    """Return whether the pod is a DaemonSet's, or an operator's with its data on a single node."""
+    volumes = bound_volumes(pod, cluster.snapshot) if operator_of_pod(pod, cluster.snapshot) else ()
+    return is_one_per_node(pod) or any(
+        terms and sum(reaches(terms, node.labels) for node in cluster.nodes.values()) == 1
+        for terms in (affinity_of(volume) for _, volume in volumes)
+    )
 
 
 def _left_without_node(victims: Sequence[Pod]) -> str:

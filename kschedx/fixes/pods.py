@@ -319,7 +319,8 @@ class _PodProblem(FixProblem[Trial]):
             return Fix(edits, nodes=(best.node,), evicts=evicts)
         after = cluster.without_pods(evicts)
         after = self.scheduler.bind(cluster.view(pod), after, best.node)
-        if reason := preemption_harm(self.pod, best, partial(self._get_nodes, cluster=after)):
+        get_nodes = partial(self._get_nodes, cluster=after)
+        if reason := preemption_harm(self.pod, cluster, best, get_nodes):
             return Fix(edits, harm=reason)
         moved = agree(len(evicts), "pod gets another node", "pods get other nodes")
         return Fix(edits, nodes=(best.node,), evicts=evicts, prices=(f"The evicted {moved}.",))

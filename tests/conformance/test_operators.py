@@ -25,7 +25,9 @@ def test_pods_and_patches_are_those_of_the_real_operator(kind, tmp_path):
 
     assert [(seed, own.details) for seed, own in found if own.outcome == WRONG] == []
     counts = Counter((own.about, own.outcome) for _, own in found)
-    recorded = sum(len(trial["fixes"]) for each in records for trial in each["trials"])
+    # A patch that the operator refused stays in its record, so that printing it again is wrong.
+    fixes = (own for each in records for trial in each["trials"] for own in trial["fixes"].values())
+    recorded = sum("refusal" not in own for own in fixes)
     assert counts["patch", EQUAL] == recorded + sum(len(each["drains"]) for each in records)
     for about in ("new", "changed"):
         assert counts[about, EQUAL] > 2 * counts[about, NOT_CHECKED]

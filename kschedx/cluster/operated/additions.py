@@ -77,7 +77,9 @@ def _with_helper(stated: list[Plain], helper: Helper, place: Place) -> list[Plai
     container = {"name": helper.name, RESOURCES: place.value(helper.replaced_by, default)}
     others = [own for own in stated if own.get("name") != helper.name]
     container = patched(container, next((own for own in stated if own not in others), {}))
-    return [container, *others] if helper.is_first else [*others, container]
+    last = next((n for n, own in enumerate(stated) if own not in others), len(others))
+    others.insert(0 if helper.is_first else last, container)
+    return others
 
 
 def unknown_additions(place: Place, spec: Plain) -> Iterator[str]:

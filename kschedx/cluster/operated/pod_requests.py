@@ -7,7 +7,7 @@ pkg/operator/ceph/cluster/osd/{osd,spec}.go of Rook 1.20.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from math import prod
 from typing import Any, Final
 
@@ -27,6 +27,7 @@ Resources = dict[str, Any]
 
 _SIDES: Final = ("requests", "limits")
 _JVM_SIZE: Final = lazy_compile(r"(\d{1,9})([kmgtp]?)b?")
+_HUGE_PAGES: Final = "hugepages-"
 _POSTGRES_SIZE: Final = lazy_compile(r"(\d{1,12})(?: *([kMGT]?)B)?")
 _MILLI_PER_VIRTUAL_CPU: Final = 100
 """The request for each CPU of a machine with KubeVirt's default cpuAllocationRatio of 10."""
@@ -62,8 +63,8 @@ def invalid_fields(place: Place) -> Iterator[ResourceField]:
             yield from place.fields(path)
 
 
-def memory_refusal(place: Place, request: int | None = None) -> str:
-    """Return why the webhook refuses a memory request in bytes, by default the stated one."""
+def memory_refusal(place: Place, cuts: Mapping[str, int] | None = None) -> str:
+    """Return why the webhook refuses the memory request, once `cuts` replace the stated amounts."""
     path, stated = place.rules.memory_floor, place.setting(RESOURCES, {})
     size = _POSTGRES_SIZE.fullmatch(str(place.value(path, "")))
     if size is None:
@@ -73,13 +74,10 @@ def memory_refusal(place: Place, request: int | None = None) -> str:
         size[2] if size[2] is not None else "M"
     )
     requests = stated.get("requests", {})
-    request = amount(MEMORY, requests.get(MEMORY, 0)) if request is None else request
-    pages = [
-        amount(MEMORY, own)
-        for name, own in (requests | stated.get("limits", {})).items()
-        if name.startswith("hugepages-")
-    ]
-    refuses = request and max((request, *pages)) < floor
+    pages = {k: v for k, v in stated.get("limits", {}).items() if k.startswith(_HUGE_PAGES)}
+    sizes = {k: amount(MEMORY, v) for k, v in (requests | pages).items()} | dict(cuts or {})
+    usable = (own for name, own in sizes.items() if name.startswith((MEMORY, _HUGE_PAGES)))
+    refuses = sizes.get(MEMORY) and max(usable) < floor
     return f"its operator refuses a memory request below spec.{path}, {size[0]}" if refuses else ""
 
 

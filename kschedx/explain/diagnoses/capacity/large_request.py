@@ -241,7 +241,7 @@ class PodTooLarge(LacksRoom):
         memory = (
             shortage.usable(shortage.roomiest(MEMORY), MEMORY) if MEMORY in shortage.common else 0
         )
-        if refusal := refusal_of_memory(memory, evidence.pod, evidence.cluster):
+        if refusal := refusal_of_memory({MEMORY: memory}, evidence.pod, evidence.cluster):
             notes.append(f"As {refusal}, lower that too.")
         yield ManualStep(
             f"Lower the pod's requests to at most {join_names(limits)}, if that is enough for it.",
