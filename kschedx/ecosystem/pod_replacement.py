@@ -1,11 +1,8 @@
 """How operators replace their named pods: one row for each kind of custom resource.
 
 All of them delete a pod first, and then create one with the same name and claims. The rows were
-read from the sources of CloudNativePG 1.30, Strimzi 1.2, ECK 3.5, Zalando's operator 2.0, the
-Prometheus operator 0.93 and RabbitMQ's operator 2.22.
-
-The last table has the groups of pods that restart together if one of them is deleted. Its versions
-are those named in `operators.py`.
+read from the sources of CloudNativePG 1.30, Strimzi 1.2, ECK 3.5, Zalando's operator 1.14, the
+Prometheus operator 0.93 and RabbitMQ's operator 2.22. `RESTART_GROUPS` has those of `operators.py`.
 """
 
 from __future__ import annotations
@@ -28,10 +25,7 @@ class Role(Record):
     open_order: bool = False
     """Whether lag or leadership decides the order within the role, which no snapshot shows."""
     one_at_a_time: bool = False
-    """Whether only one pod of the role may be down, whatever `max_unavailable` allows.
-
-    The last pod of such a role also waits until no other pod is outdated.
-    """
+    """Whether only one pod of the role may be down, and its last pod waits for all other roles."""
 
 
 class StuckPod(Enum):
@@ -88,6 +82,10 @@ class Replacement(Record, kw_only=True):
     stuck: StuckPod = StuckPod.NONE
     risk_when_stuck: str = ""
     """A sentence on harm that the operator may do later, while a replacement is Pending."""
+    delay: str = ""
+    """A sentence on how long it takes to act on a change, while a replacement is Pending."""
+    is_compared: bool = False
+    """Whether tests/judges/databases runs the real operator."""
     ignores_priority: bool = False
     """Whether a pod is not replaced if only its priority class changes."""
     init_containers_follow: bool = False
@@ -151,6 +149,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
         highest_first=True,
         hold=HoldSetting("primaryUpdateStrategy", "supervised"),
         stuck=StuckPod.UNSCHEDULABLE,
+        is_compared=True,
         ignores_priority=True,
         init_containers_follow=True,
     ),
@@ -201,9 +200,9 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
             Role("replica"),
             Role("primary", (("spilo-role", "master"), ("spilo-role", "primary"))),
         ),
-        counts_later_pods=False,
-        stuck=StuckPod.ANY,
-        risk_when_stuck="Zalando's operator 2.0 may then delete one more old replica at each sync.",
+        is_compared=True,
+        risk_when_stuck="From 2.0, Zalando's operator may replace an old replica at each sync, stuck or not.",
+        delay="Its operator may need 10 minutes to notice, and 30 more to replace the other pods.",
     ),
     ("monitoring.coreos.com", "Alertmanager"): _PROMETHEUS,
     ("monitoring.coreos.com", "Prometheus"): _PROMETHEUS,

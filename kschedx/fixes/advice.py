@@ -23,7 +23,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import AddNode, NodeEdit
 from kschedx.fixes.edits.placement import ChangeHostPort
 from kschedx.fixes.fix import Fix, Fixes, steps
-from kschedx.fixes.lasting import Lasting, make_lasting, template_source
+from kschedx.fixes.lasting import Lasting, make_lasting, template_source, with_deletion
 from kschedx.fixes.owners import find_object, operator_of_pod
 from kschedx.fixes.prices import Restart, eviction_sentences, group_clause, restart_of
 from kschedx.fixes.recreation import recreatable, written_spec
@@ -87,7 +87,7 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
     fix = replace(fix, dips=fix.dips or tuple(filter(None, [restart.dip])))
     places = _places(fix, words)
     lasting = tuple(dict.fromkeys(sentence for place in places for sentence in place.sentences))
-    if any(step.code == RecreatePods.code for step in fix.steps):  # the fix says so already
+    if any(own.step.code == RecreatePods.code for own in places):  # the fix says so already
         lasting = tuple(sentence for sentence in lasting if sentence != MAY_NEED_DELETION)
     fix = replace(fix, steps=tuple(place.step for place in places), lasting=lasting)
     diffs = (*_diffs(fix.steps, words), *(place.diff for place in places if place.diff))
@@ -135,7 +135,7 @@ def _places(fix: Fix, words: Wording) -> list[Lasting]:
         if edit is not None and places[-1].step.owner:
             in_resource.append(edit)
     if all(place.step.command for place in places if place.step.owner):
-        return places
+        return with_deletion(places, in_resource, words) if in_resource else places
     # Without the whole change of the resource, a deleted pod would come back as it is.
     return [
         replace(place, step=replace(place.step, command=""))

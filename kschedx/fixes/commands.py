@@ -25,7 +25,7 @@ _OPTION: Final = lazy_compile(
     re.DOTALL,
 )
 """Pattern of the long kubectl options that these commands may contain."""
-_KUBECTL: Final = lazy_compile(r"""'[^']*'|"[^"]*"|(?:^|(?<=[&|;] ))kubectl(?= )""")
+_KUBECTL: Final = lazy_compile(r"""'[^']*'|"[^"]*"|(?:^|(?<=[&|;] )|(?<=^while ))kubectl(?= )""")
 """Pattern that finds each call of kubectl in a command line.
 
 It also matches quoted arguments, so that the word "kubectl" inside them can be skipped.
@@ -101,6 +101,13 @@ def merge_patch_command(kind: str, namespace: str, name: str, patch: object) -> 
     """Return the kubectl command that applies a merge patch, which custom resources accept."""
     item = f"{kind.lower()}/{name}"
     return kubectl("patch", item, "-n", namespace, "--type=merge", "-p", compact_json(patch))
+
+
+def await_revision_command(namespace: str, name: str, old: str) -> str:
+    """Return a command that waits until a StatefulSet has another revision than `old`."""
+    path = "jsonpath={.status.updateRevision}"
+    get = kubectl("get", f"statefulset/{name}", "-n", namespace, "-o", path)
+    return get and old and f"while {get} | grep -qxFe {shlex.quote(old)}; do sleep 5; done"
 
 
 class ResourcePatch(Record):

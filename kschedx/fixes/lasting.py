@@ -9,10 +9,12 @@ from typing import Any, Final
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.json_patch import apply_patch, as_document
 from kschedx.api.meta import Object
+from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.operated.pod_sets import REQUIRED, with_value
-from kschedx.cluster.ownership import controllers, top_controller_of
+from kschedx.cluster.ownership import controllers, template_owner, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.template_differences import node_rules
 from kschedx.ecosystem.compared_operators import COMPARED, NOT_COMPARED
@@ -26,11 +28,14 @@ from kschedx.ecosystem.operators import (
     RESOURCES,
     SELECTOR,
 )
-from kschedx.ecosystem.pod_replacement import REPLACEMENTS
+from kschedx.ecosystem.pod_replacement import REPLACEMENTS, UNLISTED
 from kschedx.ecosystem.replica_scalers import HPA, SCALERS_BY_LABEL
+from kschedx.fixes.commands import await_revision_command
 from kschedx.fixes.diffs import Diff, diff_of
+from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import KUBELET, Edit, PodEdit, Step, Wording
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.owners import (
     Operated,
     deliverer,
@@ -98,6 +103,26 @@ def make_lasting(
         return Lasting(step)
     step = replace(step, deployed_by=source.name, command="" if source.reverts else step.command)
     return Lasting(step, source.sentences(f"{target.kind} {target.name}"))
+
+
+def with_deletion(places: list[Lasting], edits: Sequence[Edit], words: Wording) -> list[Lasting]:
+    """End the patches of a custom resource by deleting its Pending pod, if nothing replaces that.
+
+    The deletion waits until the operator has passed the change on to the pod's StatefulSet.
+    """
+    pod, snapshot = words.pod, words.cluster.snapshot
+    item, top = template_owner(pod, snapshot), operator_of_pod(pod, snapshot)
+    real, changes = snapshot.get(Pod, pod.key), [e for e in edits if isinstance(e, PodEdit)]
+    if not (top and changes and real and real.pending):
+        return places
+    row, wait = REPLACEMENTS.get((top.group, top.kind), UNLISTED), ""
+    if isinstance(item, StatefulSet) and top.known.then and not item.replaces_waiting_pods:
+        wait = await_revision_command(item.namespace, item.name, item.status.update_revision)
+    elif not (row.ignores_priority and all(isinstance(e, RaisePriority) for e in changes)):
+        return places
+    step = replace(RecreatePods((pod.key,)).step(pod, words.cluster), prerequisite=wait)
+    others = (own for own in places if own.step.code != step.code)
+    return [*others, Lasting(step, (row.delay,) if row.delay else ())]
 
 
 def _is_refused(step: Step, item: Object, words: Wording) -> bool:
@@ -244,6 +269,6 @@ def _fields(
         sentences.append(known.then)
     row = REPLACEMENTS.get((operated.group, operated.kind))
     if own and row is not None and row.ignores_priority and "priorityClassName" in settings:
-        then = "delete the pod afterwards" if pod.metadata.uid else "only new pods get it"
-        sentences.append(f"{row.operator} replaces no pod for a priority class, so {then}.")
+        sentences.append(f"{row.operator} replaces no pod for a priority class.")
+        sentences.append(MAY_NEED_DELETION if pod.metadata.uid else "Only new pods get it.")
     return sentences, diff

@@ -99,13 +99,13 @@ def test_all_counts_each_resource_once_and_states_its_basis():
     assert {
         f"{r.workload.kind} {r.workload.name}": r.controller_basis for r in report.rollouts
     } == {
-        "Cluster pg": "source",
+        "Cluster pg": "compared",
         "Elasticsearch es": "source",
         "Kafka k": "source",
         "Ledger l": "assumed",
         "StatefulSet prometheus-k8s": "compared",
         "StatefulSet prometheus-k8s-shard-1": "compared",
-        "postgresql z": "source",
+        "postgresql z": "compared",
     }
     assert "the pods of Ledger are replaced one at a time" in report.warnings[-1]
 

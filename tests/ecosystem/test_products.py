@@ -105,7 +105,14 @@ def test_tolerations_of_zalando_replace_the_default(report: Any, keys: str, fail
     tolerations = [{"key": key, "operator": "Exists"} for key in keys.split()]
     new = changed("zalando-default-toleration", "postgresql", tolerations=tolerations)
     findings = report(items, "check", manifests=new)["findings"]
-    assert any(own["severity"] == "error" for own in findings) == fails
+    (finding,) = (own for own in findings if own["severity"] == "error")
+    # With the right tolerations, it is enough to delete the pod that is Pending already.
+    assert ('"recreate-pods"' not in json.dumps(finding)) == fails
+
+
+def test_nodes_without_a_zone_can_be_labelled_for_a_rack(report: Any) -> None:
+    (answer,) = report("strimzi-rack-1", "why", "app/ev-b-0")["explanations"]
+    assert "Give each node the label topology.kubernetes.io/zone" in json.dumps(answer["fixes"])
 
 
 def test_budget_by_role_waits_for_health(report: Any) -> None:

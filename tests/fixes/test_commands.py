@@ -8,6 +8,7 @@ import pytest
 
 from kschedx.cli.main import run
 from kschedx.fixes.commands import (
+    await_revision_command,
     delete_command,
     join_commands,
     kschedx,
@@ -52,6 +53,14 @@ def test_a_pod_called_all_is_not_deleted_by_name(
     assert "delete default/--all on n1" in out
     assert "label n1 --all=x" not in out  # no node can have it
     assert not [line for line in out.splitlines() if "kubectl" in line and "--all" in line]
+
+
+def test_the_wait_for_a_revision_gets_options_and_quotes_its_values() -> None:
+    line = await_revision_command("default", "db", "-x; y")
+
+    assert with_options(line, ["--context=a"]).startswith("while kubectl --context=a get ")
+    assert " | grep -qxFe '-x; y'; do " in line
+    assert await_revision_command("default", "db", "") == ""
 
 
 def test_options_go_to_every_kubectl_and_into_no_argument() -> None:

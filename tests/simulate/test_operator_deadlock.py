@@ -33,6 +33,7 @@ CASES = [
         operators.cloudnative_pg("x", "3", *NODES, primary=2),
         ["x-3", "x-1", "x-2"],
         "spec.priorityClassName. CloudNativePG replaces no pod for a priority class",
+        "compared",
     ),
     Case(
         "kafka/x",
@@ -51,6 +52,7 @@ CASES = [
         operators.zalando("x", "3", *NODES),
         ["x-1", "x-2", "x-0"],
         "spec.podPriorityClassName",
+        "compared",
     ),
     Case(
         "prometheus/x",

@@ -396,9 +396,9 @@ def test_init_container_of_cloudnative_pg_shrinks_with_the_database():
 
 
 @pytest.mark.parametrize(
-    ("pods", "picks_up"), [(cloudnative_pg, True), (eck, True), (zalando, True), (unlisted, False)]
+    ("pods", "picks_up"), [(cloudnative_pg, True), (eck, True), (zalando, False), (unlisted, False)]
 )
-def test_rollback_replaces_the_pending_pod_unless_the_operator_is_unknown(pods, picks_up):
+def test_rollback_replaces_the_pending_pod_only_with_some_operators(pods, picks_up):
     report = upgrade(cluster(BIG, pods("x", "1", *THREE)), "x", requests=[("", {"cpu": "100"})])
     assert (report.outcome, report.worst.undo.helps) == ("deadlock", picks_up)
 

@@ -14,10 +14,11 @@ from kschedx.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.api.similar import meant_name
 from kschedx.api.words import agree, as_sentence, few_names, format_count
 from kschedx.api.workloads.job import CronJob, Job
-from kschedx.api.workloads.workload import Templated, Workload
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import REVISION_LABEL, Templated, Workload
 from kschedx.cluster.events import Reported
 from kschedx.cluster.names import object_name
-from kschedx.cluster.ownership import ordinal, pods_of, template_owner
+from kschedx.cluster.ownership import ordinal, owner_of, pods_by_owner, pods_of, template_owner
 from kschedx.cluster.programs import programs_of
 from kschedx.cluster.revisions import (
     FieldChange,
@@ -32,6 +33,7 @@ from kschedx.cluster.revisions import (
 )
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS
+from kschedx.ecosystem.pod_replacement import REPLACEMENTS
 from kschedx.explain.diagnoses.common_steps import edit_step
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.lead import Certainty, Lead
@@ -42,6 +44,7 @@ from kschedx.fixes.commands import delete_command, describe_command, kubectl
 from kschedx.fixes.edits.corrections import CorrectValue, UndoRollout
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.owners import operator_of_pod, pause_of, whole_resource
 
 _PLACEMENT: Final = lazy_compile(
     r"\bresources\.|hostPort|claimName|ClassName|^(nodeSelector|affinity|tolerations|topology|schedul)"
@@ -125,6 +128,7 @@ def compared(evidence: Evidence, reason: str) -> Iterator[Lead]:
     yield from filter(
         None, [lead or _outdated(owner, evidence) or _last_change(owner, evidence, reason)]
     )
+    yield from () if pod.spec.node_name else _rollout_waits(owner, evidence)
 
 
 def _symptom(progress: StartProgress) -> Reported | None:
@@ -282,3 +286,40 @@ def _last_change(owner: Object | None, evidence: Evidence, reason: str) -> Lead 
         if undo
         else (),
     )
+
+
+def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead]:
+    """Yield a lead if an operator has replaced this pod, and now keeps Ready ones with an old spec."""
+    pod, snapshot = evidence.pod, evidence.snapshot
+    top = operator_of_pod(pod, snapshot)
+    top = top and whole_resource(top, pod)
+    row = top and REPLACEMENTS.get((top.group, top.kind))
+    if not (top and row) or pause_of(top, pod.namespace, snapshot):
+        return
+    if isinstance(owner, StatefulSet):
+        is_rolled = (row.deletes_pods or owner.replaces_pods) and not owner.partition
+        if not is_rolled or pod.labels.get(REVISION_LABEL) != owner.status.update_revision:
+            return
+    elif owner is not None:
+        return
+
+    def version(own: Pod) -> object:
+        return own.labels.get(REVISION_LABEL) or [
+            (c.image, c.resources) for c in own.spec.containers
+        ]
+
+    created, controller = pod.metadata.creation_timestamp or "", owner_of(pod.metadata)
+    old = sum(
+        own.ready
+        and version(own) != version(pod)
+        and (own.metadata.creation_timestamp or "") < created
+        for own in (pods_by_owner(snapshot).get(controller, ()) if controller else ())
+    )
+    if old:
+        message = (
+            f"the rollout of {top} waits for this pod, and keeps {format_count(old, 'old pod')}"
+        )
+        subject = f"{top.kind} {pod.namespace}/{top.name}"
+        yield Lead(
+            "rollout-waits", subject, message, Certainty.SEEN, sentences=(as_sentence(message),)
+        )

@@ -136,9 +136,8 @@ class RecreatePods(Edit):
 
     def describe(self, words: Wording) -> str:
         they = agree(len(self.pods), "it is", "they are")
-        return (
-            f"Delete {words.names(self.pods)}, so that {they} recreated from the current template."
-        )
+        action = "Once the change is applied, delete" if words.new else "Delete"
+        return f"{action} {words.names(self.pods)}, so that {they} recreated from the current template."
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(Pod, self.pods)

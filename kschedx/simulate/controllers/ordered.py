@@ -185,7 +185,7 @@ class OrderedController(Controller[NamedPods]):
         self._may_recover = up < len(pods)
         """Whether a pod that is down explains the health, which then recovers with that pod."""
         self._recovered = False
-        if not item.deletes_pods:
+        if self.row.is_compared or not item.deletes_pods:
             self.basis = Basis.COMPARED
         elif self.row is UNLISTED:
             self.basis = Basis.ASSUMED

@@ -403,7 +403,7 @@ class RolloutTeller:
                 yield f"Its new pods may be refused too: {refusal.message}."
         yield from self._effects_on_others()
         pending = stuck if outcome.stops and stuck is not None and not stuck.node else None
-        if pending is not None and self._run.old > 1:
+        if pending is not None and (self._run.old > 1 or pending in self._rollout.old):
             yield from filter(None, [self._rollout.controller.risk_when_stuck()])
         yield from story.autoscaler_sentences(self._world, pending)
         if self._rollout.complete and (missed := self._rollout.missed_deadline) is not None:
