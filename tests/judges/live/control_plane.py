@@ -259,8 +259,12 @@ class ControlPlane:
         raise AssertionError(f"the API server did not come up:\n{log}")
 
     def _ready(self) -> bool:
-        """The default namespace exists once the server's own controllers have run."""
-        return self.api.call("GET", "/api/v1/namespaces/default")[0] == 200
+        """The default namespace exists once the server's own controllers have run.
+
+        The controller manager exits if the server is not healthy within 10 seconds.
+        """
+        paths = ("/api/v1/namespaces/default", "/healthz")
+        return all(self.api.call("GET", path)[0] == 200 for path in paths)
 
     def _stop(self) -> None:
         self.api.close()

@@ -20,7 +20,7 @@ _OF_LWS: Final = {
 }
 
 
-def _documents(path: Path) -> Iterator[Raw]:
+def documents_in(path: Path) -> Iterator[Raw]:
     return filter(None, yaml.load_all(path.read_text(), yaml.CSafeLoader))
 
 
@@ -50,12 +50,12 @@ def _install(name: str, home: Path, plane: ControlPlane, folder: Path) -> tuple[
     port, certificates = free_port(), folder / "webhook"
     for path in sorted(home.glob("config/crd/bases/*.yaml")):
         plane.api.create(
-            "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", next(_documents(path))
+            "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", next(documents_in(path))
         )
     trust = (
-        {"caBundle": _certificate(certificates)} if name == "lws" else {}
+        {"caBundle": make_certificate(certificates)} if name == "lws" else {}
     )  # Kruise makes its own
-    for item in _documents(home / "config/webhook/manifests.yaml"):
+    for item in documents_in(home / "config/webhook/manifests.yaml"):
         item["metadata"]["name"] = f"{name}-{item['metadata']['name']}"
         item["webhooks"] = list(filter(_is_wanted, item["webhooks"]))
         for hook in item["webhooks"]:
@@ -98,7 +98,7 @@ def _is_wanted(hook: Raw) -> bool:
     )
 
 
-def _certificate(folder: Path) -> str:
+def make_certificate(folder: Path) -> str:
     folder.mkdir()
     request = "req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.crt -subj /CN=webhook"
     command = ["openssl", *request.split(), "-addext", "subjectAltName=IP:127.0.0.1"]

@@ -1,0 +1,39 @@
+"""Upgrades, deadlocks and pasted fixes, against records of the whole database operators."""
+
+from pathlib import Path
+
+import pytest
+
+from kschedx.ecosystem.pod_replacement import REPLACEMENTS
+from tests.judges.databases.compare import differences
+from tests.judges.databases.generate import KINDS
+from tests.judges.operators.record import read
+
+FOLDER = Path(__file__).parents[1] / "fixtures" / "conformance" / "databases"
+
+
+def test_exactly_the_judged_operators_count_as_compared():
+    judged = {(version.partition("/")[0], kind) for version, kind in KINDS.values()}
+    compared = {key for key, row in REPLACEMENTS.items() if row.is_compared}
+
+    assert compared == {key for key in judged if REPLACEMENTS[key].deletes_pods}
+
+
+@pytest.mark.parametrize("operator", KINDS)
+def test_upgrades_end_as_with_the_real_operator(operator, tmp_path):
+    records = read(FOLDER / f"{operator}.jsonl.gz")
+
+    assert [(own["id"], said) for own in records for said in differences(own, tmp_path)] == []
+    assert all(any(key in own for own in records) for key in ("fixed", "rolled_back"))
+
+
+def test_the_judge_notices_another_order_and_a_fix_that_fails(tmp_path):
+    records = read(FOLDER / "zalando.jsonl.gz")
+    whole = next(own for own in records if not own["trouble"] and own["deleted"][1:])
+    stuck = next(own for own in records if "fixed" in own)
+
+    whole["deleted"].reverse()
+    stuck["fixed"] = stuck["after"]
+
+    assert any(own.startswith("order") for own in differences(whole, tmp_path))
+    assert [own[:26] for own in differences(stuck, tmp_path)] == ["the commands do not end it"]

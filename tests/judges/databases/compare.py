@@ -1,0 +1,173 @@
+"""What differs between kschedx and the record of one real upgrade. No cluster is needed."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+
+from kschedx.api.release import parse_release
+from kschedx.gate.delivery import ManifestChange, plan_delivery
+from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.simulate.scenarios.rollout.description import describe
+from kschedx.simulate.scenarios.rollout.report import RolloutRun
+from kschedx.simulate.scenarios.rollout.rollout import Rollout
+from kschedx.snapshot.files.manifests import parse_manifests
+from tests.builders import control_plane
+from tests.conformance.rollouts import every_order
+from tests.judges.databases.generate import NAME
+from tests.judges.databases.stand_ins import is_instance, is_ready
+from tests.judges.live.control_plane import Raw
+from tests.judges.workloads.compare import MAX_ORDERS
+from tests.loading import snapshot_from_objects
+from tests.questions import ask
+
+
+def summary(pod: Raw) -> Raw:
+    main = pod["spec"]["containers"][0]
+    return {
+        **{key: pod["metadata"][key] for key in ("name", "uid")},
+        "node": pod["spec"].get("nodeName", ""),
+        "ready": is_ready(pod),
+        "image": main["image"],
+        "cpu": main["resources"]["requests"]["cpu"],
+    }
+
+
+def _first_pods(record: Raw) -> list[Raw]:
+    return [own for own in record["before"]["items"] if own["kind"] == "Pod" and is_instance(own)]
+
+
+def is_done(record: Raw, pods: Sequence[Raw]) -> bool:
+    """Whether all pods are new, Ready and alike."""
+    old = {own["metadata"]["uid"] for own in _first_pods(record)}
+    new = [own for own in pods if own["ready"] and own["uid"] not in old]
+    return len(new) == len(old) and len({(own["image"], own["cpu"]) for own in new}) == 1
+
+
+def answer(record: Raw, folder: Path, *words: str) -> str:
+    """Run a command. The words "before", "stuck", "old" and "new" stand for files of the record."""
+    files = {key: folder / f"{key}.json" for key in words if isinstance(record.get(key), dict)}
+    for key, path in files.items():
+        path.write_text(json.dumps(record[key]))
+    options = ("-n", record["id"], "--complete", "--k8s-version", record["version"].lstrip("v"))
+    said = ask(*(str(files.get(word, word)) for word in words), *options)
+    assert said.out, said.err
+    return said.out
+
+
+def _upgrade(record: Raw) -> tuple[str, ...]:
+    target = f"{record['new']['kind'].lower()}/{NAME}"
+    return "simulate-upgrade", target, "--to", "new", "--base", "old", "-f", "before"
+
+
+def _why(record: Raw) -> tuple[str, ...]:
+    return "why", next(own["name"] for own in record["after"] if not own["node"]), "-f", "stuck"
+
+
+def commands_for(record: Raw, folder: Path) -> list[str]:
+    """Return the lines of `--fix N`, for the first fix that changes something by commands alone."""
+    is_before = record["paste"] == "before"
+    words = _upgrade(record) if is_before else _why(record)
+    report = json.loads(answer(record, folder, *words, "-o", "json"))
+    fixes = report["fixes"] if is_before else report["explanations"][0]["fixes"]["items"]
+    for number, fix in enumerate(fixes, 1):
+        if fix["replayed"] and all(own["command"] for own in fix["steps"]):
+            text = answer(record, folder, *words, "--fix", str(number))
+            return [line for line in text.splitlines() if line and not line.startswith("#")]
+    return []
+
+
+def _by_role(record: Raw, names: Sequence[str]) -> list[str]:
+    """Hide which replica is which, if their lag decides the order. No snapshot shows it."""
+    labels = {own["metadata"]["name"]: own["metadata"]["labels"] for own in _first_pods(record)}
+    if not any(record["lags"]):
+        return list(names)
+    return [labels[name].get("cnpg.io/instanceRole", name) for name in names]
+
+
+def _runs(record: Raw) -> Iterator[RolloutRun]:
+    """Yield the simulation of the change in each order of events."""
+    release = parse_release(record["version"])
+    items = (json.dumps(own).encode() for own in record["before"]["items"])
+    snapshot = snapshot_from_objects(items, release)
+    new, old = (parse_manifests(json.dumps(record[key]), key) for key in ("new", "old"))
+    steps = [
+        own.rollable for own in plan_delivery(ManifestChange(new, old), snapshot, release).targets
+    ]
+    rollout = Rollout(control_plane(KubeScheduler(release)), snapshot, steps, deletes_old_pods=True)
+    return (describe(rollout.simulate(choices)) for choices in every_order(MAX_ORDERS))
+
+
+def _run_differences(record: Raw, run: RolloutRun) -> Iterator[str]:
+    def names(keys: Iterable[str]) -> list[str]:
+        return _by_role(record, [key.partition("/")[2] for key in keys if f"/{NAME}-" in key])
+
+    pending = [own["name"] for own in record["after"] if not own["node"]]
+    deleted = names(own.pod for own in run.timeline if own.event == "deleted")
+    pairs = {
+        "order": (_by_role(record, record["deleted"]), deleted),
+        "stuck": (_by_role(record, pending), names(run.stuck if run.outcome.stops else ())),
+        "fewest Ready pods": (record["lowest"], run.ready.lowest),
+    }
+    for name, (real, said) in pairs.items():
+        if real != said:
+            yield f"{name}: real {real}, kschedx {said}"
+
+
+def _verdicts(record: Raw) -> tuple[str, ...]:
+    """Return the outcomes that describe the real upgrade."""
+    if record["paste"] == "before" or "stuck" in record:
+        return ("deadlock",)
+    if not record["deleted"]:  # nothing was to be replaced, or nothing may be
+        return "completes", "held"
+    return ("completes" if is_done(record, record["after"]) else "held",)
+
+
+def differences(record: Raw, folder: Path) -> Iterator[str]:
+    """Yield what is wrong in the prediction, in `why`, and in the effect of the pasted commands."""
+    words = (*_upgrade(record), "--no-fixes", "--no-new-pods", "-o", "json")
+    report = json.loads(answer(record, folder, *words))
+    if report["outcome"] == "not-checked" and "OnDelete" in json.dumps(record["new"]):
+        yield from (f"the operator has replaced {name}" for name in record["deleted"])
+        return
+    if report["outcome"] not in _verdicts(record):
+        yield f"outcome: real {_verdicts(record)[0]}, kschedx {report['outcome']}"
+    if record["paste"] != "before":
+        yield from min((list(_run_differences(record, run)) for run in _runs(record)), key=len)
+    if not record["trouble"] and not any(record["lags"]):  # then the order on the screen is right
+        shown = [own["pod"] for own in report["worst"]["timeline"] if own["event"] == "deleted"]
+        if shown != [f"{record['id']}/{name}" for name in record["deleted"]]:
+            yield f"shown order: real {record['deleted']}, kschedx {shown}"
+    if "stuck" in record:
+        yield from _why_differences(record, folder)
+    if "rolled_back" in record:
+        words = (*_upgrade(record)[:2], "--to", "old", "--base", "new", "-f", "stuck", "-o", "json")
+        said = json.loads(answer(record, folder, *words, "--no-fixes", "--no-new-pods"))["outcome"]
+        real = "completes" if all(own["ready"] for own in record["rolled_back"]) else "deadlock"
+        yield from [f"rollback: real {real}, kschedx {said}"] if said != real else ()
+    if "commands" in record:
+        yield from _fix_differences(record, folder)
+
+
+def _why_differences(record: Raw, folder: Path) -> Iterator[str]:
+    found = json.loads(answer(record, folder, *_why(record), "-o", "json"))["explanations"][0]
+    diagnosis = found["diagnosis"]
+    has_rival = "rival" in record["trouble"]
+    if diagnosis["code"] not in ("volume-on-node", "nodes-full" if has_rival else "pod-too-large"):
+        yield f"why says {diagnosis['code']}"
+    if has_rival and " batch" not in json.dumps(diagnosis):
+        yield "why does not name the rival"
+    has_old = len(record["deleted"]) < len(record["after"])
+    if has_old != any(own["code"] == "rollout-waits" for own in diagnosis["leads"]):
+        yield f"why {'does not say' if has_old else 'says'} that old pods wait for this one"
+
+
+def _fix_differences(record: Raw, folder: Path) -> Iterator[str]:
+    pods = record.get("fixed", record["after"])
+    if commands_for(record, folder) != record["commands"]:
+        yield "these commands are no longer printed"
+    elif not record["commands"]:
+        yield "no fix has commands"
+    elif "refused" in record or not is_done(record, pods):
+        yield f"the commands do not end it: {record.get('refused') or pods}"
