@@ -53,6 +53,7 @@ _PATTERNS: Final = (
     rf"(?i)((?:api[-_]?key|secret|token): )(?!{_NESTED_ERROR}){_VALUE}",
     r"""(\b[Pp]ass(?:word|phrase) )(?:"[^"]*"|'[^']*'|(?=\S{0,40}[A-Z\d])\S{5,})""",
     r"(\b(?:mysql|mariadb)\w{0,8} .{0,200}?(?<= )-p)\S+",
+    rf"(\b(?:redis-cli .{{0,200}}?-a|(?:sshpass|mongo\w*|\w+ login) .{{0,200}}?-p) ){_VALUE}",
     r"(\b\w+:)[^\s@]+(?=@(?:tcp|unix)\()",
     rf"()(?:(?<![^\W_])(?:{_TOKEN_PREFIXES})|(?<![\w.-])(?:{_SHORT_PREFIXES}))[\w+/=.-]{{5,}}",
     r"()(?<![\w-])[a-z]{2,8}_(?:[a-z\d]{1,6}_)?[A-Za-z\d]{30}[\w=-]*",

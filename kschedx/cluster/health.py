@@ -58,6 +58,8 @@ def fault_of(item: Object, cluster: ClusterView) -> Fault | None:
         age = -(cluster.calendar.seconds(item.spec.renew_time) or 0)
         stale = age > max(_LEASE_SECONDS, 2 * item.spec.lease_duration_seconds)
         return Fault("has expired", f"was last renewed {format_age(age)} ago") if stale else None
+    if isinstance(item, Node) and item.readiness == "Unknown":
+        return Fault("has stopped reporting", "has stopped reporting, and is probably down")
     status = getattr(item, "status", None)
     for own in failing_conditions(getattr(status, "conditions", ())):
         words = Reported.of(own.reason, own.message).with_words

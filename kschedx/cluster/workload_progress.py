@@ -167,7 +167,9 @@ def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
         allows = format_count(item.status.disruptions_allowed, "disruption")
         return f"it covers {some}{f' with {down} not Ready' if down else ''}, and allows {allows}"
     if isinstance(item, Node):
-        state = "is cordoned" if item.spec.unschedulable else f"has {some}"
+        taints = [own.key for own in item.spec.taints if own.effect != "PreferNoSchedule"]
+        state = f"has the taint {few_names(taints)}" if taints else f"has {some}"
+        state = "is cordoned" if item.spec.unschedulable else state
         return f"it {fault.detail if fault else state}"
     return agree(count, "its only pod runs", f"all its {count} pods run")
 

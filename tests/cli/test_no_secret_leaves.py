@@ -169,6 +169,9 @@ MESSAGES: Final = (
     "rejected glpat-{}",
     "cannot connect with password {}",
     "mysql -u root -p{} failed",
+    "redis-cli -h db -a {} ping",
+    "sshpass -p {} ssh",
+    "docker login -u ci -p {}",
     "dial root:{}@tcp(db:3306)/shop",
 )
 """The ways in which runtimes, mount helpers and drivers quote a credential."""

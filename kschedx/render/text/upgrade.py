@@ -9,6 +9,7 @@ from rich.text import Text
 from kschedx.api.words import agree, format_count
 from kschedx.cluster.clock import format_duration, format_time
 from kschedx.fixes.commands import kschedx, source_options
+from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.fix import Fixes
 from kschedx.render import tones
 from kschedx.render.text.fixes import write_what_to_do
@@ -51,7 +52,8 @@ def _write_rollout(page: Page, report: RolloutReport) -> None:
     if page.style.details and report.policies:
         _write_policies(page, report.policies)
     completes = ", and completes" if all(fix.complete for fix in report.fixes) else ""
-    when = "" if report.under_way else " before the rollout"
+    later = any(RecreatePods.code in fix.codes for fix in report.fixes)
+    when = "" if report.under_way or later else " before the rollout"
     heading = f"What to do{when} (each was simulated{completes})"
     simulated = any(fix.replayed for fix in report.fixes)
     refers_to_why = bool(report.already_pending) and not simulated

@@ -12,6 +12,7 @@ from datetime import datetime
 from itertools import starmap
 from typing import Final
 
+from kschedx.api.credentials import without_credentials
 from kschedx.api.errors import KschedxError
 from kschedx.api.event import Event, EventSource
 from kschedx.api.meta import Object, ObjectMeta
@@ -19,7 +20,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.storage import ObjectReference
-from kschedx.api.words import few_names, format_count, join_names, printable
+from kschedx.api.words import few_names, format_count, join_names, printable, quoted
 from kschedx.snapshot import kinds
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.files.builder import SnapshotBuilder
@@ -176,7 +177,7 @@ class Collection:
         """Make drafts of the pods that only events show, and warn of the other lost events."""
         told = {row.message for key in self._drafts for row in self._events.get(key, ())}
         deleted = inference.deleted_pods(row for rows in self._events.values() for row in rows)
-        lost = []
+        lost: dict[str, EventRow] = {}
         for key, rows in self._events.items():
             if key in self._drafts or self._is_stored(key) or key.name in deleted:
                 continue
@@ -189,9 +190,10 @@ class Collection:
                 self._drafts[key] = draft
             elif key.kind != "Pod":
                 about = f"{key.kind} {key.name}" if key.kind else "an object without a name"
-                lost += [f"{row.reason} of {about}" for row in rows if row.type == "Warning"]
+                lost |= {f"{row.reason} of {about}": row for row in rows if row.type == "Warning"}
         if lost:
-            reports = few_names(list(dict.fromkeys(lost)))
+            reports, (first, row) = few_names(list(lost)), next(iter(lost.items()))
+            self._warnings.append(f"{first} says {quoted(without_credentials(row.message), 300)}")
             self._warnings.append(f"to explain {reports}, add kubectl describe of the object")
 
     def _now(self) -> datetime:

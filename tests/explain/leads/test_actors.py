@@ -463,3 +463,16 @@ def test_a_node_without_a_network_names_the_broken_plugin(why: Why) -> None:
     found = why([lacking, *plugin], "node/n1")
 
     assert blamed(found) == [("DaemonSet kube-system/cilium", "seen")]
+
+
+def test_a_node_that_has_stopped_reporting_is_not_called_healthy(why: Why) -> None:
+    dead = node()
+    dead["status"]["conditions"] = [{"type": "Ready", "status": "Unknown"}]
+
+    assert "stopped reporting" in why([dead], "node/n1")["reason"]
+
+
+def test_a_node_with_the_taint_of_a_broken_agent_names_it(why: Why) -> None:
+    items = [own for own in incident("taint") if own["metadata"]["name"] != "web"]
+
+    assert [name for name, _ in blamed(why(items, "node/n1"))] == ["DaemonSet ops/zelkor-agent"]

@@ -312,3 +312,13 @@ def test_message_decides_if_the_claims_are_not_described():
     )
 
     assert diagnosis(f"{nodes}\n\n{pod}")["facts"]["lacking"] == ["the pod's claims"]
+
+
+def test_events_alone_give_the_warning_that_names_the_error():
+    row = "{} Warning Failed pod/web {}".replace(" ", "   ")
+    pull = row.format("8m", 'Failed to pull image "a": 403 Forbidden')
+    head = "LAST SEEN   TYPE   REASON   OBJECT   MESSAGE"
+    placed = "9m   Normal   Scheduled   pod/web   Successfully assigned default/web to n1"
+    text = "\n".join([head, placed, pull, row.format("1m", "Error: ImagePullBackOff"), ""])
+
+    assert "403 Forbidden" in " ".join(diagnosis(text)["story"])

@@ -10,7 +10,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.words import agree, few_names, join_names
 from kschedx.cluster.daemon_pods import target_node_of
-from kschedx.cluster.events import events_of
+from kschedx.cluster.events import Reported, events_of
 from kschedx.cluster.host_ports import ports_overlap
 from kschedx.cluster.units import Unit
 from kschedx.ecosystem.taints import CONTROL_PLANE, TROUBLES
@@ -200,6 +200,8 @@ class FieldsNotRead(NotReplayed):
         return super().state(evidence) if evidence.pod.pending else "has a node"
 
     def reason(self, evidence: Evidence) -> str:
+        if evidence.pod.pending and (warning := _best_warning(evidence)):
+            return f"it has the Warning {warning.reason}"
         what = "why" if evidence.pod.pending else "whether it runs"
         return _reported(evidence.pod) or f"the input does not show {what}"
 
@@ -207,16 +209,24 @@ class FieldsNotRead(NotReplayed):
         yield from self.translation(evidence)
         if not (self.reasons or evidence.pod.spec.node_name):
             yield "It has no message of a scheduler."
-        events = events_of(evidence.snapshot, evidence.pod) if evidence.pod.spec.node_name else ()
-        warnings = [own for own in events if own.warning and own.reason != "FailedScheduling"]
-        if latest := max(warnings, key=lambda own: own.seen_at, default=None):
-            yield f"Its latest warning is {latest.reason}{latest.with_words}."
+        if warning := _best_warning(evidence):
+            yield f"Its events report {warning.reason}{warning.with_words}."
         yield from [evidence.gap.consequence] if evidence.gap else []
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield from self.usual_steps(evidence)
         if evidence.gap is not None:
             yield save_step("the whole objects", evidence.gap.resources or self.resources())
+
+
+def _best_warning(evidence: Evidence) -> Reported | None:
+    """Return the latest Warning of a pod on a node, in the wording that names a known error."""
+    events = events_of(evidence.snapshot, evidence.pod) if evidence.pod.spec.node_name else ()
+    warnings = [own for own in events if own.warning and own.reason != "FailedScheduling"]
+    same = (
+        own for own in warnings if own.meaning and warnings[0].reason in (own.reason, "BackOff")
+    )
+    return next(same, next(iter(warnings), None))
 
 
 def save_step(what: str, resources: str) -> ManualStep:

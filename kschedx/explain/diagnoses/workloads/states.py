@@ -497,6 +497,9 @@ class NoPendingPod(WorkloadDiagnosis):
         item = subject_of(evidence).item
         if isinstance(item, Node) and lacks_network(item):
             yield Need(NeedKind.NETWORK, "", (item.name,))
+        for key in (taint.key for taint in item.spec.taints) if isinstance(item, Node) else ():
+            if is_set_by_a_product(key):
+                yield Need(NeedKind.TAINT, key, (item.name,), certain=False)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         item, pods = subject_of(evidence).item, progress.living(subject_of(evidence).pods)
