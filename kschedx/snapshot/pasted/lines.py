@@ -45,9 +45,10 @@ _OWN_LINE: Final = re.compile(
 )
 """Pattern of the start of a line that is not the rest of the line before."""
 _SCHEDULER_WORDS: Final = """
-    affinity affinity/selector anti-affinity are available claims cpu deallocate didn't found had
-    helpful incoming insufficient match memory new node(s) nodes pod's pods preemption rules schedule
-    scheduling taint taint(s) unschedulable untolerated victims were
+    affinity affinity/selector anti-affinity are available claims constraints cpu deallocate didn't
+    existing found free had have helpful incoming insufficient label many match memory missing new
+    node(s) nodes pod's pods ports preemption requested required rules satisfy schedule scheduling
+    spread taint taint(s) the topology unschedulable untolerated victims were
 """
 _WORDS: Final = frozenset(" ".join((_SCHEDULER_WORDS, *chain(*PHRASES.values()))).lower().split())
 """The words of the messages that kschedx understands."""
@@ -96,7 +97,8 @@ def _unwrapped(lines: list[str]) -> Iterable[tuple[int, str]]:
     for number, (before, line) in enumerate(pairwise(("", *lines)), 1):
         # Copying drops the spaces at the end of a row.
         if width - 1 <= len(before) <= width and line and not _OWN_LINE.match(line):
-            joined[-1][1].append(" " * (width - len(before)) + line)
+            has_space = len(before) < width or _are_two_words(before, line)
+            joined[-1][1].append(" " * has_space + line)
         else:
             joined.append((number, [line]))
     return ((number, "".join(parts)) for number, parts in joined)
@@ -109,7 +111,7 @@ def _terminal_width(lines: list[str]) -> int:
         return 0
     # A terminal breaks at its last column, and an editor before the word that does not fit.
     is_cut = [
-        len(line) == longest and not _are_two_words(line.rpartition(" ")[2], after.split()[0])
+        len(line) == longest and not (line.endswith((".", ",", ":")) or _are_two_words(line, after))
         for line, after in pairwise(lines)
         if after[:1].strip() and len(line) + len(after.split()[0]) >= longest >= len(line)
         if not _OWN_LINE.match(after) and not ("   " in after and " " in after.strip())
@@ -118,10 +120,7 @@ def _terminal_width(lines: list[str]) -> int:
     return longest if 2 * sum(is_cut) > len(is_cut) else 0
 
 
-def _are_two_words(end: str, start: str) -> bool:
+def _are_two_words(line: str, after: str) -> bool:
     """Return whether the end of a line and the start of the next are no parts of one word."""
-    end, start = end.lower(), start.lower().rstrip(".,:")
-    is_whole = end in _WORDS or end.isdecimal()
-    return end.endswith((".", ",", ":")) or (
-        is_whole and start in _WORDS and end + start not in _WORDS
-    )
+    end, start = line.rpartition(" ")[2].lower(), after.partition(" ")[0].lower().rstrip(".,:")
+    return (end in _WORDS or end.isdecimal()) and start in _WORDS and end + start not in _WORDS

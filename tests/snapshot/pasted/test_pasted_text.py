@@ -167,6 +167,17 @@ def test_wrapped_message_is_read_to_its_end(width, between_words):
     assert diagnosis("\n".join(("Events:", *lines)))["code"] == "no-ip-address"
 
 
+def test_two_known_words_stay_apart_although_other_breaks_look_like_a_terminal():
+    row = "  Warning  FailedScheduling  5s  default-scheduler  0/1 nodes are available: 1 node(s) didn't have free"
+    other = f"{'  Normal  Note  9s  agent  ':x<{len(row)}}\nyz\n"
+
+    found = diagnosis(f"Events:\n{other * 2}{row}\nports for the requested pod ports.\n")
+
+    assert found["facts"]["reasons"] == [
+        "node(s) didn't have free ports for the requested pod ports"
+    ]
+
+
 def test_damage_of_several_objects_is_one_warning():
     result = answer(["why"], LOSSY["containers cut"](FULL))
 
