@@ -80,7 +80,7 @@ def test_source_files_in_the_docs_exist() -> None:
 def test_names_in_the_docs_are_defined_in_the_file_beside_them() -> None:
     """Checks phrases such as "`search` in `fixes/search.py`"."""
     places = [
-        (name, PACKAGE / file.removeprefix("kschedx/"))
+        (name, (ROOT if file.startswith(("kschedx/", "tests/")) else PACKAGE) / file)
         for page in PAGES
         for name, file in re.findall(r"`(\w+)`\s+in\s+`([\w/]+\.py)`", page.read_text())
     ]
