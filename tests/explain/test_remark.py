@@ -30,8 +30,7 @@ def test_every_remark_has_a_test_of_its_facts() -> None:
     written = {
         code
         for path in Path(kschedx.explain.__file__).parent.rglob("*.py")
-        if path.parent.name != "workloads"  # there, `code =` names a diagnosis
-        for code in re.findall(r'(?:remark\(|code =)\s*"([a-z-]+)"', path.read_text())
+        for code in re.findall(r'(?:remark\(| {8}code =)\s*"([a-z-]+)"', path.read_text())
     }
     tested = {code for family in FAMILIES for codes in family.FACTS.values() for code in codes}
 
