@@ -26,6 +26,7 @@ from kschedx.api.storage import (
     NO_PROVISIONER,
     WAIT_FOR_FIRST_CONSUMER,
     CSIDriver,
+    CSINode,
     PersistentCSI,
     PersistentVolume,
     PersistentVolumeClaim,
@@ -132,7 +133,6 @@ def _provision_volume(
     name = f"{_PROVISIONED}{claim.namespace}-{claim.name}"
     storage_class = snapshot.get(StorageClass, class_of(claim))
     driver = storage_class.provisioner if storage_class is not None else ""
-    is_csi = snapshot.get(CSIDriver, driver) is not None
     affinity = None
     if zone is not None:
         match = NodeSelectorRequirement(ZONE, "In", (zone,))
@@ -146,9 +146,16 @@ def _provision_volume(
             storage_class_name=class_of(claim),
             volume_mode=claim.spec.volume_mode,
             node_affinity=affinity,
-            csi=PersistentCSI(driver, name) if is_csi else None,
+            csi=PersistentCSI(driver, name) if driver in _csi_drivers(snapshot) else None,
         ),
     )
+
+
+def _csi_drivers(snapshot: Snapshot) -> Iterator[str]:
+    """Yield the names that are known to be CSI drivers. A driver needs no CSIDriver object."""
+    yield from snapshot.all(CSIDriver)
+    yield from (own.name for node in snapshot.all(CSINode).values() for own in node.spec.drivers)
+    yield from (v.spec.csi.driver for v in snapshot.all(PersistentVolume).values() if v.spec.csi)
 
 
 def provisioners_of(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
