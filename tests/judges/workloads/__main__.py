@@ -2,7 +2,7 @@
 python -m tests.judges.workloads judge FILE...
 
 `record` builds the operator if need be, and appends to FILE. BINARIES has the control plane; kubectl is there or on PATH.
-Every second batch has the gate MaxUnavailableStatefulSet, without which LeaderWorkerSet updates one group at a time.
+Every second case has the gate MaxUnavailableStatefulSet, without which LeaderWorkerSet updates one group at a time.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import os
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
@@ -21,30 +22,33 @@ from tests.judges.workloads.compare import all_differences
 from tests.judges.workloads.managers import ManagedPlane
 from tests.judges.workloads.record import Recorder
 
-BATCH: Final = 100
+_BATCH: Final = {"rollouts": 10, "resources": 50}
+"""Number of cases that exist at the same time. More would delay the controllers by seconds."""
 
 
 def record(binaries: Path, operator: str, what: str, count: int, *, seed: str, file: str) -> None:
     built = Path(os.environ.get("KSCHEDX_ORACLE_DIR", Path.home() / ".cache/kschedx-oracle"))
     subprocess.run(["bash", Path(__file__).with_name("build.sh"), operator, built], check=True)
-    for first in range(0, count, BATCH):
-        names = [f"{operator}-{seed}-{n}" for n in range(first, min(first + BATCH, count))]
-        gates = {"MaxUnavailableStatefulSet": first // BATCH % 2 == 1}
+    draw, size = generate.rollout if what == "rollouts" else generate.resource, _BATCH[what]
+
+    def record_half(half: int) -> None:
+        names = [f"{operator}-{seed}-{n}" for n in range(half, count, 2)]
+        gates = {"MaxUnavailableStatefulSet": half == 1}
         with (
             tempfile.TemporaryDirectory() as folder,
             ManagedPlane(binaries, Path(folder), built / operator, gates) as plane,
         ):
-            recorder = Recorder(plane, binaries)
-            draw, run = (
-                (generate.rollout, recorder.rollouts)
-                if what == "rollouts"
-                else (generate.resource, recorder.resources)
-            )
-            records = run({name: draw(operator, name) for name in names})
-        with gzip.open(file, "at") as lines:
-            lines.writelines(
-                json.dumps(own | {"gates": gates}, separators=(",", ":")) + "\n" for own in records
-            )
+            recorder = Recorder(plane, binaries, gates)
+            run = recorder.rollouts if what == "rollouts" else recorder.resources
+            for first in range(0, len(names), size):
+                records = run({name: draw(operator, name) for name in names[first : first + size]})
+                plane.check_alive()
+                lines = (json.dumps(own, separators=(",", ":")) for own in records)
+                with Path(file).open("ab", buffering=0) as out:
+                    out.write(gzip.compress("".join(f"{line}\n" for line in lines).encode()))
+
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(record_half, range(2)))
 
 
 def judge(*files: str) -> int:

@@ -21,6 +21,8 @@ class Kubelets:
         self._api, self._events = Api(server), queue.SimpleQueue[Raw]()
         self._stopping: dict[str, tuple[float, Raw]] = {}
         """The next step of each deleted pod, by uid."""
+        self.logs: dict[str, list[str]] = {}
+        """What has happened to the pods of each namespace, for whoever traces a difference."""
         threading.Thread(target=self._watch, args=[server], daemon=True).start()
 
     def _watch(self, server: str) -> None:
@@ -46,7 +48,9 @@ class Kubelets:
             with contextlib.suppress(queue.Empty):
                 event = self._events.get(timeout=0.05)
                 assert event["type"] != "ERROR", f"the watch of pods has ended: {event}"
-                last = changed[event["object"]["metadata"]["namespace"]] = time.monotonic()
+                namespace = event["object"]["metadata"]["namespace"]
+                last = changed[namespace] = time.monotonic()
+                self.logs.setdefault(namespace, []).append(f"{last % 1000:.2f} {_summary(event)}")
                 if event["type"] != "DELETED":
                     self._sync(event["object"])
             self._stop_pods()
@@ -82,6 +86,14 @@ class Kubelets:
                     STATUS,
                 )
                 self._stopping[uid] = time.monotonic() + GONE_SECONDS, pod | {"status": status}
+
+
+def _summary(event: Raw) -> str:
+    pod = event["object"]
+    state = pod["status"]["phase"] + " deleted" * ("deletionTimestamp" in pod["metadata"])
+    return (
+        f"{event['type']} {pod['metadata']['name']} {pod['spec'].get('nodeName', '')[-2:]} {state}"
+    )
 
 
 def _path(pod: Raw) -> str:

@@ -34,6 +34,10 @@ class ManagedPlane(ControlPlane):
     def _run(self, name: str, *arguments: str) -> None:
         super()._run(name, *arguments, *(() if name == "etcd" else self._gates))
 
+    def _ready(self) -> bool:
+        # The controller manager gives up if it has to wait 10 s for this.
+        return super()._ready() and self.api.call("GET", "/healthz")[0] == 200
+
     def _start(self) -> None:
         super()._start()
         options, environment = _install(self._home.name, self._home, self, self._folder)
@@ -43,15 +47,26 @@ class ManagedPlane(ControlPlane):
                 subprocess.Popen(command, env=environment, stdout=log, stderr=log)
             )
         _await_webhook(self, self._folder)
+        self.check_alive()
+
+    def check_alive(self) -> None:
+        """Fail if a program has ended, so that no record shows a cluster in which nothing happens."""
+        for process in self._processes:
+            log = self._folder / f"{Path(process.args[0]).name}.log"
+            assert process.poll() is None, f"{log.stem} has ended:\n{log.read_text()[-2000:]}"
 
 
 def _install(name: str, home: Path, plane: ControlPlane, folder: Path) -> tuple[list[str], Raw]:
     """Create the CRDs and webhooks, and return the manager's options and environment."""
     port, certificates = free_port(), folder / "webhook"
-    for path in sorted(home.glob("config/crd/bases/*.yaml")):
-        plane.api.create(
-            "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", next(documents_in(path))
-        )
+    kinds = [next(documents_in(path)) for path in sorted(home.glob("config/crd/bases/*.yaml"))]
+    for kind in kinds:
+        plane.api.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", kind)
+    for spec in (kind["spec"] for kind in kinds):
+        served = f"/apis/{spec['group']}/{spec['versions'][0]['name']}/{spec['names']['plural']}"
+        until = time.monotonic() + UP_SECONDS
+        while plane.api.call("GET", served)[0] == 404 and time.monotonic() < until:
+            time.sleep(1)
     trust = (
         {"caBundle": make_certificate(certificates)} if name == "lws" else {}
     )  # Kruise makes its own

@@ -1,4 +1,4 @@
-"""Records many cases at once on one control plane. Each has its own namespace and its own nodes."""
+"""Records cases on one control plane. Each has its own namespace and its own nodes."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from tests.conformance.rollouts import merged
-from tests.judges.live.control_plane import MERGE, ControlPlane, Raw
+from tests.judges.live.control_plane import MERGE, UP_SECONDS, ControlPlane, Raw
 from tests.judges.live.record_rollouts import STILL_SECONDS, VERSIONS
 from tests.judges.live.rollout_objects import HOST, ZONE
 from tests.judges.live.rollout_scenarios import Scenario
@@ -21,6 +21,7 @@ from tests.judges.workloads.kubelets import Kubelets
 
 _PAUSE_SECONDS: Final = 3
 _LISTED: Final = "Pod ResourceQuota PodDisruptionBudget ControllerRevision StatefulSet Deployment ReplicaSet DaemonSet"
+_OF_WEB: Final = "?labelSelector=app=web"
 _VERSIONS: Final = VERSIONS | {"ControllerRevision": "apps/v1"}
 _PRIORITIES: Final = (("high", 1000, None), ("low", 10, None), ("high-never", 1000, "Never"))
 
@@ -52,9 +53,10 @@ def _confined(value: Any, case: str) -> Any:
 
 
 class Recorder:
-    """Takes all cases of a batch through each step together, until all stand still."""
+    """Takes cases through each step, until they stand still."""
 
-    def __init__(self, plane: ControlPlane, binaries: Path) -> None:
+    def __init__(self, plane: ControlPlane, binaries: Path, gates: Mapping[str, bool]) -> None:
+        self._gates = gates
         self._api, self._kubelets = plane.api, Kubelets(plane.server)
         path = os.pathsep.join((str(binaries), os.environ["PATH"]))
         self._shell = {
@@ -76,7 +78,7 @@ class Recorder:
     def _create(self, item: Raw, case: str = "") -> None:
         item = {"apiVersion": _VERSIONS.get(item["kind"], "v1"), **item}
         status, said = self._api.call("POST", _collection(item, case), item)
-        assert status < 300 or "quota" in said["message"], (case, said)
+        assert status < 300 or "quota" in said.get("message", ""), (case, status, said)
 
     def _items(self, item: Raw, case: str = "", query: str = "") -> Iterator[Raw]:
         listed = self._api.call("GET", _collection(item, case) + query)[1]
@@ -121,6 +123,10 @@ class Recorder:
                 for item in items[step : step + 1]:
                     self._create(item, case)
             self._kubelets.settle(_PAUSE_SECONDS)
+        for _ in range(UP_SECONDS):  # on a new plane, the controllers may still be starting
+            if all(any(self._items({"kind": "Pod"}, own, _OF_WEB)) for own in cases):
+                break
+            self._kubelets.settle(1)
         self._kubelets.settle(STILL_SECONDS)
         records = {}
         for case, items in steps.items():
@@ -128,11 +134,13 @@ class Recorder:
             records[case] = {
                 "id": case,
                 "version": self._version,
+                "gates": self._gates,
                 "workload": f"{web['kind']}/{case}/web",
                 "manifest": web,
                 "before": self._dump(case, web),
                 "taken_at": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
             }
+            self._kubelets.logs.pop(case, None)
         return records
 
     def _patch(self, record: Raw, patch: Raw) -> None:
@@ -145,7 +153,26 @@ class Recorder:
         if status >= 300:
             record["refused"] = said["message"]
 
+    def _settle(self, records: Mapping[str, Raw]) -> set[str]:
+        """Wait until all stand still, and return the cases that never do.
+
+        After a refusal, a controller's next retry may be minutes away, so a touch brings it forward.
+        """
+        while not (restless := self._kubelets.settle(STILL_SECONDS)):
+            seen = sum(map(len, self._kubelets.logs.values()))
+            touch = {"metadata": {"annotations": {"retried": str(seen)}}}
+            for case, record in records.items():
+                if any(self._items({"kind": "ResourceQuota"}, case)):
+                    for own in (record["manifest"], *self._items({"kind": "StatefulSet"}, case)):
+                        path = f"{_collection(own, case)}/{own['metadata']['name']}"
+                        self._api.call("PATCH", path, touch, MERGE)
+            self._kubelets.settle(_PAUSE_SECONDS)
+            if seen == sum(map(len, self._kubelets.logs.values())):
+                break
+        return restless
+
     def rollouts(self, cases: Mapping[str, Scenario]) -> list[Raw]:
+        """Run one rollout after the other, so that they hardly disturb each other."""
         records, restless = self._prepare(cases), set[str]()
         for case, scenario in cases.items():
             records[case]["patch"] = _in_case(scenario.patches, case)
@@ -154,8 +181,8 @@ class Recorder:
             for record in records.values():
                 for patch in record["patch"][step : step + 1]:
                     self._patch(record, patch)
-                    self._kubelets.settle(0.1, limit=0.3)
-            restless |= self._kubelets.settle(STILL_SECONDS)
+                    self._kubelets.settle(1)
+            restless |= self._settle(records)
         return self._finish(records, restless)
 
     def resources(self, cases: Mapping[str, Scenario]) -> list[Raw]:
@@ -178,10 +205,16 @@ class Recorder:
         return self._finish(records, self._kubelets.settle(STILL_SECONDS))
 
     def _finish(self, records: dict[str, Raw], restless: set[str]) -> list[Raw]:
+        """Add the end of each case to its record, and remove its cluster."""
         for case, record in records.items():
             record["after"] = [
                 *self._items(record["manifest"], case),
                 *self._items({"kind": "Pod"}, case),
             ]
             record |= {"restless": True} if case in restless else {}
+            record["log"] = self._kubelets.logs.pop(case, [])
+        for case, record in records.items():
+            for item in (record["manifest"], *({"kind": kind} for kind in _LISTED.split()[::-1])):
+                self._api.call("DELETE", _collection(item, case), {"gracePeriodSeconds": 0})
+        self._api.call("DELETE", "/api/v1/nodes")
         return list(records.values())
