@@ -138,6 +138,9 @@ class SimulatedQueue:
         """End the back-off of all pods, as if their failures had happened long ago."""
         raise NotImplementedError
 
+    def restart_backoff(self, key: str, now: Seconds) -> None:
+        """Give a requeued pod the longest back-off, as if it had just failed once more."""
+
     def advance(self, now: Seconds) -> None:
         """Advance the queue's clock: end back-offs and retry pods that have waited too long."""
         raise NotImplementedError

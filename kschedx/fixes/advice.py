@@ -14,7 +14,7 @@ from kschedx.cluster.names import top_workload_name
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.operators import MAY_NEED_DELETION
-from kschedx.fixes.commands import delete_command
+from kschedx.fixes.commands import IF_FOUND, delete_command
 from kschedx.fixes.diffs import Diff, diff_of
 from kschedx.fixes.edits.corrections import UndoRollout
 from kschedx.fixes.edits.deletions import RecreatePods
@@ -235,7 +235,8 @@ def _follow_ups(fix: Fix, words: Wording, *, new: bool) -> Iterator[str]:
     for step in fix.steps:
         target = step.target
         if step.code == RecreatePods.code and step.code not in fix.codes:
-            yield "Then delete the pod, which is not replaced by itself."
+            stays = "may not be" if step.command.endswith(IF_FOUND) else "is not"
+            yield f"Then delete the pod, which {stays} replaced by itself."
         if target is not None and step.command and target.kind in _RECREATED and not new:
             is_cron = target.kind == "CronJob"
             yield _NEXT_RUN if is_cron else f"This recreates {_RECREATED[target.kind]}."

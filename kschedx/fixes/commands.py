@@ -14,6 +14,8 @@ from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 
+IF_FOUND: Final = "--wait=false --ignore-not-found"
+"""Options for a pod that may be gone. kubectl would else wait for the end of its successor."""
 _WITH_VALUE: Final = frozenset(("-c", "-f", "-l", "-n", "-o", "-p"))
 _SOURCES: Final = ("-f", "--filename", "--context", "--kubeconfig")
 _REPLACE: Final = ("replace", "--force")

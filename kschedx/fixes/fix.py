@@ -14,6 +14,7 @@ from kschedx.api.workloads.job import CronJob
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.views import ClusterView
+from kschedx.fixes.commands import IF_FOUND
 from kschedx.fixes.diffs import Diff
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import Approach, Cost, Edit, PodEdit, Step
@@ -243,7 +244,9 @@ def steps(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, 
     real = cluster.snapshot.get(Pod, waiting.key)
     is_stuck = waiting.key in cluster.waiting or (real is not None and real.pending)
     if patched and is_stuck and workload and not workload.replaces_waiting_pods:
-        made.append(RecreatePods((waiting.key,)).step(waiting, cluster))
+        step = RecreatePods((waiting.key,)).step(waiting, cluster)
+        may_be_gone = workload.replaces_pods and not workload.creates_pods_in_order
+        made.append(replace(step, command=f"{step.command} {IF_FOUND}") if may_be_gone else step)
     return tuple(made)
 
 

@@ -100,16 +100,19 @@ class EventQueue:
         """Whether all planned events are steps of programs outside the cluster, such as kubectl."""
         return all(event.code == CLIENT for event in self._heap)
 
-    def pop(self, choose: Callable[[int], int] | None = None) -> PlannedEvent:
+    def pop(self, swaps: Callable[[PlannedEvent, PlannedEvent], bool]) -> PlannedEvent:
         """Remove and return the next event.
 
-        If two pods stop at the same time, real kubelets may report them in either order. `choose`
-        then decides which event is returned first.
+        Real kubelets may report simultaneous events of one type in any order. `swaps` decides
+        whether the second of two such events goes before the first.
         """
         first = heapq.heappop(self._heap)
-        if choose is None or first.code != STOPPED or not self._heap:
-            return first
-        second = self._heap[0]
-        if (second.at, second.code) != (first.at, STOPPED) or choose(2) == 0:
-            return first
-        return heapq.heapreplace(self._heap, first)
+        passed: list[PlannedEvent] = []
+        while self._heap and (self._heap[0].at, self._heap[0].code) == (first.at, first.code):
+            if (passed and first.code != GONE) or not swaps(first, self._heap[0]):
+                break
+            passed.append(first)
+            first = heapq.heappop(self._heap)
+        for event in passed:
+            heapq.heappush(self._heap, event)
+        return first

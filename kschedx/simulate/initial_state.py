@@ -45,6 +45,11 @@ class InitialState(Record, dict=True):
     last_serial: int
     """The highest number in the uids that an earlier simulation invented for pods, or 0."""
 
+    def has(self, live: LivePod) -> bool:
+        """Return whether the pod is from the snapshot, and not a later one with the same name."""
+        first = self.store.pods.get(live.key)
+        return first is not None and first.uid == live.uid
+
     @cached_property
     def count_active(self) -> Callable[[Owner], int]:
         store = self.store

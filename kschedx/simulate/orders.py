@@ -9,7 +9,8 @@ Kubernetes does not define:
 * which of several deleted pods stops first,
 * which of several nodes gets a free volume,
 * how often a quota has rejected a controller's request,
-* whether a new pod is tried together with the pending pods or after them.
+* whether a new pod is tried together with the pending pods or after them,
+* how each `Race` ends.
 
 Everything else follows from the rules, so these choices fully describe an order of events.
 """
@@ -19,6 +20,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from itertools import islice
 from typing import Final, Generic, Protocol, TypeVar
 
@@ -42,6 +44,21 @@ No further simulation starts once the scheduler has checked a pod against a node
 """
 
 
+class Race(Enum):
+    """A race that may recur in a simulation. It is decided once, and then always ends alike."""
+
+    NEW_POD_OVERTAKES = auto()
+    """The Pending pods of the snapshot are in back-off when room becomes free."""
+    HIGHEST_FIRST = auto()
+    """Of numbered pods that are replaced or created together, the highest comes first."""
+    WORKERS_LAG = auto()
+    """The workers of a group are created later than the leaders of other groups."""
+
+
+RACING_KINDS: Final = frozenset({"CloneSet", "StatefulSet.apps.kruise.io", "LeaderWorkerSet"})
+"""The kinds whose real controllers showed these races. They are not tried for others."""
+
+
 @dataclass
 class Choices:
     """The choices that define one order of events in a simulation.
@@ -63,6 +80,8 @@ class Choices:
     made: list[int] = field(default_factory=list)
     options: list[int] = field(default_factory=list)
     """The number of options that each choice had."""
+    races: dict[Race, int] = field(default_factory=dict)
+    """The races that have come up, with their places in `made`."""
 
     def choose(self, options: int) -> int:
         """Pick one of `options` possibilities, record the choice, and return its index."""
@@ -74,6 +93,13 @@ class Choices:
         self.made.append(choice)
         self.options.append(options)
         return choice
+
+    def happens(self, race: Race) -> bool:
+        """Return whether the race ends as its name says. Only the first call is a choice."""
+        if race not in self.races:
+            self.races[race] = len(self.made)
+            self.choose(2)
+        return self.made[self.races[race]] == 1
 
     def repeat(self) -> Choices:
         """Return new Choices that repeat this order of events in another simulation."""
@@ -88,11 +114,12 @@ class Choices:
         """Return other orders of events that can be simulated next.
 
         Each repeats this simulation up to one choice, and then takes a different option. Those that
-        differ at the latest choice come first.
+        differ in a race come first, and then those that differ at the latest choice.
         """
+        numbers, races = range(len(self.made) - 1, len(self.fixed) - 1, -1), self.races.values()
         changed = (
             Choices((*self.made[:number], option), last=self.last)
-            for number in range(len(self.made) - 1, len(self.fixed) - 1, -1)
+            for number in sorted(numbers, key=lambda number: number not in races)
             for option in range(self.options[number])
             if option != self.made[number]
         )

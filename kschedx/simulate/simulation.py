@@ -21,8 +21,9 @@ from kschedx.simulate import kubelet, scheduling
 from kschedx.simulate.autoscaler import AutoscalerLoop
 from kschedx.simulate.controllers import reconcile as controllers
 from kschedx.simulate.controllers.disruption import DisruptionController
-from kschedx.simulate.events import ARRIVES, AUTOSCALER, CLIENT, GONE, RESYNC, STOPPED
+from kschedx.simulate.events import ARRIVES, AUTOSCALER, CLIENT, GONE, RESYNC, STOPPED, PlannedEvent
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.orders import Race
 from kschedx.simulate.sessions import Sessions
 from kschedx.simulate.world import World
 
@@ -195,6 +196,18 @@ class Simulation:
         still = None if ignore_idle_limit else world.timing.still_seconds
         return None if still is not None and at > world.last_change + still else at
 
+    def _swaps(self, first: PlannedEvent, second: PlannedEvent) -> bool:
+        """Choose whether the second of two simultaneous events goes first, where that can matter."""
+        world = self.world
+        if first.code != GONE:
+            return first.code == STOPPED and bool(world.cluster.waiting) and world.choose(2) == 1
+        one, other = (world.store.pods.get(event.subject) for event in (first, second))
+        if one is None or other is None or one.owner != other.owner:
+            return False
+        item = world.store.workloads.get(one.owner) if one.owner else None
+        is_numbered = item is not None and item.has_ordinals
+        return is_numbered and world.happens(Race.HIGHEST_FIRST, one.owner)
+
     def _advance(self, at: Seconds) -> None:
         world = self.world
         due = world.event_queue.next_at()
@@ -206,8 +219,7 @@ class Simulation:
                 if begins is not None and begins <= at:
                     sessions.run()
             return
-        # The order of simultaneous stops matters only while pods wait.
-        event = world.event_queue.pop(world.choose if world.cluster.waiting else None)
+        event = world.event_queue.pop(self._swaps)
         world.now = max(world.now, event.at)
         code, subject, uid = event.code, event.subject, event.uid
         if code == RESYNC:

@@ -49,7 +49,7 @@ from kschedx.simulate.events import (
     SimulationEvent,
 )
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.orders import Choices
+from kschedx.simulate.orders import RACING_KINDS, Choices, Race
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -116,7 +116,8 @@ class World:
         self.actors = control_plane.actors
         self.timing = timing
         self.policy = policy
-        self.choose = (choices or Choices()).choose
+        self.choices = choices or Choices()
+        self.choose = self.choices.choose
         """Function that picks one of several equally valid options.
 
         It takes the number of options and returns the index of the chosen one.
@@ -467,7 +468,7 @@ class World:
         self.policy.on_assumed(self, bound)
         self.record("bound", bound)
         self._notify_pod_changed(live)
-        self.queue.move(PodEvent(Change.ADDED, view), self.now)
+        self._requeue(PodEvent(Change.ADDED, view))
         return bound
 
     def nominate(self, live: LivePod, node: str) -> LivePod:
@@ -559,9 +560,31 @@ class World:
             if at - self.now >= MIN_REPORTED_BACKOFF_SECONDS:
                 self.record("backoff", live, until=at)
 
+    def happens(self, race: Race, owner: Owner | None) -> bool:
+        """Return whether a race of this workload's pods ends as its name says."""
+        is_tried = owner is not None and owner.kind in RACING_KINDS and owner in self.watched
+        return is_tried and self.choices.happens(race)
+
+    def _requeue(self, event: PodEvent) -> tuple[PodView, ...]:
+        """Requeue the pods that an event may help, and return them.
+
+        In a busy cluster, a pod that has waited for long is always in back-off, so that a new pod
+        overtakes it, whatever their priorities.
+        """
+        woken, pods = self.queue.move(event, self.now), self.store.pods
+        old = [own.key for own in woken if own.key in pods and self.initial.has(pods[own.key])]
+        waiting = filter(None, map(pods.get, self.cluster.waiting))
+        new = (live for live in waiting if not self.initial.has(live))
+        race = Race.NEW_POD_OVERTAKES
+        rivals = self.watched if race in self.choices.races else (live.owner for live in new)
+        if old and any(self.happens(race, owner) for owner in rivals):
+            for key in old:
+                self.queue.restart_backoff(key, self.now)
+        return woken
+
     def wake(self, live: LivePod) -> None:
         """Tell the scheduling queue that a pod has left its node."""
-        woken = self.queue.move(PodEvent(Change.DELETED, live.view), self.now)
+        woken = self._requeue(PodEvent(Change.DELETED, live.view))
         if woken:
             self.record("woken", live, pods=len(woken))
         # The scheduler is idle and tries them at once, or busy until the replacement exists.

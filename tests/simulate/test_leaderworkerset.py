@@ -2,12 +2,13 @@
 
 import pytest
 
+from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY
 from kschedx.api.workloads.strategy import RolloutLimits
 from kschedx.simulate.controllers.leaderworkerset import wanted_groups
 from kschedx.simulate.scenarios.rollout.change import rollables, with_requests
-from tests.simulate.clusters import budget, cluster, drained, node, places, rolled, workload
+from tests.simulate.clusters import budget, choice, cluster, drained, node, places, rolled, workload
 from tests.simulate.custom_workloads import leader_worker_set, steps_of
 
 GROUPS = ("n1", "n2"), ("n3", "n4")
@@ -117,3 +118,27 @@ def test_its_stateful_sets_are_no_further_workloads():
     found = rollables(cluster(nodes(4), leader_worker_set("3", *GROUPS)))
 
     assert [(item.kind, item.name) for item in found] == [("LeaderWorkerSet", "web")]
+
+
+def test_refused_surge_leader_keeps_the_old_leaders():
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "spec": {"hard": {"pods": "4"}}}
+    quota["metadata"] = {"name": "q", "namespace": "default"}
+    held = cluster(nodes(6), quota, leader_worker_set("3", *GROUPS, maxSurge=1, maxUnavailable=1))
+    rollout = rolled(held, gates={"MaxUnavailableStatefulSet": True})
+
+    assert (steps_of(rollout, "deleted"), len(rollout.old)) == ([], 4)
+
+
+@pytest.mark.parametrize(("count", "is_proposed"), [(6, False), (10, True)])
+def test_lower_request_is_proposed_only_if_surge_groups_cannot_take_the_nodes(count, is_proposed):
+    objects = leader_worker_set(
+        "5", *[("", "")] * 3, own={"startupPolicy": "LeaderReady"}, maxSurge=2, maxUnavailable=1
+    )
+    leaders = [own for own in objects if own["metadata"]["name"].count("-") < 2]
+    question = WhyQuestion("default/web-0", with_fixes=True)
+
+    report = why(cluster(nodes(count), leaders, version="1.34"), question, choice("1.34"))
+
+    fixes = [fix for fix in report.explanations[0].fixes.items if "lower-request" in fix.codes]
+    deletion = "kubectl delete pod -n default web-0 --wait=false --ignore-not-found"
+    assert [fix.steps[-1].command for fix in fixes] == [deletion] * is_proposed

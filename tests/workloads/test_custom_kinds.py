@@ -59,7 +59,7 @@ def test_waiting_pod_takes_the_freed_room_and_each_fix_completes(run, target):
     assert found["outcome"] in ("deadlock", "at-risk")
     assert [thief["pod"] for thief in found["worst"]["thieves"]] == ["default/report-old-0"]
     assert {each["outcome"] for each in found["withFixes"]} == {"completes"}
-    assert "The controller was written from its source." in flat(screen)
+    assert "The controller was compared with the real one." in flat(screen)
     assert form_faults(screen) == []
 
 
@@ -190,7 +190,7 @@ def test_all_lists_the_workload_once(run, target):
     found = report(run("simulate-upgrade --all -o json", *KINDS[target]("3", "n1", "n2")))
 
     assert [(each["outcome"], each["controllerBasis"]) for each in found["rollouts"]] == [
-        ("completes", "source")
+        ("completes", "compared")
     ]
 
 

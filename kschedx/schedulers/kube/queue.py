@@ -9,6 +9,7 @@ import math
 from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 
+from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
@@ -55,6 +56,10 @@ class SchedulingQueue(PriorityQueue):
         self._flushed_at = None
         for entry in list(self._backoff.values()):
             self._back_off(entry)
+
+    def restart_backoff(self, key: str, now: Seconds) -> None:
+        entry = self._active.pop(key, None) or self._backoff[key]
+        self._back_off(replace(entry, timestamp=now, attempts=MAX_BACKOFF_SECONDS))
 
     @property
     def has_work(self) -> bool:

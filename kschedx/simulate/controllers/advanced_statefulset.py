@@ -14,7 +14,7 @@ from kschedx.api.record import replace
 from kschedx.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.api.workloads.kruise import PREPARING_DELETE
 from kschedx.ecosystem.pod_replacement import ADVANCED_STATEFUL_SET
-from kschedx.simulate.controllers.facts import Basis, OutsideWait
+from kschedx.simulate.controllers.facts import OutsideWait
 from kschedx.simulate.controllers.kruise import (
     assumptions_of,
     blocked_state,
@@ -66,7 +66,6 @@ class _Sync(StatefulSetSync):
 class AdvancedStatefulSetController(StatefulSetController):
     """Creates the numbered pods of OpenKruise's StatefulSet, and updates them, if possible in place."""
 
-    basis: Basis = Basis.SOURCE
     sync_type: ClassVar[type[StatefulSetSync]] = _Sync
 
     def stated_assumptions(self) -> Iterator[str]:

@@ -20,7 +20,7 @@ from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.deletion_order import DeletionOrder
-from kschedx.simulate.controllers.facts import OutsideWait
+from kschedx.simulate.controllers.facts import Basis, OutsideWait
 from kschedx.simulate.controllers.kruise import (
     assumptions_of,
     blocked_state,
@@ -115,6 +115,8 @@ def count_updates(plan: CloneSetPlan, pods: Sequence[CountedPod]) -> int:
 
 class CloneSetController(RevisionController[CloneSet]):
     """Keeps as many pods as a CloneSet has replicas, and updates them, if possible in place."""
+
+    basis = Basis.COMPARED
 
     def __init__(self, world: World, owner: Owner) -> None:
         super().__init__(world, owner)

@@ -39,9 +39,9 @@ from kschedx.snapshot.admission.defaults import template_defaults
 
 def lifecycle_state(world: World, live: LivePod) -> str:
     """Return the pod's state in the snapshot; empty once it has been replaced or updated."""
-    first = world.initial.store.pods.get(live.key)
-    if first is None or first.uid != live.uid:
+    if not world.initial.has(live):
         return ""
+    first = world.initial.store.pods[live.key]
     same = first.pod.labels.get(REVISION_LABEL) == live.pod.labels.get(REVISION_LABEL)
     state = first.pod.labels.get(STATE_LABEL, "") if same else ""
     # The hooks after a start have not had their turn before the pod is Ready.
@@ -66,15 +66,6 @@ def hook_wait(world: World, owner: Owner) -> OutsideWait | None:
         f"the {hooks} hook has passed",
         f"Wait for the controller that handles the {hooks} hook, or find out why it does not release {few_names(names)}.",
     )
-
-
-def hook_assumptions(world: World, owner: Owner) -> Iterator[str]:
-    """Yield what is assumed about the workload's hooks, if it has any."""
-    if _hooks_of(world, owner) and not world.keeps_waiting:
-        names, hooks = _waiting(world, owner)
-        waits = agree(len(names), "is waiting", "are waiting")
-        also = f", although {few_names(names)} {waits} for {hooks}" if names else ""
-        yield f"its lifecycle hooks pass at once{also}"
 
 
 def _hooks_of(world: World, owner: Owner | None) -> frozenset[str]:
@@ -130,8 +121,12 @@ def needs_recreation(
 
 def assumptions_of(world: World, item: Workload) -> Iterator[str]:
     """Yield what is assumed about OpenKruise's settings, if they matter to the workload's change."""
-    yield from hook_assumptions(world, Owner.of(item))
-    before = world.initial.store.workloads.get(Owner.of(item), item)
+    if _hooks_of(world, owner := Owner.of(item)) and not world.keeps_waiting:
+        names, hooks = _waiting(world, owner)
+        waits = agree(len(names), "is waiting", "are waiting")
+        also = f", although {few_names(names)} {waits} for {hooks}" if names else ""
+        yield f"its lifecycle hooks pass at once{also}"
+    before = world.initial.store.workloads.get(owner, item)
     old, new = ([c.resources for c in each.template.spec.containers] for each in (before, item))
     if item.pod_update_policy in IN_PLACE and old != new:
         yield "OpenKruise recreates pods for new resources (InPlaceWorkloadVerticalScaling is off)"

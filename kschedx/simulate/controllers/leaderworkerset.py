@@ -8,7 +8,8 @@ subgroups are not checked.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from operator import itemgetter
 from typing import ClassVar
 
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
@@ -29,12 +30,17 @@ from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.strategy import RolloutLimits
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.controller import Controller
+from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.statefulset import with_claims
 from kschedx.simulate.controllers.statefulset_claims import claims_of, ensure_claims
 from kschedx.simulate.controllers.templates import pod_from_template, template_hash
+from kschedx.simulate.events import RESYNC
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.orders import Race
 from kschedx.simulate.world import MAX_PODS_PER_CONTROLLER, World
 from kschedx.snapshot.snapshot import key_of
+
+_Groups = dict[int, dict[int, LivePod]]
 
 
 class GroupState(Record):
@@ -105,6 +111,7 @@ def _with_exclusive_topology(pod: Pod, key: str, value: str | None) -> Pod:
 class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
     """Runs the groups of a LeaderWorkerSet, and updates them from the highest down."""
 
+    basis = Basis.COMPARED
     awaited_state: ClassVar[str] = "Ready"
 
     def __init__(self, world: World, owner: Owner) -> None:
@@ -115,53 +122,36 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         if leaders is not None and leaders.metadata.labels.get(NAME_LABEL) != first.name:
             leaders = None
         groups = self._groups()
-        labels = [group[0].pod.labels for _, group in sorted(groups.items()) if 0 in group]
-        seen = [each.get(TEMPLATE_REVISION_LABEL, "") for each in labels] or [""]
+        seen = [self._revision(groups[n][0]) for n in sorted(groups) if 0 in groups[n]]
         stated = leaders.template.metadata.labels if leaders is not None else {}
-        self._update = stated.get(TEMPLATE_REVISION_LABEL, seen[-1])
+        self._update = stated.get(TEMPLATE_REVISION_LABEL, seen[-1] if seen else "")
         """The revision that updated pods have."""
-        self._current = seen[0] if labels else self._update
+        self._current = seen[0] if seen else self._update
         """The revision that a recreated leader below the partition gets."""
         self._versions = {self._update: first}
         self._count = first.replicas if leaders is None else leaders.replicas
         """The number of groups that run now, including the surge."""
-        old = sum(revision != self._update for revision in seen) if labels else 0
+        old = sum(revision != self._update for revision in seen)
         self._partition = max(old, first.partition) if leaders is None else leaders.partition
-        self._keys = {
-            index: group[0].pod.labels.get(GROUP_KEY_LABEL, "")
-            for index, group in groups.items()
-            if 0 in group
-        }
-        self._workers = {index: self._workers_of(group) for index, group in groups.items()}
+        alike = {n: g for n, g in groups.items() if len({*map(self._revision, g.values())}) == 1}
+        self._workers = {n: (own[0].uid, own.keys() - {0}) for n, own in alike.items() if 0 in own}
         """For each group, the uid of the leader that has workers, and their positions."""
         self._may_create = 0
+        pods = world.initial.store.pods_of(owner)
+        self._is_gang = any(GROUP_ANNOTATION in live.pod.metadata.annotations for live in pods)
         self._restarting: set[int] = set()
         """The groups whose new leader is created only when all their pods are gone."""
 
-    def _groups(self) -> dict[int, dict[int, LivePod]]:
-        groups: dict[int, dict[int, LivePod]] = {}
+    def _groups(self) -> _Groups:
+        groups: _Groups = {}
         for live in self.world.store.pods_of(self.owner):
             index, _, position = live.pod.name.removeprefix(f"{self.owner.name}-").partition("-")
             if f"{index}{position}".isascii() and index.isdecimal() and f"0{position}".isdecimal():
                 groups.setdefault(int(index), {})[int(position or 0)] = live
         return groups
 
-    def _workers_of(self, group: Mapping[int, LivePod]) -> tuple[str | None, set[int]]:
-        leader = group.get(0)
-        if leader is None or any(
-            self._revision(p) != self._revision(leader) for p in group.values()
-        ):
-            return None, set()  # the workers are left from an earlier leader
-        return leader.uid, group.keys() - {0}
-
     def _revision(self, live: LivePod) -> str:
         return live.pod.labels.get(TEMPLATE_REVISION_LABEL, "")
-
-    def _version(self, revision: str) -> LeaderWorkerSet:
-        """Return the LeaderWorkerSet as it was in this revision, to create a pod from it."""
-        if revision not in self._versions:
-            self.world.not_checked[str(self.owner)] = f"revision {revision} is not in the snapshot"
-        return self._versions.get(revision, self.item)
 
     def desired_pods(self) -> int:
         return self.item.desired_pods
@@ -184,27 +174,25 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         if before != (self._count, self._partition):
             world.dirty[self.owner] = None
         groups = self._groups()
-        existing = sum(map(len, groups.values()))
-        missing = max(self._count * item.size - existing, 0)
+        existing = sum(min(len(own), item.size) for n, own in groups.items() if n < self._count)
+        missing = self._count * item.size - existing
         self._may_create = world.cap_pods_to_create(self.owner, existing, missing)
-        for index in sorted({*groups, *range(min(self._count, self._max_groups))}):
-            self._sync_group(index, groups.get(index, {}))
-        self._replace_leaders()
+        for index, group in sorted(groups.items()):
+            self._sync_group(index, group)
+        self._create_workers(groups)
+        if self._create_leaders(groups):
+            self._delete_leaders()
 
     @property
-    def _max_groups(self) -> int:
-        return max(MAX_PODS_PER_CONTROLLER, self.world.initial.count_active(self.owner))
+    def _indexes(self) -> range:
+        most = max(MAX_PODS_PER_CONTROLLER, self.world.initial.count_active(self.owner))
+        return range(min(self._count, most))
 
     def _record_revision(self, item: LeaderWorkerSet) -> bool:
         """Make the present templates the revision of updated pods; return whether that changes it."""
-        templates = item.template_at(0), item.template_at(1)
-        same = [
-            revision
-            for revision, other in self._versions.items()
-            if (other.template_at(0), other.template_at(1)) == templates
-        ]
-        before = self._update
-        self._update = same[0] if same else "".join(map(template_hash, templates))
+        templates, known = (item.template_at(0), item.template_at(1)), self._versions.items()
+        same = (key for key, own in known if (own.template_at(0), own.template_at(1)) == templates)
+        before, self._update = self._update, next(same, "".join(map(template_hash, templates)))
         self._versions[self._update] = item
         return self._update != before
 
@@ -216,81 +204,93 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         replicas, limits, count = item.replicas, item.limits, self._count
         if self._record_revision(item):
             self._partition = min(replicas, count)
-            self._count = (
-                replicas if count < replicas else wanted_groups(replicas, limits, replicas)
-            )
+            surged = wanted_groups(replicas, limits, replicas)
+            self._count = replicas if count < replicas else surged
         elif count < replicas or (self._partition == 0 and count == replicas):
             self._count = replicas
         else:
-            groups = self._groups()
-            states = [self._state(groups.get(n, {})) for n in range(min(count, self._max_groups))]
+            states = self._states()
             at_once = limits.max_unavailable + count - replicas
             self._partition = min(self._partition, next_partition(states, at_once))
             unfinished = sum(not state.done for state in states[:replicas])
             self._count = wanted_groups(replicas, limits, unfinished)
-            if all(state.done for state in states):
-                self._current = self._update
         self._partition = max(self._partition, item.partition)
 
+    def _states(self) -> list[GroupState]:
+        groups = self._groups()
+        return [self._state(groups.get(n, {})) for n in self._indexes]
+
     def _state(self, group: Mapping[int, LivePod]) -> GroupState:
-        leader = group.get(0)
-        if leader is None:
+        if 0 not in group:
             return GroupState()
-        revision = self._revision(leader)
+        revision = self._revision(group[0])
         size = self._versions[revision].size if revision in self._versions else len(group)
         own = [live for live in group.values() if self._revision(live) == revision]
         ready = len(own) >= size and all(live.ready and live.active for live in own)
         return GroupState(ready, revision == self._update)
 
     def _sync_group(self, index: int, group: Mapping[int, LivePod]) -> None:
+        """Delete the workers of an earlier leader, and restart a group that has lost a worker."""
         world, leader = self.world, group.get(0)
-        uid, positions = self._workers.get(index, (None, set()))
+        uid, positions = self._workers.pop(index, (None, set()))
         if leader is None or leader.uid != uid:
-            for position, live in group.items():
-                if position:
-                    world.delete(live.key, why="its leader is gone")
+            for position in sorted(group.keys() - {0}):
+                world.delete(group[position].key, why="its leader is gone")
             positions = set()
         if leader is None:
-            if index < self._count and not (index in self._restarting and group):
-                self._restarting.discard(index)
-                self._create(index, 0, self._current if index < self._partition else self._update)
-            self._workers.pop(index, None)
             return
         self._workers[index] = leader.uid, positions
-        if index >= self._count or leader.terminal:
-            world.delete(
-                leader.key, why="it has ended" if leader.terminal else "one group too many"
-            )
-        elif leader.active and self._has_lost_worker(group, positions):
+        starting = any(live.pod.status.phase == "Pending" for live in group.values())
+        lost = any(position not in group or not group[position].active for position in positions)
+        if leader.active and lost and self.item.restarts_group(starting=starting):
             self._restarting.add(index)
             for live in group.values():
                 world.delete(live.key, why="its group has lost a pod, and restarts")
-        elif leader.active and self._starts_workers(leader):
-            self._create_workers(index, group, positions)
+        for live in group.values():
+            if live.terminal:
+                world.delete(live.key, why="it has ended")
 
-    def _has_lost_worker(self, group: Mapping[int, LivePod], positions: set[int]) -> bool:
-        starting = any(live.pod.status.phase == "Pending" for live in group.values())
-        lost = any(position not in group or not group[position].active for position in positions)
-        return lost and self.item.restarts_group(starting=starting)
+    def _in_any_order(self, indexes: Collection[int]) -> list[int]:
+        """Return groups whose pods are created at the same time, in the order of this simulation."""
+        falling = len(indexes) > 1 and self.world.happens(Race.HIGHEST_FIRST, self.owner)
+        return sorted(indexes, reverse=falling)
 
-    def _starts_workers(self, leader: LivePod) -> bool:
-        item = self.item
-        if item.spec.startup_policy == "LeaderReady":
-            return leader.ready
-        return bool(leader.node) or EXCLUSIVE_TOPOLOGY not in item.metadata.annotations
+    def _create_leaders(self, groups: _Groups) -> bool:
+        """Create the missing leaders. Return False if one is refused, which ends the set's sync."""
+        self._restarting &= groups.keys()
+        taken = self._restarting | {index for index, group in groups.items() if 0 in group}
+        return all(
+            self._create(n, 0, self._current if n < self._partition else self._update)
+            for n in self._in_any_order(set(self._indexes) - taken)
+        )
 
-    def _create_workers(
-        self, index: int, group: Mapping[int, LivePod], positions: set[int]
-    ) -> None:
-        revision = self._revision(group[0])
-        for position in range(1, self._versions.get(revision, self.item).size):
-            live = group.get(position)
-            if live is not None and live.terminal:
-                self.world.delete(live.key, why="it has ended")
-            elif live is None:
-                if not self._create(index, position, revision, group[0]):
-                    return
-                positions.add(position)
+    def _missing_workers(self, index: int, group: Mapping[int, LivePod]) -> list[int]:
+        """Return the positions to fill now. A worker of an earlier leader holds up those above it."""
+        item, leader = self.item, group.get(0)
+        if leader is None or not leader.active or index >= self._count or index in self._restarting:
+            return []
+        placed = leader.node or EXCLUSIVE_TOPOLOGY not in item.metadata.annotations
+        if not (leader.ready if item.spec.startup_policy == "LeaderReady" else placed):
+            return []
+        size = self._versions.get(self._revision(leader), item).size
+        earlier = group.keys() - self._workers[index][1] - {0}
+        end = min(size, len(group) + self._may_create + 1, *earlier)
+        return [position for position in range(1, end) if position not in group]
+
+    def _create_workers(self, groups: _Groups) -> None:
+        """Create the missing workers. Each group has its own StatefulSet, so these race."""
+        world = self.world
+        due = {n: own for n in groups if (own := self._missing_workers(n, groups[n]))}
+        pods = [(n, position) for n in self._in_any_order(due) for position in due[n]]
+        if pods and world.happens(Race.WORKERS_LAG, self.owner):
+            if (at := world.pods_changed_at + 2 * world.timing.gone_seconds) > world.now:
+                world.event_queue.add(at, RESYNC, self.owner)
+                return
+            pods.sort(key=itemgetter(1))
+        for index, position in pods:
+            leader = groups[index][0]
+            if self._create(index, position, self._revision(leader), leader):
+                self._workers[index][1].add(position)
 
     def _create(
         self, index: int, position: int, revision: str, leader: LivePod | None = None
@@ -300,17 +300,20 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         if self._may_create <= 0:
             return False
         name = f"{item.name}-{index}-{position}" if position else f"{item.name}-{index}"
-        earlier = world.initial.store.pods.get(f"{item.namespace}/{item.name}-0")
-        if earlier is not None and GROUP_ANNOTATION in earlier.pod.metadata.annotations:
+        earlier = world.initial.store.pods.get(f"{item.namespace}/{item.name}-{index}")
+        key = earlier.pod.labels.get(GROUP_KEY_LABEL) if earlier is not None else None
+        if self._is_gang:
             world.not_checked[str(self.owner)] = "the gang scheduling of its groups is not modelled"
+        if revision not in self._versions:
+            world.not_checked[str(self.owner)] = f"revision {revision} is not in the snapshot"
         labels = {
             NAME_LABEL: item.name,
             GROUP_INDEX_LABEL: str(index),
-            GROUP_KEY_LABEL: self._keys.get(index) or f"{item.name}-{index}",
+            GROUP_KEY_LABEL: key or f"{item.name}-{index}",
             WORKER_INDEX_LABEL: str(position),
             TEMPLATE_REVISION_LABEL: revision,
         }
-        template = self._version(revision).template_at(position)
+        template = self._versions.get(revision, item).template_at(position)
         ensure_claims(world, item, name)
         pod = pod_from_template(template, item, name, labels, world.timestamp())
         pod = with_claims(pod, claims_of(item, name))
@@ -321,31 +324,28 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         self._may_create -= created
         return created
 
-    def _replace_leaders(self) -> None:
-        """Delete outdated leaders from the partition up, as the built-in StatefulSet controller does."""
+    def _delete_leaders(self) -> None:
+        """Delete surplus leaders, and outdated ones from the partition up, as a StatefulSet does."""
         world, limits, groups = self.world, self.item.limits, self._groups()
-        indexes = range(min(self._count, self._max_groups))
-        leaders = {index: groups.get(index, {}).get(0) for index in indexes}
-        down = {n for n, live in leaders.items() if not (live and live.ready and live.active)}
-        targets = indexes[self._partition :][::-1]
-        outdated = {
-            index: live
-            for index in targets
-            if (live := leaders[index]) and live.active and self._revision(live) != self._update
-        }
+        for index in sorted(n for n in groups if n >= self._count and 0 in groups[n]):
+            world.delete(groups[index][0].key, why="one group too many")
+        leaders = {n: groups[n][0] for n in self._indexes if 0 in groups.get(n, ())}
+        down = set(self._indexes) - {n for n, live in leaders.items() if live.ready and live.active}
+        old = [n for n, live in leaders.items() if self._revision(live) != self._update]
+        if not down and not old:
+            self._current = self._update
+        outdated = [n for n in reversed(old) if n >= self._partition and leaders[n].active]
         if world.server.enabled("MaxUnavailableStatefulSet"):
             room = max(max(limits.max_surge + limits.max_unavailable, 1) - len(down), 0)
             broken = [index for index in outdated if index in down and world.server.minor >= 37]
             chosen = broken + [index for index in outdated if index not in broken][:room]
         else:
-            chosen = [index for index in targets if index in outdated or index in down][:1]
+            chosen = [index for index in outdated[:1] if index >= max(down, default=0)]
         for index in chosen:
-            if index in outdated:
-                world.delete(outdated[index].key, why="its revision is old")
+            world.delete(leaders[index].key, why="its revision is old")
 
     def held_by(self, old: Sequence[LivePod], *, healthy: bool) -> str:
-        partition, groups = self.item.partition, self._groups()
-        states = [self._state(groups.get(n, {})) for n in range(min(self._count, self._max_groups))]
+        partition, states = self.item.partition, self._states()
         if old and all(s.ready for s in states) and all(s.updated for s in states[partition:]):
             return f"partition {partition} keeps groups below {partition} at the old revision"
         return ""

@@ -37,6 +37,7 @@ from kschedx.fixes.prices import Dip
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.orders import Choices
 from kschedx.simulate.scenarios.rollout.certain_end import CertainEnd
 from kschedx.simulate.scenarios.rollout.description import describe, displaced_pods, outcome_of
 from kschedx.simulate.scenarios.rollout.fixes import (
@@ -106,8 +107,8 @@ def rolls_out(  # noqa: PLR0913
     """Return whether applying `edits` to the workload gives a rollout that replaces the pod.
 
     The edits change the pod template, so the rollout is simulated until its end is certain.
-    The result is False if the rollout leaves more pods pending than before. It is None if the
-    rollout is too long or cannot be simulated.
+    The result is False if the rollout leaves more pods pending than before, or does so if one race
+    ends the other way. It is None if the rollout is too long or cannot be simulated.
     """
     if workload.paused:
         return False
@@ -123,23 +124,28 @@ def rolls_out(  # noqa: PLR0913
         snapshot = snapshot.without_object(Pod, pod.key)
     control_plane = control_plane.without_ties
     limited = _LimitedPolicy(Budget(control_plane.decisions, MAX_LOOKS_FOR_FIX), budget)
-    end = CertainEnd(Owner.of(changed))
-    rollout = Rollout(control_plane, snapshot, [changed], policy=limited, until=end.check)
+    waiting_before = sum(not cluster.runs(other) for other in pods_of(cluster.snapshot, workload))
+
+    def helps(choices: Choices) -> bool:
+        end = CertainEnd(Owner.of(changed))
+        rollout = Rollout(control_plane, snapshot, [changed], policy=limited, until=end.check)
+        simulated = rollout.simulate(choices)
+        if not simulated.world.settled:
+            return False
+        if not end.reached and any(live.key == pod.key for live in simulated.old):
+            return False
+        if end.reached or outcome_of(simulated) is not RolloutOutcome.DEADLOCK:
+            # Autopilot adds nodes for displaced pods, which the simulation cannot model.
+            autopilot = any(is_autopilot(node.node) for node in cluster.nodes.values())
+            return autopilot or not displaced_pods(simulated)
+        waiting = [live.key for live in simulated.not_ready]
+        return not completely and pod.key not in waiting and len(waiting) < waiting_before
+
+    first = Choices()
     try:
-        simulated = rollout.simulate()
+        return helps(first) and all(map(helps, first.alternatives()[: len(first.races)]))
     except _TooLongError:
         return None
-    if not simulated.world.settled:
-        return False
-    if not end.reached and any(live.key == pod.key for live in simulated.old):
-        return False
-    if end.reached or outcome_of(simulated) is not RolloutOutcome.DEADLOCK:
-        # Autopilot adds nodes for displaced pods, which the simulation cannot model.
-        autopilot = any(is_autopilot(node.node) for node in cluster.nodes.values())
-        return autopilot or not displaced_pods(simulated)
-    before = [other for other in pods_of(cluster.snapshot, workload) if not cluster.runs(other)]
-    waiting = [live.key for live in simulated.not_ready]
-    return not completely and pod.key not in waiting and len(waiting) < len(before)
 
 
 def simulate_recreation(

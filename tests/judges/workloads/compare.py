@@ -21,10 +21,11 @@ from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import apply
 from kschedx.gate.delivery import ManifestChange, plan_delivery
 from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.simulate.orders import explore
 from kschedx.snapshot.files.manifests import parse_manifests
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane, setup
-from tests.conformance.rollouts import STAND_IN, ends
+from tests.conformance.rollouts import STAND_IN, ends, rollout_of
 from tests.judges.live.compare_rollouts import differences
 from tests.judges.live.control_plane import Raw
 from tests.judges.workloads.generate import EXCLUSIVE, templates_of
@@ -46,6 +47,15 @@ def _snapshot(record: Raw, items: Iterable[Raw]) -> Snapshot:
 
 def _pods(record: Raw, items: Iterable[Raw]) -> list[Pod]:
     return list(_snapshot(record, (own for own in items if own["kind"] == "Pod")).all(Pod).values())
+
+
+def _wrong_outcome(record: Raw, *, completed: bool) -> str:
+    """Compare the real end with the few orders that decide the outcome of `simulate-upgrade`."""
+    rollout = rollout_of(record, record["version"], record["gates"])
+    explored = explore(rollout.simulate, rollout.control_plane.decisions)
+    if completed in (explored.worst.complete, explored.best.complete):
+        return ""
+    return f"the answer is not at-risk, and wrong: completed is {completed}"
 
 
 def rollout_differences(record: Raw) -> list[str]:
@@ -74,6 +84,8 @@ def rollout_differences(record: Raw) -> list[str]:
             for p in pods
         ],
     }
+    if wrong := _wrong_outcome(record, completed=real["all_updated_and_ready"]):
+        return [wrong]
     found = []
     orders = (ends(record, record["version"], record["gates"], MAX_ORDERS, own) for own in _TIMINGS)
     for end in chain.from_iterable(orders):

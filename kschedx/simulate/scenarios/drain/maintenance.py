@@ -228,8 +228,7 @@ class SimulatedMaintenance(Record):
         return {own: why for own in owners if str(own) in names and (why := world.refusal_of(own))}
 
     def is_new(self, live: LivePod) -> bool:
-        first = self.world.initial.store.pods.get(live.key)
-        return first is None or first.uid != live.uid
+        return not self.world.initial.has(live)
 
     @property
     def succeeds(self) -> bool:

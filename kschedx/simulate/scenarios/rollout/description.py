@@ -80,8 +80,7 @@ def displaced_pods(rollout: SimulatedRollout) -> tuple[str, ...]:
     def displaced(live: LivePod) -> bool:
         if live.owner is None or live in rollout.pods:
             return False
-        before = rollout.world.initial.store.pods.get(live.key)
-        recreated = live.owner in evicted and (before is None or before.uid != live.uid)
+        recreated = live.owner in evicted and not rollout.world.initial.has(live)
         return recreated or rollout.world.store.workload_of(live) in changed
 
     waiting = filter(None, map(rollout.world.store.pods.get, rollout.world.cluster.waiting))
