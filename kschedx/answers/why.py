@@ -40,7 +40,7 @@ from kschedx.cluster.references import PodReference
 from kschedx.cluster.workload import jobs_of
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.reported.agreement import AgreementStatus, compare
-from kschedx.explain.reported.rejected_pods import rejected_pods
+from kschedx.explain.reported.placement import rejected_pods
 from kschedx.explain.situation import Situation
 from kschedx.reports.why import WhyReport
 from kschedx.snapshot.kinds import KUEUE

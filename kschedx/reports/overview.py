@@ -7,7 +7,7 @@ from kschedx.api.record import Record
 from kschedx.explain.diagnoses.kubelet.not_pending import RejectedByKubelet
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
-from kschedx.explain.reported.rejected_pods import RejectedPods
+from kschedx.explain.reported.placement import RejectedPods
 
 
 class OverviewRow(Record):

@@ -18,7 +18,7 @@ from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.rejections.node_report import PodOnNode
 from kschedx.explain.reported.agreement import AgreementStatus
-from kschedx.explain.reported.rejected_pods import RejectedPods
+from kschedx.explain.reported.placement import RejectedPods
 from kschedx.explain.situation import FITS_NO_NODE
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.fix import Fix, Fixes, fix_by_number

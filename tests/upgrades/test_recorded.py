@@ -32,7 +32,7 @@ def test_check_has_no_false_pass_and_no_false_error_on_recorded_upgrades(tmp_pat
 @pytest.mark.parametrize(
     "record", read(FOLDER / "helm-failing-1.34.jsonl.gz"), ids=lambda record: record["seed"]
 )
-def test_workload_that_fails_before_and_after_an_upgrade_is_at_risk(tmp_path, record):
+def test_workload_that_was_failing_or_shares_a_new_volume_is_at_risk(tmp_path, record):
     """The upgrade that completes deletes a workload, whose pods decide where a surge pod goes."""
     said = verdicts(record, tmp_path)["snapshot and base"]
 

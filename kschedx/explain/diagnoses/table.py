@@ -9,13 +9,7 @@ from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.kubelet import containers, no_error, not_pending, sandbox
 from kschedx.explain.diagnoses.neighbours import affinity, anti_affinity, spread
 from kschedx.explain.diagnoses.nodes import changed_rules, labels, taints, unavailable
-from kschedx.explain.diagnoses.scheduler import (
-    fits,
-    held_back,
-    not_replayed,
-    other_schedulers,
-    undecided,
-)
+from kschedx.explain.diagnoses.scheduler import fits, held_back, other_schedulers, undecided
 from kschedx.explain.diagnoses.storage import (
     classes,
     confined,
@@ -29,7 +23,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.remark import Remark, deduplicate
 
 DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
-    not_replayed.FieldsNotRead,
+    undecided.FieldsNotRead,
     # The pod has a node, has ended or is being deleted.
     not_pending.RejectedByKubelet,
     not_pending.Finished,
@@ -54,7 +48,7 @@ DIAGNOSES: Final[tuple[type[Diagnosis], ...]] = (
     # What a provisioner has reported counts even if the replay cannot decide.
     provisioners.ProvisioningFailed,
     # The scheduler does not try the pod, or the replay cannot decide.
-    not_replayed.NodesNotRead,
+    undecided.NodesNotRead,
     other_schedulers.FargateRefuses,
     other_schedulers.OtherScheduler,
     other_schedulers.UnknownScheduler,

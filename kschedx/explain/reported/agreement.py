@@ -16,6 +16,7 @@ from kschedx.api.pod import Pod, PodCondition
 from kschedx.api.published import Hidden
 from kschedx.api.record import Record
 from kschedx.api.words import join_names
+from kschedx.ecosystem.scheduler_reasons import REWORDED
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.never_tried import SchedulerNotServed
@@ -99,17 +100,6 @@ _ENVELOPE: Final = lazy_compile(r"0/(\d{1,9}) nodes are available:(.*)", re.DOTA
 _TAIL: Final = lazy_compile(
     r"\. ?(preemption: |no new claims to deallocate|not found$|still not schedulable)"
 )
-_REWORDED: Final = (
-    r"had (untolerated )?taint",
-    r"didn't match (node selector|Pod's node affinity)",
-    r"volume node affinity conflict|didn't match PersistentVolume's node affinity",
-    r"unbound (immediate )?PersistentVolumeClaims",
-    r"Insufficient pods|Too many pods",
-)
-"""Patterns for scheduler reasons whose wording depends on the Kubernetes version.
-
-Each pattern matches all wordings of one reason, such as "Insufficient pods|Too many pods".
-"""
 _COUNTED: Final = lazy_compile(r"(\d{1,9}) (.*)", re.DOTALL)
 
 
@@ -185,7 +175,7 @@ def _gist(message: str) -> Counter[str] | None:
         return None
     gist: Counter[str] = Counter()
     for text, count in (parsed.reasons or {parsed.prefilter: parsed.node_count}).items():
-        gist[next((own for own in _REWORDED if re.search(own, text)), text)] += count
+        gist[next((own for own in REWORDED if re.search(own, text)), text)] += count
     return gist
 
 

@@ -45,10 +45,13 @@ _OWN_LINE: Final = re.compile(
 )
 """Pattern of the start of a line that is not the rest of the line before."""
 _SCHEDULER_WORDS: Final = """
-    affinity affinity/selector anti-affinity are available claims constraints cpu deallocate didn't
-    existing found free had have helpful incoming insufficient label many match memory missing new
-    node(s) nodes pod's pods ports preemption requested required rules satisfy schedule scheduling
-    spread taint taint(s) the topology unschedulable untolerated victims were
+    affinity affinity/selector all anti-affinity are available bind claim claims constraints count
+    cpu created deallocate deleted devices didn't disk ephemeral existing filtered found free had
+    have helpful hostname immediate incoming insufficient label many match memory missing new
+    node(s) nodes persistent persistentvolume's persistentvolumeclaim persistentvolumeclaims
+    plugin(s) pod's pods ports preemption prefilter pressure readwriteoncepod requested required
+    resourceclaim rules satisfy schedule scheduling spread taint taint(s) taints the topology
+    unavailable unbound unschedulable untolerated victims were
 """
 _WORDS: Final = frozenset(" ".join((_SCHEDULER_WORDS, *chain(*PHRASES.values()))).lower().split())
 """The words of the messages that kschedx understands."""
@@ -123,4 +126,5 @@ def _terminal_width(lines: list[str]) -> int:
 def _are_two_words(line: str, after: str) -> bool:
     """Return whether the end of a line and the start of the next are no parts of one word."""
     end, start = line.rpartition(" ")[2].lower(), after.partition(" ")[0].lower().rstrip(".,:")
-    return (end in _WORDS or end.isdecimal()) and start in _WORDS and end + start not in _WORDS
+    is_known = start in _WORDS or (end == "insufficient" and start[:1].isalpha())  # any resource
+    return (end in _WORDS or end.isdecimal()) and is_known and end + start not in _WORDS

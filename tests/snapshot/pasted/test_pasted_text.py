@@ -284,6 +284,18 @@ def test_break_between_two_words_keeps_them_apart():
     assert diagnosis(f"Events:\n{row}\nfound\n")["code"] == "missing-configuration"
 
 
+@pytest.mark.parametrize(
+    "reason",
+    ["1 Insufficient\nexample.com/fpga", "pod has unbound immediate\nPersistentVolumeClaims"],
+)
+def test_break_inside_a_reason_of_the_scheduler_keeps_its_words_apart(reason):
+    row = f"  Warning  FailedScheduling  9m  default-scheduler  0/1 nodes are available: {reason}."
+
+    (read,) = diagnosis(f"Events:\n{row}\n")["facts"]["reasons"]
+
+    assert read == " ".join(reason.split()).removeprefix("1 ")
+
+
 def test_condition_without_its_message_gives_no_cause():
     text = (PASTED / "refused-1.34.txt").read_text()
 

@@ -20,8 +20,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.waits import finalizer_needs
 from kschedx.explain.needs import RETRY_SECONDS, Need
 from kschedx.explain.rejections.funnel_rows import ClosestNode
-from kschedx.explain.reported.placement import node_readiness
-from kschedx.explain.reported.rejected_pods import is_rejected, rejection_reason
+from kschedx.explain.reported.placement import is_rejected, node_readiness, rejection_reason
 from kschedx.fixes.commands import describe_command, kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep

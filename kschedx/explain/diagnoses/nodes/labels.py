@@ -25,7 +25,7 @@ from kschedx.ecosystem.taints import CONTROL_PLANE
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.taints import fargate_steps
-from kschedx.explain.diagnoses.scheduler.not_replayed import FieldsNotRead
+from kschedx.explain.diagnoses.scheduler.undecided import FieldsNotRead
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import default_outlook
 from kschedx.explain.rejections.funnel import Stage, without_nodes

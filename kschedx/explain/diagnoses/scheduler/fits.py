@@ -17,7 +17,6 @@ from kschedx.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
 from kschedx.explain.diagnoses.common_steps import events_step, recreate_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.scheduler.not_replayed import save_step, unread_holder
 from kschedx.explain.diagnoses.scheduler.sentences import (
     decision,
     fitting_nodes,
@@ -25,7 +24,7 @@ from kschedx.explain.diagnoses.scheduler.sentences import (
     scheduler_pod,
     tell_event,
 )
-from kschedx.explain.diagnoses.scheduler.undecided import quoted_error
+from kschedx.explain.diagnoses.scheduler.undecided import quoted_error, save_step, unread_holder
 from kschedx.explain.diagnoses.storage.claims import claims_of
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.blame import check_step

@@ -14,7 +14,7 @@ from kschedx.cluster.reported_refusals import KINDS, RECORDED, RefusalKind, refu
 from kschedx.cluster.workload import ENDED, NO_REPLICA_SET, finalized_objects
 from kschedx.cluster.workload_progress import age_of
 from kschedx.ecosystem.event_phrases import Meaning
-from kschedx.explain.diagnoses.scheduler.not_replayed import save_step
+from kschedx.explain.diagnoses.scheduler.undecided import save_step
 from kschedx.explain.diagnoses.workloads.states import WorkloadDiagnosis, cause_of, subject_of
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.waits import finalizer_needs

@@ -34,7 +34,7 @@ from kschedx.explain.leads.blame import check_step
 from kschedx.explain.leads.waits import is_set_by_a_product
 from kschedx.explain.leads.warnings import lacks_network
 from kschedx.explain.needs import Need, NeedKind
-from kschedx.explain.reported.rejected_pods import is_rejected, rejected_pods
+from kschedx.explain.reported.placement import is_rejected, rejected_pods
 from kschedx.fixes import commands
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.creation import Resume
