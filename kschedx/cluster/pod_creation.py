@@ -491,20 +491,19 @@ def claim_use(claim: PersistentVolumeClaim, resource: str) -> int:
 
 
 def count_refusal(
-    resource: str, namespace: str, existing: int, quotas: Iterable[ResourceQuota], *, read: int
+    resource: str, namespace: str, existing: int, quotas: Iterable[ResourceQuota]
 ) -> QuotaRefusal | None:
-    """Return the rejection from the first ResourceQuota that allows no further object of a kind.
+    """Check whether ResourceQuotas allow one more object of a kind.
 
-    `resource` is the quota's name for the count, such as "count/replicasets.apps". There are
-    `existing` such objects now, and `read` when the cluster was read. If `status.used` is above
-    that, a dump lacks the others.
+    Return the rejection from the first quota that is full, or None. `resource` is the quota's name
+    for the object count, such as "count/replicasets.apps". `existing` is the current number of
+    these objects.
     """
     for quota in sorted(quotas, key=lambda quota: quota.name):
         hard = quota.spec.hard.get(resource) if quota.namespace == namespace else None
-        used = existing + max(0, amount(resource, quota.status.used.get(resource, 0)) - read)
-        if hard is not None and used + 1 > amount(resource, hard):
-            problem = f": {used} of {hard} {resource} used, and one more is needed"
-            return _refusal(quota, resource, problem, used, 1)
+        if hard is not None and existing + 1 > amount(resource, hard):
+            problem = f": {existing} of {hard} {resource} used, and one more is needed"
+            return _refusal(quota, resource, problem, existing, 1)
     return None
 
 

@@ -38,7 +38,7 @@ class SimulatedAdmission:
         """`not_checked` gets the reason if the priority or the admission of a new pod is unknown."""
         self._snapshot = initial.snapshot
         self._admission = Admission(initial.snapshot, plane.server)
-        self.refusals = plane.refusals
+        self._refusals = plane.refusals
         self._serial = initial.last_serial
         self._store = store
         self._not_checked = not_checked
@@ -86,7 +86,7 @@ class SimulatedAdmission:
         if revision not in self._accepted:
             source = pod.pod if item is None else self._source_of(pod.pod, item)
             reporter = Owner.of(item or pod.pod)
-            for refusal in self.refusals.of_pod(pod.pod, source, reporter, self._admission):
+            for refusal in self._refusals.of_pod(pod.pod, source, reporter, self._admission):
                 if refusal.is_certain:
                     return refusal
                 self._not_checked[str(reporter)] = refusal.doubt

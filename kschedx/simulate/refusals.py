@@ -5,9 +5,8 @@ A report is about one template at one time. So it may hold for a new pod, have e
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator
-from functools import cache, cached_property, partial
+from functools import cache, partial
 from itertools import groupby
 from typing import NamedTuple
 
@@ -25,7 +24,6 @@ from kschedx.cluster.ownership import Owner, template_of, templates_of
 from kschedx.cluster.pod_creation import (
     REPLICA_SETS,
     CreationRefusal,
-    QuotaRefusal,
     count_refusal,
     next_pod_of,
     refusals,
@@ -78,11 +76,6 @@ class Refusals:
         reported = self.reported(owner, source, admission.snapshot)
         if reported is not None and all(own.code != reported.code for own in replayed):
             yield reported
-
-    def of_replica_set(self, namespace: str, existing: int, now: Snapshot) -> QuotaRefusal | None:
-        """Return what refuses a new ReplicaSet beside the `existing` ones."""
-        quotas, read = now.all(ResourceQuota).values(), self._sets[namespace]
-        return count_refusal(REPLICA_SETS, namespace, existing, quotas, read=read)
 
     def reported(self, owner: Owner, source: Object, now: Snapshot) -> CreationRefusal | None:
         """Return the refusal that is reported for a workload, unless it has ended `now`."""
@@ -139,9 +132,7 @@ class Refusals:
         for cause in causes:
             if cause.report is not None:
                 refusal = replace(refusal_in(cause.report), about=cause.code)
-                is_counted = cause.code == NO_REPLICA_SET and self.of_replica_set(
-                    owner.namespace, self._sets[owner.namespace], snapshot
-                )
+                is_counted = cause.code == NO_REPLICA_SET and self._is_full(refusal.name, owner)
                 is_same = refusal.code in replayed or (replayed and refusal.code == RECORDED)
                 only = self._older_reporters(stored) if cause.code == RECORDED else frozenset()
                 return (
@@ -149,10 +140,14 @@ class Refusals:
                 )
         return None
 
-    @cached_property
-    def _sets(self) -> Counter[str]:
-        """The number of ReplicaSets in each namespace."""
-        return Counter(own.namespace for own in self._snapshot.all(ReplicaSet).values())
+    def _is_full(self, name: str, owner: Owner) -> bool:
+        """Return whether the ReplicaSets in the snapshot use up this quota. A dump may lack some."""
+        quota = self._snapshot.get(ResourceQuota, f"{owner.namespace}/{name}")
+        sets = self._snapshot.all(ReplicaSet).values()
+        count = sum(own.namespace == owner.namespace for own in sets)
+        return (
+            count_refusal(REPLICA_SETS, owner.namespace, count, filter(None, [quota])) is not None
+        )
 
     def _older_reporters(self, stored: Workload) -> frozenset[Owner]:
         sets = [own for own in revisions_of(stored, self._snapshot) if isinstance(own, ReplicaSet)]

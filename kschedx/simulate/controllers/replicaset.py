@@ -20,6 +20,7 @@ from kschedx.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec, Replica
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.cluster.pod_creation import REPLICA_SETS, count_refusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.revisions import without_hash
 from kschedx.simulate.controllers.controller import Controller, W
@@ -74,11 +75,12 @@ def create_replica_set(
 
     The template must already have the workload's revision label.
     """
+    quotas = world.snapshot.all(ResourceQuota).values()
     existing = sum(
         (owner.kind, owner.namespace) == (ReplicaSet.kind_name, item.namespace)
-        for owner in (world.store.workloads if world.snapshot.all(ResourceQuota) else ())
+        for owner in (world.store.workloads if quotas else ())
     )
-    refusal = world.admission.refusals.of_replica_set(item.namespace, existing, world.snapshot)
+    refusal = count_refusal(REPLICA_SETS, item.namespace, existing, quotas)
     if refusal is not None:
         world.blocked.record_refusal(Owner.of(item), refusal)
         return
