@@ -5,13 +5,14 @@ from __future__ import annotations
 import enum
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from kschedx.api.record import Record, replace
 from kschedx.api.words import printable
 
 Value = TypeVar("Value")
 Part = TypeVar("Part")
+_PLAIN: Final = frozenset({type(None), bool, int, float})
 
 
 def printable_report(report: Value) -> Value:
@@ -29,7 +30,7 @@ def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part
 
     def apply_change(value: Any) -> Any:
         """Apply the change recursively. Return the same object if nothing in it changes."""
-        if isinstance(value, enum.Enum):
+        if type(value) in _PLAIN or isinstance(value, enum.Enum):
             return value
         if isinstance(value, kind):
             return change(value)

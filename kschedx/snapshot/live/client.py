@@ -293,10 +293,10 @@ def _invalid_proxy(target: ResolvedContext) -> KschedxError:
 def _client(target: ResolvedContext, login: Login, proxy: SplitResult | None) -> RESTClientObject:
     """Create the HTTP client for the server. Raises KschedxError."""
     context = _tls(target, login)
-    _skip_package_imports("kubernetes")
-    _skip_package_imports("kubernetes.utils")
+    for package in ("kubernetes", "kubernetes.client", "kubernetes.utils"):
+        _skip_package_imports(package)
     import urllib3
-    from kubernetes.client import Configuration
+    from kubernetes.client.configuration import Configuration
     from kubernetes.client.rest import RESTClientObject
 
     urllib3.disable_warnings()
