@@ -56,7 +56,7 @@ from kschedx.explain.forecasts.scale_up import (
     ScaleUp,
 )
 from kschedx.fixes.edits.autoscaler import AllowCapacityType, NodePoolEdit, RaiseNodePoolLimit
-from kschedx.fixes.fix import Fix, steps
+from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import harm
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.snapshot.instance_types import UNKNOWN_RESOURCES
@@ -84,6 +84,8 @@ _MAX_WAITING_PODS_FOR_FIXES: Final = 500
 
 Testing one fix takes a whole Karpenter pass over all pending pods.
 """
+_MAX_PLANNED_PODS: Final = 2000
+"""The budget of the search for a change of one NodePool: the pending pods of all its passes."""
 
 
 class KarpenterAnswers:
@@ -140,8 +142,14 @@ class KarpenterAnswers:
         if with_fixes and waiting > _MAX_WAITING_PODS_FOR_FIXES:
             skipped = f"no change of a NodePool was tried, because too many pods wait ({waiting})"
             base, with_fixes = replace(base, notes=(*base.notes, skipped)), False
-        answers = self._answers(planned, pod, snapshot, with_fixes=with_fixes)
-        return replace(base, answers=tuple(answers))
+        limits = SearchLimits(max_fixes=1, max_trials=_MAX_PLANNED_PODS // max(waiting, 1))
+        answers = tuple(self._answers(planned, pod, snapshot, limits if with_fixes else None))
+        stopped = (
+            f"the search stopped at its limit, so a larger change of NodePool {own.name} may help"
+            for own in answers
+            if own.limit_hit
+        )
+        return replace(base, answers=answers, notes=(*base.notes, *stopped))
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that Karpenter would add for these pods.
@@ -210,15 +218,16 @@ class KarpenterAnswers:
             yield "Karpenter's own event lists three possible causes; the one above is the true one"
 
     def _answers(
-        self, planned: Plan, pod: Pod, snapshot: Snapshot, *, with_fixes: bool
+        self, planned: Plan, pod: Pod, snapshot: Snapshot, limits: SearchLimits | None
     ) -> Iterator[GroupAnswer]:
         refused = planned.refused.get(pod.key)
         request = request_of(pod, snapshot, self._settings)
         for name, reason in (refused.by_pool if refused is not None else {}).items():
             template = planned.templates[name]
-            edits = _remedies(reason, template, request) if with_fixes else ()
+            edits = _remedies(reason, template, request)
             problem = _NodePoolProblem(edits, pod, self._cluster, snapshot, self._plan)
-            fix = next(iter(search(problem, SearchLimits(max_fixes=1)).items), None)
+            found = search(problem, limits) if limits else Fixes()
+            fix = next(iter(found.items), None)
             edit = fix.edits[0] if fix is not None else None
             unread = self._zones_unread(reason, template)
             limited = _is_limited(reason) and self._adds_node_if_free(name, pod, snapshot)
@@ -230,6 +239,7 @@ class KarpenterAnswers:
                 fix,
                 _CHECKS.index(type(reason)) if type(reason) in _CHECKS else 0,
                 Obstacle.LIMIT if limited else None,
+                found.limit_hit,
             )
         for name, why in planned.skipped.items():
             reason_ = _why_skipped(name, why, snapshot)

@@ -1,5 +1,7 @@
 """Plain explanations of why a NodePool creates no node."""
 
+from pathlib import Path
+
 import pytest
 
 from kschedx.autoscalers.karpenter.compatibility import clash
@@ -35,3 +37,17 @@ def test_answer_says_when_too_many_pods_wait_for_a_search_of_fixes(monkeypatch) 
 
     assert "no change of a NodePool was tried" in screen
     assert "Raise limits.cpu" not in screen
+
+
+@pytest.mark.slow
+def test_answer_says_when_the_search_for_a_higher_limit_has_used_its_budget(tmp_path) -> None:
+    """Other pods take whatever a higher limit allows, and each instance type suggests a limit."""
+    cluster = Path(QUESTIONS["autoscaler/limit-is-reached"][-1]).read_text()
+    pod = cluster.rpartition("---\n")[2]
+    others = "".join(f"---\n{pod.replace('api-1', f'a-{number}')}" for number in range(450))
+    (tmp_path / "cluster.yaml").write_text(cluster + others)
+
+    screen = ask("why", "shop/api-1", "-f", str(tmp_path / "cluster.yaml"), "--details").out
+
+    assert "the search stopped at its limit, so a larger change of NodePool default" in screen
+    assert "Raise the limit of NodePool default." in screen

@@ -74,6 +74,8 @@ class GroupAnswer(Record):
     """A score for how close this group is to adding a node for the pod; higher is closer."""
     obstacle: Hidden[Obstacle | None] = None
     """The limit or failure that stops this group from adding a suitable node; None if none does."""
+    limit_hit: Hidden[bool] = False
+    """Whether the search for a remedy stopped at its limit."""
 
 
 class NewNode(Record):
