@@ -1,6 +1,6 @@
 """Snapshots from files and from stored objects, prepared as for the scheduler."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
 
@@ -10,7 +10,6 @@ from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.decode import read_document
 from kschedx.snapshot.files.load import (
     ObjectName,
-    ServerFor,
     apply_server_defaults,
     apply_what_if,
     read_files,
@@ -25,11 +24,15 @@ def load(
     complete: bool = False,
     with_sources: Sequence[str] = (),
     without: Sequence[ObjectName] = (),
-    release: Release | ServerFor,
+    release: Release | Callable[[str | None], Release],
 ) -> Snapshot:
-    """Files with defaults and admission, as a command reads them."""
+    """Files with defaults and admission, as a command reads them.
+
+    `release` may be a function of the version that the files state.
+    """
     base = read_files(sources, complete=complete)
-    return apply_server_defaults(apply_what_if(base, with_sources, without), release)
+    server = release(base.version) if callable(release) else release
+    return apply_server_defaults(apply_what_if(base, with_sources, without), server)
 
 
 def read_text(content: bytes, name: str = "objects", *, complete: bool = False) -> Snapshot:

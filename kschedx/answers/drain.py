@@ -13,7 +13,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import Selector
-from kschedx.api.words import OnProgress, after_outcome, format_count, join_names
+from kschedx.api.words import OnProgress, after_outcome, format_count, join_names, no_progress
 from kschedx.cluster.clock import Timing, format_duration
 from kschedx.reports.drain import DrainReport
 from kschedx.simulate.orders import MAX_RUNS, explore
@@ -56,7 +56,7 @@ def simulate_drain(
     nodes: Sequence[str],
     setup: Setup,
     plan: DrainPlan,
-    on_progress: OnProgress = lambda what, done, total: None,
+    on_progress: OnProgress = no_progress,
 ) -> DrainReport:
     """Simulate draining or upgrading the nodes, and search for fixes if that fails.
 
@@ -107,7 +107,7 @@ def simulate_drain(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         nodes=tuple(nodes),
-        upgrade=describe_replacement(plan.replacement) if plan.replacement is not None else "",
+        upgrade=_describe_replacement(plan.replacement) if plan.replacement is not None else "",
         outcome=outcome,
         worst=worst,
         best=None if seen.best is None else describe(seen.best),
@@ -155,7 +155,7 @@ def selected_nodes(snapshot: Snapshot, selector: Selector) -> tuple[str, ...]:
     return chosen
 
 
-def describe_replacement(replacement: Replacement) -> str:
+def _describe_replacement(replacement: Replacement) -> str:
     """Describe a node replacement strategy, such as "1 new node first, 1 at a time"."""
     words = [f"{format_count(replacement.surge, 'new node')} first"] if replacement.surge else []
     words.append(f"{replacement.at_once} at a time")

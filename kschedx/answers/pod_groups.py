@@ -114,15 +114,10 @@ def _why_group(
     session: _Session, group: PodGroup, question: WhyQuestion, asked: str = ""
 ) -> PodGroupReport:
     """Explain a PodGroup. `asked` is the job or pod that the user named instead of the group."""
-    scheduler, cluster, batch, key = (
-        session.scheduler,
-        session.cluster,
-        session.batch,
-        key_of(group),
-    )
-    explanation = explain_group(
-        batch.groups[key], batch, cluster, scheduler.victims(key, cluster), asked
-    )
+    scheduler, cluster, batch = session.scheduler, session.cluster, session.batch
+    key = key_of(group)
+    victims = scheduler.victims(key, cluster)
+    explanation = explain_group(batch.groups[key], batch, cluster, victims, asked)
     explanation = replace(explanation, leads=_leads(session, group, explanation))
     fixes = None
     if question.with_fixes and (step := explanation.waiting_step()):

@@ -310,12 +310,9 @@ class Replay:
             node_known=True,
             victims=tuple(TerminatingPod.of(v.pod, self.snapshot.taken_at) for v in victims),
         )
-        checks_nodes = Ability.FILTER_NODE in self.scheduler.abilities
-        if (
-            not victims
-            or not checks_nodes
-            or self.scheduler.hold_verdict(view, self.cluster) is not None
-        ):
+        if not victims or Ability.FILTER_NODE not in self.scheduler.abilities:
+            return nomination
+        if self.scheduler.hold_verdict(view, self.cluster) is not None:
             return nomination
         after = self.cluster.without_pods(victim.key for victim in victims)
         try:
@@ -438,10 +435,9 @@ class AllReplays:
     @property
     def version_assumed(self) -> bool:
         """Whether the answer relies on a guess of the main scheduler's version."""
-        uses_main_scheduler = [
-            replay.scheduler is self.setup.scheduler for replay in self._cache.values()
-        ]
-        return self.setup.version_assumed and (any(uses_main_scheduler) or not uses_main_scheduler)
+        return self.setup.version_assumed and (
+            not self._cache or id(self.setup.scheduler) in self._cache
+        )
 
     @property
     def schedulers(self) -> str:

@@ -11,7 +11,7 @@ from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
-from kschedx.api.similar import closest_names
+from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.words import join_names
 from kschedx.cluster.ownership import Owner, controllers
 from kschedx.cluster.pod_creation import NotCreated
@@ -146,8 +146,7 @@ def _not_found(
 ) -> KschedxError:
     kind, asked = find_kind(word), f"{namespace}/{name}" if namespace else name
     keys = {owner.name: f"{own}/{owner.name}" for own, owner in of_kind}
-    similar = [keys[own] for own in closest_names(name, keys)]
-    hint = f"did you mean {join_names(similar, 'or')}?" if similar else None
+    hint = did_you_mean([keys[own] for own in closest_names(name, keys)]) or None
     shown = kind.kind if kind is not None else next(owner.kind for _, owner in of_kind)
     if kind is not None and snapshot.read(kind.type):
         return KschedxError("no-such-workload", f"no {shown} {asked}", hint=hint)

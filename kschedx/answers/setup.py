@@ -67,19 +67,19 @@ class Setup(Record):
     def scheduler_for(self, pod: Pod) -> Scheduler:
         return self.others.get(pod.spec.scheduler_name, self.scheduler)
 
+    def scheduler_with(self, ability: Ability) -> Scheduler:
+        """Return the first scheduler that has the ability, or else the main one."""
+        schedulers = (self.scheduler, *self.others.values())
+        return next((own for own in schedulers if ability in own.abilities), self.scheduler)
+
     @property
     def batch_scheduler(self) -> Scheduler:
         """The scheduler that handles queues and pod groups, such as Volcano.
 
         Raises KschedxError if there is none.
         """
-        schedulers = (self.scheduler, *self.others.values())
-        scheduler = next(
-            (candidate for candidate in schedulers if Ability.BATCH in candidate.abilities), None
-        )
-        if scheduler is None:
-            self.scheduler.require(Ability.BATCH)
-            raise AssertionError("require raises")
+        scheduler = self.scheduler_with(Ability.BATCH)
+        scheduler.require(Ability.BATCH)
         return scheduler
 
 

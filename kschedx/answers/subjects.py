@@ -20,7 +20,6 @@ from kschedx.api.release import Release
 from kschedx.api.selectors import EVERYTHING, Selector
 from kschedx.api.similar import closest_names
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import join_names
 from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.budgets import BudgetIndex
@@ -53,6 +52,7 @@ from kschedx.fixes.order import sort_key
 
 if TYPE_CHECKING:
     from kschedx.simulate.control_plane import ControlPlane
+from kschedx.api.similar import did_you_mean
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -65,12 +65,9 @@ OTHER_WORDS: Final = ("cronjob", "pvc", "pdb", "node", "ns")
 def find_other_subject(snapshot: Snapshot, target: str, namespace: str | None) -> Object | None:
     """Find the object "KIND/NAME" or "KIND/NAMESPACE/NAME" of one of those kinds; else None."""
     kind, names = kind_meant(snapshot, target, namespace), target.split("/")[1:]
-    if (
-        kind is None
-        or kind.type not in OTHER_SUBJECTS
-        or not all(names)
-        or len(names) > 1 + kind.namespaced
-    ):
+    if kind is None or kind.type not in OTHER_SUBJECTS:
+        return None
+    if not all(names) or len(names) > 1 + kind.namespaced:
         return None
     if len(names) == 1 and snapshot.get(Pod, target) is not None:
         return None  # a namespace may be called "node"
@@ -183,10 +180,8 @@ def _rollback(found: Investigation, plane: ControlPlane) -> Fix | None:
     cluster, subject = found.evidence.cluster, found.evidence.subject
     if subject is None or not isinstance(item := subject.item, Rollable):
         return None
-    undo, previous = (
-        UndoRollout.of(item, cluster.snapshot),
-        previous_revision(item, cluster.snapshot),
-    )
+    undo = UndoRollout.of(item, cluster.snapshot)
+    previous = previous_revision(item, cluster.snapshot)
     if undo is None or previous is None or not outdated(item, subject.pods, cluster.snapshot):
         return None
     admission = Admission(cluster.snapshot, plane.server)
@@ -275,6 +270,5 @@ def require_namespace(snapshot: Snapshot, name: str | None) -> None:
     if name is None or name in known or not (known and snapshot.complete):
         return
     if not any(name in places for places in (snapshot.read_in or {}).values()):
-        similar = closest_names(name, known)
-        hint = f"did you mean {join_names(similar, 'or')}?" if similar else None
+        hint = did_you_mean(closest_names(name, known)) or None
         raise KschedxError("no-such-namespace", f"namespace {name} does not exist", hint=hint)

@@ -14,6 +14,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.volcano import PodGroup
+from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.revisions import with_template_facts
 from kschedx.cluster.views import ClusterView
@@ -65,20 +66,19 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
     redact: bool = False,
     plain: bool = False,
     with_messages: bool = False,
-    on_pod: Callable[[int, int], None] | None = None,
+    on_progress: OnProgress = no_progress,
 ) -> TakenSnapshot:
     """Prepare the snapshot for writing, and redact it if `redact` is set.
 
-    To check the redaction, the Pending pods are replayed with the schedulers in `setup`. `on_pod`
-    is called with the number of pods replayed so far and their total. A large snapshot is stored as
-    compact tables, unless `plain` is set. Raises KschedxError if redaction would change a
-    scheduling result.
+    To check the redaction, the Pending pods are replayed with the schedulers in `setup`. A large
+    snapshot is stored as compact tables, unless `plain` is set. Raises KschedxError if redaction
+    would change a scheduling result.
     """
     replayed = dropped = 0
     with_tables = not plain and len(snapshot.all(Pod)) > LARGE_PODS
     if redact:
         redaction = Redaction(snapshot, setup.configured_texts)
-        messages, replayed, dropped = _check_redaction(snapshot, redaction, setup, on_pod)
+        messages, replayed, dropped = _check_redaction(snapshot, redaction, setup, on_progress)
         taken = redaction.with_messages(messages)
         content = redaction.check_for_leaks(
             encode_snapshot(taken, redacted=True), messages.values()
@@ -117,10 +117,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
 
 
 def _check_redaction(
-    snapshot: Snapshot,
-    redaction: Redaction,
-    setup: Setup,
-    on_pod: Callable[[int, int], None] | None,
+    snapshot: Snapshot, redaction: Redaction, setup: Setup, on_progress: OnProgress
 ) -> tuple[dict[str, str], int, int]:
     """Replay the Pending pods before and after redaction, and compare the results.
 
@@ -154,8 +151,7 @@ def _check_redaction(
             messages[twin.key] = plain
         elif agreement.recorded:
             dropped += 1
-        if on_pod is not None:
-            on_pod(done, len(before.waiting))
+        on_progress("Pending pods", done, len(before.waiting))
     return messages, len(before.waiting) if snapshot.read(Node) else 0, dropped
 
 
@@ -185,12 +181,8 @@ def _run_session(cluster: ClusterView, setup: Setup) -> _Session:
 
     The result is empty if there are no PodGroups, or if there is no batch scheduler.
     """
-    schedulers = (setup.scheduler, *setup.others.values())
-    scheduler = next(
-        (candidate for candidate in schedulers if Ability.BATCH in candidate.abilities), None
-    )
-    keys = cluster.snapshot.all(PodGroup)
-    if scheduler is None or not keys:
+    scheduler, keys = setup.scheduler_with(Ability.BATCH), cluster.snapshot.all(PodGroup)
+    if Ability.BATCH not in scheduler.abilities or not keys:
         return _Session({}, ())
     served_pods = [
         pod for pod in cluster.waiting.values() if setup.scheduler_for(pod.pod) is scheduler
@@ -256,9 +248,8 @@ def _differences_by_node(old: Attempt, new: Attempt, redaction: Redaction) -> It
         yield "the checked nodes"
     for node, trace in traces.items():
         twin = new.traces.get(node)
-        if twin is None or list(map(_comparable_verdict, trace.verdicts)) != list(
-            map(_comparable_verdict, twin.verdicts)
-        ):
+        verdicts = list(map(_comparable_verdict, trace.verdicts))
+        if twin is None or verdicts != list(map(_comparable_verdict, twin.verdicts)):
             yield f"node {node}"
     totals = {redaction.name(node): dict(score.weighted) for node, score in old.scores.items()}
     if totals != {node: dict(score.weighted) for node, score in new.scores.items()}:

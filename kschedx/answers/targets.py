@@ -127,9 +127,8 @@ def find_node(snapshot: Snapshot, name: str) -> Node:
     """Find a node by name. Raises KschedxError if there is none."""
     node = snapshot.get(Node, name)
     if node is None:
-        hint = completions(name, snapshot.all(Node)) or _suggestion(
-            name, snapshot.all(Node), "nodes"
-        )
+        names = snapshot.all(Node)
+        hint = completions(name, names) or _suggestion(name, names, "nodes")
         raise KschedxError("no-such-node", f"no node {name}", hint=hint)
     return node
 
@@ -144,19 +143,13 @@ def completions(host: str, names: Iterable[str]) -> str:
 
 def _find_pod(snapshot: Snapshot, name: str, namespace: str | None) -> Pod:
     pods = list(snapshot.all(Pod).values())
-    pod = _only_match(
-        "ambiguous-pod", "pods", matches_by_name(snapshot, pods, name, namespace), name
-    )
-    if pod is not None:
-        return pod
+    if matches := matches_by_name(snapshot, pods, name, namespace):
+        return _only_match(matches, "ambiguous-pod", "pods")
     keys = {pod.name: pod.key for pod in pods if namespace in (None, pod.namespace)}
     elsewhere = [pod.key for pod in pods if pod.name == name]
     similar = elsewhere or _similar_pods(name, keys or {pod.name: pod.key for pod in pods})
-    hint = (
-        f"the snapshot contains {format_count(len(pods), 'pod')}"
-        if pods
-        else _empty_snapshot_hint("pods")
-    )
+    count = format_count(len(pods), "pod")
+    hint = f"the snapshot contains {count}" if pods else _empty_snapshot_hint("pods")
     namespace = namespace or snapshot.only_namespace
     if snapshot.redacted:
         hint = "the snapshot is redacted; kschedx why without a name lists its Pending pods"
@@ -196,14 +189,8 @@ def find_named(snapshot: Snapshot, kind: Kind, name: str, namespace: str | None)
     """Find an object by kind and name. Raises KschedxError unless exactly one matches."""
     items = list(snapshot.all(kind.type).values())
     namespace = namespace if kind.namespaced else None
-    item = _only_match(
-        "ambiguous-workload",
-        f"{kind.name}s",
-        matches_by_name(snapshot, items, name, namespace),
-        name,
-    )
-    if item is not None:
-        return item
+    if matches := matches_by_name(snapshot, items, name, namespace):
+        return _only_match(matches, "ambiguous-workload", f"{kind.name}s")
     # Of several objects with one name, the one in the namespace that was asked for comes last.
     keys = {i.name: key_of(i) for i in sorted(items, key=lambda i: i.namespace == namespace)}
     similar = [keys[key] for key in closest_names(name, keys)]
@@ -240,20 +227,14 @@ def matches_by_name(
     return [i for i in matches if i.namespace == snapshot.context_namespace] or matches
 
 
-def _only_match(code: str, noun: str, matches: Sequence[Item], name: str) -> Item | None:
-    """Return the single item in `matches`, or None if there is none.
-
-    If there are several, raise KschedxError with this `code`. `noun` and `name` are for its
-    message, such as "2 pods are named web".
-    """
+def _only_match(matches: Sequence[Item], code: str, noun: str) -> Item:
+    """Return the single match. If there are several, raise KschedxError with this code."""
+    first = matches[0]
     if len(matches) > 1:
         keys = join_names([f"{item.namespace}/{item.name}" for item in matches])
-        raise KschedxError(
-            code,
-            f"{len(matches)} {noun} are named {name}: {keys}",
-            hint=f"choose one: -n {matches[0].namespace}",
-        )
-    return matches[0] if matches else None
+        problem = f"{len(matches)} {noun} are named {first.name}: {keys}"
+        raise KschedxError(code, problem, hint=f"choose one: -n {first.namespace}")
+    return first
 
 
 def _suggestion(word: str, names: Collection[str], noun: str) -> str:

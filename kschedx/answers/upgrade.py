@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.answers.setup import Setup, control_plane_of
@@ -175,7 +175,8 @@ def simulate_upgrade(
         *(usual if outcome.stops else ()),
         *((ignored_fields_sentence(scheduler.name, ignored),) if ignored else ()),
     )
-    is_new = Owner.of(old) not in stored
+    is_new, autoscaled = Owner.of(old) not in stored, control_plane.autoscaling is not None
+    node_start = format_duration(setup.autoscaler.node_start_seconds)
     wait = simulated.lasting_wait if outcome is RolloutOutcome.HELD else None
     report = RolloutReport(
         cause=told.cause,
@@ -203,7 +204,7 @@ def simulate_upgrade(
         long_grace=any(_long_grace_period(simulated)),
         assumptions=(
             describe_timing(options.timing),
-            *describe_node_start(setup, control_plane),
+            *([f"the autoscaler's new nodes are ready after {node_start}"] if autoscaled else ()),
             NO_NEW_PODS if new_pods is None else new_pods.message,
             *dict.fromkeys((*gaps, *usual)),
             *options.notes,
@@ -272,15 +273,6 @@ def describe_timing(timing: Timing) -> str:
         f"deleted pods stop after {stop} and are removed {float(timing.gone_seconds):.12g}s later; "
         f"new pods are Ready {float(timing.start_seconds):.12g}s after they get a node"
     )
-
-
-def describe_node_start(setup: Setup, control_plane: ControlPlane) -> Iterator[str]:
-    """Yield a sentence that says how long a new node is assumed to take to start.
-
-    Yield nothing if there is no autoscaler.
-    """
-    if control_plane.autoscaling is not None:
-        yield f"the autoscaler's new nodes are ready after {format_duration(setup.autoscaler.node_start_seconds)}"
 
 
 def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
@@ -358,7 +350,7 @@ def _assumptions_about(scheduler: Scheduler, simulated: SimulatedRollout) -> Ite
         if scheduler.serves(view)
     ]
     if waiting:
-        waits, takes = ("waits", "takes") if len(waiting) == 1 else ("wait", "take")
+        waits, takes = agree(len(waiting), "waits", "wait"), agree(len(waiting), "takes", "take")
         names = join_names(waiting)
         yield f"{names} {waits} for {scheduler.name} and {takes} none of the freed room"
 
@@ -422,10 +414,8 @@ def simulate_all(
 
     def count_helped(edit: AddNode, on_progress: OnProgress) -> int:
         larger = edit.apply_to_cluster(cluster)
-        worst, separate_plane = (
-            replace(options, order="worst"),
-            control_plane.with_separate_caches(),
-        )
+        worst = replace(options, order="worst")
+        separate_plane = control_plane.with_separate_caches()
         reports = (
             simulate_upgrade(
                 larger.snapshot, [default_change(item, snapshot)], setup, worst, separate_plane
@@ -435,11 +425,8 @@ def simulate_all(
         return sum(not report.outcome.finding for report in reports)
 
     edits = new_nodes_by_size(cluster)[:_MAX_NODE_SIZES] if stuck else []
-    spread = (
-        options.spread
-        if len(stuck) >= _MAX_ROLLOUTS_WITH_EXTRA_NODE and edits
-        else map_sequentially
-    )
+    is_much_work = edits and len(stuck) >= _MAX_ROLLOUTS_WITH_EXTRA_NODE
+    spread = options.spread if is_much_work else map_sequentially
     helped = spread(count_helped, edits, on_progress)
     return RolloutList(
         scheduler=setup.scheduler.name,
@@ -517,6 +504,17 @@ def simulate_together(
             dict.fromkeys(w for report in reports for w in report.warnings if _TOGETHER not in w)
         ),
         assumptions=tuple(text for text in reports[0].assumptions if text in shared),
+    )
+
+
+def not_simulated(setup: Setup, workloads: Iterable[ObjectName], why: str) -> RolloutList:
+    """Return the answer that none of the workloads is checked."""
+    return RolloutList(
+        scheduler=setup.scheduler.name,
+        version_assumed=setup.version_assumed,
+        rollouts=(),
+        not_checked=tuple(workloads),
+        why_not_checked=why,
     )
 
 

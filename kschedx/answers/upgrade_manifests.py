@@ -2,8 +2,13 @@
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.answers.upgrade import UpgradeOptions, simulate_together, simulate_upgrade
+from kschedx.answers.setup import Setup
+from kschedx.answers.upgrade import (
+    UpgradeOptions,
+    not_simulated,
+    simulate_together,
+    simulate_upgrade,
+)
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.record import Record, replace
 from kschedx.api.words import as_sentence, join_names
@@ -59,13 +64,7 @@ def simulate_manifests(
     unchecked |= {own.shown: "a run has no rollout" for own in delivery.resources if own.stages}
     unchecked |= {own.shown: own.why_not_simulated for own in delivery.targets if own.unread}
     if unchecked and not any(target.before and target.rollable for target in delivery.targets):
-        return RolloutList(
-            scheduler=setup.scheduler.name,
-            version_assumed=setup.version_assumed,
-            rollouts=(),
-            not_checked=tuple(unchecked),
-            why_not_checked="; ".join(dict.fromkeys(unchecked.values())),
-        )
+        return not_simulated(setup, unchecked, "; ".join(dict.fromkeys(unchecked.values())))
     refusals = [list(_refusals(way, selection)) for way in variants]
     if all(refusals):
         raise KschedxError("immutable-field", refusals[0][0])
@@ -183,7 +182,7 @@ def _simulate_delivery(
         assumptions=(_ONE_OFF,) if _one_off_objects(delivery) else (),
     )
     if len(items) == 1:
-        return simulate_upgrade(cluster, items, setup, options, control_plane_of(setup, cluster))
+        return simulate_upgrade(cluster, items, setup, options)
     return simulate_together(cluster, items, setup, options)
 
 
@@ -207,10 +206,8 @@ def _differences(
             yield name, Story("the API server may refuse it", (f"It would refuse {refused}.",))
         elif outcome.stops != others[name].stops:
             what = "keeps" if outcome.stops else "drops"
-            yield (
-                name,
-                Story(f"it may get stuck if the cluster {what} what the manifests leave out"),
-            )
+            cause = f"it may get stuck if the cluster {what} what the manifests leave out"
+            yield name, Story(cause)
 
 
 def _mark_not_checked(answer: Answer, reasons: Mapping[ObjectName, Story]) -> Answer:

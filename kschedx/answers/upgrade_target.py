@@ -11,7 +11,7 @@ from kschedx.answers.operated_target import (
 )
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_of_kind, matches_by_name
-from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
+from kschedx.answers.upgrade import UpgradeOptions, not_simulated, simulate_upgrade
 from kschedx.answers.upgrade_manifests import Selection, simulate_manifests
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.record import Record, replace
@@ -23,7 +23,7 @@ from kschedx.ecosystem.custom_resources import pod_making_kind
 from kschedx.ecosystem.pod_replacement import PARTS, REPLACEMENTS
 from kschedx.gate.delivery import ManifestChange
 from kschedx.gate.refusals import refusal_message
-from kschedx.reports.upgrade import RolloutList, RolloutReport
+from kschedx.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
 from kschedx.simulate.scenarios.rollout.change import (
     default_change,
     rollables,
@@ -102,7 +102,7 @@ def _name(item: Rollable) -> str:
     return f"{item.kind_name.lower()}/{item.namespace}/{item.name}"
 
 
-def apply_requested_change(item: Rollable, change: RequestedChange) -> Rollable:
+def _apply_requested_change(item: Rollable, change: RequestedChange) -> Rollable:
     """Return the workload with the requested images, requests and replicas.
 
     Raises KschedxError for a change that does not apply to the workload.
@@ -147,25 +147,15 @@ def _unread_custom_workload(
     return ObjectName(kind.name, names[0] if names[1:] else namespace or "", names[-1])
 
 
-def _not_checked(workload: ObjectName, setup: Setup, why: str) -> RolloutList:
-    return RolloutList(
-        scheduler=setup.scheduler.name,
-        version_assumed=setup.version_assumed,
-        rollouts=(),
-        not_checked=(workload,),
-        why_not_checked=why,
-    )
-
-
 def _without_pods(
     snapshot: Snapshot, setup: Setup, target: str, namespace: str | None, change: RequestedChange
 ) -> RolloutList | None:
     """Return the answer if `target` was not read, or is a paused resource without pods; else None."""
     if unread := _unread_custom_workload(snapshot, target, namespace):
-        return _not_checked(unread, setup, why_unread(unread.kind))
+        return not_simulated(setup, [unread], why_unread(unread.kind))
     if change.to is None and (item := find_paused(snapshot, target, namespace)):
         why = f"it is {item.paused_as} and has no pods to replace"
-        return _not_checked(ObjectName.of(item), setup, why)
+        return not_simulated(setup, [ObjectName.of(item)], why)
     return None
 
 
@@ -186,7 +176,7 @@ def _operated(
 
 def _changed(item: Rollable, change: RequestedChange, snapshot: Snapshot) -> Rollable:
     if change.has_edits:
-        return apply_requested_change(item, change)
+        return _apply_requested_change(item, change)
     return default_change(item, snapshot)
 
 
@@ -212,25 +202,20 @@ def simulate_change(
             item = _changed(item, change, snapshot)
         else:
             item = found.scaled_to(change.replicas, snapshot)
-            item = apply_requested_change(item, replace(change, replicas=None))
+            item = _apply_requested_change(item, replace(change, replicas=None))
         return replace(simulate_upgrade(snapshot, [item], setup, options), workload=found.name)
-    edit = partial(apply_requested_change, change=change) if change.has_edits else None
+    edit = partial(_apply_requested_change, change=change) if change.has_edits else None
     is_operated = name and find_kind(name.partition("/")[0]) in OPERATED
     if name and is_operated and change.to and (found := find_operated(snapshot, name, namespace)):
         return simulate_manifests(snapshot, setup, change.to, Selection(found.item, edit), options)
     if name is not None and (custom := _custom_resource(name, namespace)) is not None:
-        nothing = RolloutList(
-            scheduler=setup.scheduler.name,
-            version_assumed=setup.version_assumed,
-            rollouts=(),
-            not_checked=(custom,),
-        )
+        why = CANNOT_SIMULATE
         if change.to is None and any(custom.kind == kind for _, kind in (*REPLACEMENTS, *PARTS)):
-            return replace(nothing, why_not_checked="the snapshot lacks its pods or their owners")
-        return nothing
+            why = "the snapshot lacks its pods or their owners"
+        return not_simulated(setup, [custom], why)
     old = None if name is None else find_workload(snapshot, name, namespace)
     if old is not None and (owner := unread_owner(old, snapshot)):
-        return _not_checked(ObjectName(*owner), setup, why_unread(owner.kind))
+        return not_simulated(setup, [ObjectName(*owner)], why_unread(owner.kind))
     users = users_of_template(old, snapshot) if old and change.replicas is None else []
     if old is not None and users and not old.replicas:
         old, *users = users

@@ -7,7 +7,7 @@ from typing import Final
 from kschedx.answers.setup import Setup
 from kschedx.api.node import Node
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.words import OnProgress
+from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import PodReference
@@ -29,11 +29,11 @@ def verify(
     setup: Setup,
     *,
     namespace: str | None = None,
-    on_progress: OnProgress | None = None,
+    on_progress: OnProgress = no_progress,
 ) -> VerifyReport:
     """Replay the pods of one or all namespaces, and compare with the real scheduler's results."""
     setup.scheduler.require(Ability.FILTER_NODE)
-    meter = _Verifier(snapshot, setup, on_progress or (lambda what, done, total: None))
+    meter = _Verifier(snapshot, setup, on_progress)
     wanted = [p for p in snapshot.all(Pod).values() if namespace in (None, p.namespace)]
     meter.compare_pending(
         [p for p in wanted if p.key in meter.cluster.waiting and not p.terminating]
@@ -62,42 +62,32 @@ class _Verifier:
 
     def compare_pending(self, pods: Sequence[Pod]) -> None:
         for done, pod in enumerate(pods, 1):
-            self._compare(pod)
+            reference, (own, replayed) = PodReference.of(pod), self._compare(pod)
+            self._pending[own.status] += 1
+            if own.status is AgreementStatus.DIFFERS:
+                self._disagreements.append(
+                    Disagreement(reference, own.difference, own.recorded, own.recorded_at, replayed)
+                )
+            elif own.status is AgreementStatus.NOT_COMPARABLE:
+                self._not_compared.append(SkippedPod(reference, own.difference))
             self._on_progress("Pending pods", done, len(pods))
 
-    def _compare(self, pod: Pod) -> None:
-        reference = PodReference.of(pod)
+    def _compare(self, pod: Pod) -> tuple[Agreement, str]:
+        """Return how the replay compares with the recorded message, and the replay's message."""
         if self._no_nodes:
-            self._pending[AgreementStatus.NOT_COMPARABLE] += 1
-            self._not_compared.append(SkippedPod(reference, NO_NODES))
-            return
+            return _not_comparable(NO_NODES)
         other = self._setup.scheduler_for(pod)
         if other is not self._scheduler:
-            self._pending[AgreementStatus.NOT_COMPARABLE] += 1
-            self._not_compared.append(SkippedPod(reference, f"{other.name} decides about it"))
-            return
+            return _not_comparable(f"{other.name} decides about it")
         view = self.cluster.waiting[pod.key]
         attempt = self._scheduler.attempt(view, self.cluster, every_rule=False)
         self._not_modelled.update(attempt.not_modelled)
         agreement = compare(
             pod, Replayed.of(attempt, has_what_if_changes=self.cluster.snapshot.has_what_if_changes)
         )
-        if agreement.same_reasons and self._setup.server.instead_of:
-            wording = f"the same reasons, in the wording of {self._setup.server.instead_of}"
-            agreement = Agreement(AgreementStatus.NOT_COMPARABLE, difference=wording)
-        self._pending[agreement.status] += 1
-        if agreement.status is AgreementStatus.DIFFERS:
-            self._disagreements.append(
-                Disagreement(
-                    reference,
-                    agreement.difference,
-                    agreement.recorded,
-                    agreement.recorded_at,
-                    attempt.message,
-                )
-            )
-        elif agreement.status is AgreementStatus.NOT_COMPARABLE:
-            self._not_compared.append(SkippedPod(reference, agreement.difference))
+        if agreement.same_reasons and (version := self._setup.server.instead_of):
+            return _not_comparable(f"the same reasons, in the wording of {version}")
+        return agreement, attempt.message
 
     def check_placed(self, pods: Sequence[Pod]) -> None:
         # Pods of one workload come one after the other, so that they share prepared rules.
@@ -141,7 +131,8 @@ class _Verifier:
 
         Raises CycleError if the real scheduler would fail with an error.
         """
-        if _has_claims(pod.pod):
+        # Pods can share a claim, so removing one does not always lower the node's volume count.
+        if any(v.persistent_volume_claim or v.ephemeral for v in pod.pod.spec.volumes):
             emptied = node.without((pod,))
             return self._scheduler.rules(pod, self.cluster.with_node(emptied)).drift_on(emptied)
         # Much cheaper: prepares no rules for the changed cluster.
@@ -172,15 +163,10 @@ class _Verifier:
         )
 
 
+def _not_comparable(why: str) -> tuple[Agreement, str]:
+    return Agreement(AgreementStatus.NOT_COMPARABLE, difference=why), ""
+
+
 def _workload_sort_key(pod: Pod) -> tuple[str, str, str]:
     owner = pod.metadata.controller
     return pod.namespace, owner.name if owner is not None else "", pod.name
-
-
-def _has_claims(pod: Pod) -> bool:
-    """Return whether the pod has a volume that is backed by a PersistentVolumeClaim.
-
-    Several pods can share a claim. Removing such a pod from a node therefore does not always lower
-    the node's volume count.
-    """
-    return any(v.persistent_volume_claim or v.ephemeral for v in pod.spec.volumes)

@@ -116,7 +116,7 @@ def _why(question: WhyQuestion, replays: AllReplays) -> WhyReport:
         report = _report(replays, _explain_all(replays, pods, question))
         report, queued = replace(report, asked=str(target[0].owner), names_queued=True), target
     else:
-        report = _why_named(snapshot, target, question, replays)
+        report = _why_named(target, question, replays)
         if isinstance(target, CronJob):  # Kueue admits its Jobs, and the oldest has waited longest
             target = next((job for job in jobs_of(target, snapshot) if not job.has_ended), target)
         queued = admissions.of(target) if admissions and report.node is None else []
@@ -161,14 +161,12 @@ def _find_target(
 
 
 def _why_named(
-    snapshot: Snapshot,
-    target: Object | ResourcePods,
-    question: WhyQuestion,
-    replays: AllReplays,
+    target: Object | ResourcePods, question: WhyQuestion, replays: AllReplays
 ) -> WhyReport:
+    snapshot = replays.snapshot
     node = find_node(snapshot, question.node) if question.node is not None else None
     if not isinstance(target, Pod):
-        report = _why_workload(snapshot, target, question, replays)
+        report = _why_workload(target, question, replays)
         if node is None or report.featured is None:
             return report
         target = snapshot.all(Pod)[report.featured.pod.key]
@@ -211,7 +209,11 @@ def _why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
         report = admissions.add_overview(report, admissions.waiting(namespace, question.selector))
     faulty = list(faulty_workloads(replays, namespace, question.selector))
     is_empty = not (pods or report.admissions or faulty)
-    notes: tuple[str, ...] = (_no_pods_note(replace(question, namespace=namespace)),) * is_empty
+    notes: tuple[str, ...] = ()
+    if is_empty:  # the empty answer could be mistaken for a healthy cluster
+        which = "" if question.selector.empty else " with these labels"
+        where = "" if namespace is None else f" in {asked}"
+        notes += (f"the snapshot contains no pods{which}{where}",)
     if Node.__name__ in snapshot.unread:
         notes += report.notes
     stored = snapshot.get(Namespace, namespace or "")
@@ -232,24 +234,14 @@ def _why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     )
 
 
-def _no_pods_note(question: WhyQuestion) -> str:
-    """Return a note that no pods match the question.
-
-    Without it, the user might mistake the empty answer for a healthy cluster.
-    """
-    which = " with these labels" if not question.selector.empty else ""
-    where = f" in namespace {question.namespace}" if question.namespace is not None else ""
-    return f"the snapshot contains no pods{which}{where}"
-
-
 def _why_workload(
-    snapshot: Snapshot, item: Object | ResourcePods, question: WhyQuestion, replays: AllReplays
+    item: Object | ResourcePods, question: WhyQuestion, replays: AllReplays
 ) -> WhyReport:
-    subject = subject_for(item, snapshot, replays.setup.server)
+    subject = subject_for(item, replays.snapshot, replays.setup.server)
     state = subject.state
     return replace(
         _report(replays, _explain_all(replays, subject.pods, question)),
-        rejected=rejected_pods(subject.pods, snapshot),
+        rejected=rejected_pods(subject.pods, replays.snapshot),
         asked=f"{state.kind} {f'{state.namespace}/{state.name}'.lstrip('/')}",
         workload=explain_subject(subject, replays, with_fixes=question.with_fixes),
     )

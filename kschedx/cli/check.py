@@ -20,9 +20,10 @@ from kschedx.cli.options import (
     AutoscalerOptions,
     Details,
     Display,
-    OutputFormat,
+    PageFormat,
     Sources,
     cluster_option,
+    namespace_option,
     output_option,
     with_groups,
 )
@@ -188,10 +189,7 @@ def check(
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
         str | None,
-        cluster_option(
-            "--namespace",
-            "-n",
-            metavar="NAME",
+        namespace_option(
             help="The namespace for objects that do not state one. Default: that of the context, or "
             "default.",
         ),
@@ -382,20 +380,10 @@ def _write(report: "CheckReport", output: CheckFormat, display: Display, *, deta
             from kschedx.render.markdown import render_markdown
 
             text = render_markdown(printable_report(report))
-        case CheckFormat.HTML:
-            from kschedx.render.html.report import render_html
-
-            text = render_html(printable_report(report))
         case _:
             from kschedx.render.text.check import render_check
 
             as_text = functools.partial(render_check, verbose=display.verbose)
-            write_report(
-                report,
-                as_text,
-                OutputFormat(output.value),
-                no_color=display.no_color,
-                details=details,
-            )
+            write_report(report, as_text, PageFormat(output.value), display, details=details)
             return
     sys.stdout.write(text)

@@ -5,6 +5,7 @@ If reading fails or takes too long, no names are offered.
 
 import threading
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -168,10 +169,8 @@ def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
     results: list[Sequence[Any]] = []
 
     def run() -> None:
-        try:
+        with suppress(Exception):  # an error message would disturb the command line
             results.append(work())
-        except Exception:  # an error message would disturb the command line
-            return
 
     worker = threading.Thread(target=run, daemon=True)
     worker.start()

@@ -139,7 +139,8 @@ def run_and_exit() -> NoReturn:
         sys.stdout = open(1, "w", 1, sys.stdout.encoding, closefd=False)  # noqa: SIM115
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # for terminals that only support ASCII
-    code = run(sys.argv[1:], program=_program_name())
+    is_plugin = Path(sys.argv[0]).name == "kubectl-schedx"
+    code = run(sys.argv[1:], program="kubectl schedx" if is_plugin else "kschedx")
     atexit.register(_end_process, code)
     sys.exit(code)  # noqa: TID251 - the one place that exits
 
@@ -239,8 +240,3 @@ def _print_error(error: str, hint: str | None) -> None:
     typer.echo(printable(error), err=True)
     if hint is not None:
         typer.echo(f"hint: {printable(hint)}", err=True)
-
-
-def _program_name() -> str:
-    """Return the program's name as the user typed it, "kschedx" or "kubectl schedx"."""
-    return "kubectl schedx" if Path(sys.argv[0]).name == "kubectl-schedx" else "kschedx"

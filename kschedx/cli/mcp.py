@@ -5,7 +5,13 @@ from importlib.util import find_spec
 from typing import Annotated
 
 from kschedx.api.errors import KschedxError
-from kschedx.cli.options import AutoscalerOptions, Display, Sources, cluster_option, with_groups
+from kschedx.cli.options import (
+    AutoscalerOptions,
+    Display,
+    Sources,
+    namespace_option,
+    with_groups,
+)
 from kschedx.cli.rereading import Rereader
 
 
@@ -15,13 +21,7 @@ def mcp(
     sources: Sources,
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
-        str | None,
-        cluster_option(
-            "--namespace",
-            "-n",
-            metavar="NAME",
-            help="The namespace to use in place of that of the context.",
-        ),
+        str | None, namespace_option(help="The namespace to use in place of that of the context.")
     ] = None,
     display: Display,
 ) -> int:
@@ -45,7 +45,7 @@ def mcp(
     cluster = Rereader(sources, display, autoscaler)
     if sys.stdin.isatty() and not display.quiet:
         print("note: waiting for an MCP client: see docs/agents.md", file=sys.stderr)  # noqa: T201
-    from kschedx.cli.mcp_tools import serve
+    from kschedx.cli.mcp_tools import create_server
 
-    serve(cluster, namespace)
+    create_server(cluster, namespace).run()  # until standard input is closed
     return 0

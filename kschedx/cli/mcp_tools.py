@@ -299,11 +299,6 @@ def create_server(cluster: Rereader, namespace: str | None = None) -> MCPServer[
     return made
 
 
-def serve(cluster: Rereader, namespace: str | None) -> None:
-    """Run the MCP server until standard input is closed."""
-    create_server(cluster, namespace).run()
-
-
 def _change(manifests: str, base: str, namespace: str | None, snapshot: Snapshot) -> ManifestChange:
     namespace = namespace or snapshot.context_namespace
     last = parse_manifests(base, namespace) if base else None

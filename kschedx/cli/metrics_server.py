@@ -16,9 +16,17 @@ class MetricsServer(ThreadingHTTPServer):
     daemon_threads = True
 
     def __init__(self, address: str, port: int, metrics: Callable[[], str]) -> None:
+        """Bind the server to the address. Raises KschedxError if that fails."""
         self.metrics = metrics
         self.address_family = socket.AF_INET6 if ":" in address else socket.AF_INET
-        super().__init__((address, port), _Handler)
+        try:
+            super().__init__((address, port), _Handler)
+        except OSError as error:
+            raise KschedxError(
+                "cannot-listen",
+                f"cannot listen on {address}, port {port}: {error.strerror or error}",
+                hint="choose another port with --port, or 0 for any",
+            ) from None
 
     def server_bind(self) -> None:
         TCPServer.server_bind(self)  # HTTPServer also looks up the name of the address
@@ -52,15 +60,3 @@ class _Handler(BaseHTTPRequestHandler):
 
     def log_message(self, *_: object) -> None:
         """Do not log requests, because stderr is reserved for errors."""
-
-
-def listen(address: str, port: int, metrics: Callable[[], str]) -> MetricsServer:
-    """Bind a metrics server to the address. Raises KschedxError if that fails."""
-    try:
-        return MetricsServer(address, port, metrics)
-    except OSError as error:
-        raise KschedxError(
-            "cannot-listen",
-            f"cannot listen on {address}, port {port}: {error.strerror or error}",
-            hint="choose another port with --port, or 0 for any",
-        ) from None

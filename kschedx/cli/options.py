@@ -19,6 +19,7 @@ VERBOSE = "kschedx.verbose"
 Result = TypeVar("Result")
 
 cluster_option = functools.partial(typer.Option, rich_help_panel="Cluster options")
+namespace_option = functools.partial(cluster_option, "--namespace", "-n", metavar="NAME")
 scheduler_option = functools.partial(typer.Option, rich_help_panel="Scheduler options")
 autoscaler_option = functools.partial(typer.Option, rich_help_panel="Autoscaler options")
 output_option = functools.partial(typer.Option, rich_help_panel="Output options")
@@ -91,6 +92,16 @@ PageOutput = Annotated[
         help="Output format. html is one file for a browser, which needs no network.",
     ),
 ]
+FixNumber = Annotated[
+    int | None,
+    typer.Option(
+        "--fix",
+        metavar="N",
+        help="Show only fix N, with all of its commands, ready to paste; with -o yaml, as "
+        "patches for a kustomization.",
+        min=1,
+    ),
+]
 PodTarget = Annotated[
     str,
     typer.Argument(
@@ -101,14 +112,7 @@ PodTarget = Annotated[
     ),
 ]
 Namespace = Annotated[
-    str | None,
-    cluster_option(
-        "--namespace",
-        "-n",
-        metavar="NAME",
-        help="Use only this namespace.",
-        autocompletion=complete_namespace,
-    ),
+    str | None, namespace_option(help="Use only this namespace.", autocompletion=complete_namespace)
 ]
 UnusedNamespace = Annotated[str | None, hidden_option("--namespace", "-n")]
 """A hidden --namespace option that is accepted and ignored.

@@ -100,7 +100,7 @@ def read(
                 sources.filenames, complete=sources.complete, max_bytes=limit, on_read=on_read
             )
     else:
-        tried = () if need is Input.REPLAY else candidate_namespaces(target, default)
+        tried = () if need is Input.REPLAY else _candidate_namespaces(target, default)
         scopes = {Events.ASKED: (namespace, target, False), Events.ALL: (namespace, target, True)}
         if need is Input.PODS:
             with_operators = find_kind((target or "").partition("/")[0]) in OPERATED
@@ -147,7 +147,7 @@ def _prepare(
     from kschedx.snapshot.files.load import apply_server_defaults
 
     snapshot = release_devices(removed, snapshot)
-    snapshot = apply_server_defaults(snapshot, lambda stated: release_of(request, stated))
+    snapshot = apply_server_defaults(snapshot, release_of(request, snapshot.version))
     snapshot = create_device_claims(snapshot.never_created(Pod).values(), snapshot)
     maps = snapshot.all(ConfigMap).values()
     settings = next((own for own in maps if own.name == CONFIG_MAP), None)
@@ -155,7 +155,7 @@ def _prepare(
     return snapshot, set_up(request, snapshot.version)
 
 
-def candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
+def _candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
     """Return the namespaces that may contain the target, the most likely first.
 
     For example, "jobs/x" is a Job in the default namespace or a pod in the namespace "jobs".

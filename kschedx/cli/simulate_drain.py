@@ -14,6 +14,7 @@ from kschedx.cli.options import (
     Details,
     Display,
     FailOnOutcome,
+    FixNumber,
     PageFormat,
     PageOutput,
     SimulationFailsOn,
@@ -25,14 +26,11 @@ from kschedx.cli.options import (
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import read
 from kschedx.cli.simulation_output import (
-    FixNumber,
     SimulationOutput,
     StartSeconds,
     StopSeconds,
     timing_of,
-    write_simulation,
 )
-from kschedx.cli.writing import EXIT_FINDING
 
 if TYPE_CHECKING:
     from kschedx.answers.drain import DrainPlan
@@ -134,7 +132,7 @@ def simulate_drain(
     if bool(nodes) == bool(selector):  # an empty selector would be every node
         problem = "use node names or --selector, not both" if nodes else "no node is named"
         raise UsageError("options-contradict", problem, hint="see kschedx simulate-drain --help")
-    writing = SimulationOutput(output, details, fix)
+    writing = SimulationOutput(output, details, fix, fail_on, display)
     writing.validate(no_fixes=no_fixes)
     seconds = parse_duration(timeout) or 0
     timing = timing_of(stop_seconds, start_seconds)
@@ -161,9 +159,7 @@ def simulate_drain(
         names = selected_nodes(snapshot, parse_selector_text(selector))
     else:
         names = tuple(dict.fromkeys(name.rpartition("/")[2] for name in nodes or ()))
-    return run_drain(
-        snapshot, names, setup, plan, sources, output=writing, fail_on=fail_on, display=display
-    )
+    return run_drain(snapshot, names, setup, plan, sources, output=writing)
 
 
 def run_drain(
@@ -174,17 +170,11 @@ def run_drain(
     sources: Sources,
     *,
     output: SimulationOutput,
-    fail_on: SimulationFailsOn,
-    display: Display,
 ) -> int:
     """Simulate a drain with a progress bar, write the report, and return the exit code."""
     from kschedx.answers.drain import simulate_drain as simulate
     from kschedx.simulate.scenarios.drain.report import DrainOutcome
 
-    with progress_bar(sys.stderr, "simulating", quiet=display.quiet) as on_progress:
+    with progress_bar(sys.stderr, "simulating", quiet=output.display.quiet) as on_progress:
         report = simulate(snapshot, nodes, setup, plan, on_progress)
-    write_simulation(report, sources, output, display)
-    if output.fix is not None:
-        return 0
-    unknown = report.outcome is DrainOutcome.NOT_CHECKED
-    return EXIT_FINDING if fail_on.fails(stuck=report.outcome.finding, not_checked=unknown) else 0
+    return output.write(report, sources, not_checked=report.outcome is DrainOutcome.NOT_CHECKED)

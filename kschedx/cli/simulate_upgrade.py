@@ -17,6 +17,7 @@ from kschedx.cli.options import (
     Details,
     Display,
     FailOnOutcome,
+    FixNumber,
     Namespace,
     PageFormat,
     PageOutput,
@@ -27,21 +28,17 @@ from kschedx.cli.options import (
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import max_bytes, read, reading_bar, refuse_stdin_twice
 from kschedx.cli.simulation_output import (
-    FixNumber,
     SimulationOutput,
     StartSeconds,
     StopSeconds,
     timing_of,
-    write_simulation,
 )
-from kschedx.cli.upgrade_nodes import Cloud, NodeUpgrade, upgrade_nodes
-from kschedx.cli.writing import EXIT_FINDING
+from kschedx.cli.upgrade_nodes import NodeUpgrade, upgrade_nodes
 
 if TYPE_CHECKING:
     from kschedx.reports.upgrade import RolloutList, RolloutReport
 
 _change_option = functools.partial(typer.Option, rich_help_panel="Change options")
-_node_option = functools.partial(typer.Option, rich_help_panel="Node options")
 _simulation_option = functools.partial(typer.Option, rich_help_panel="Simulation options")
 
 
@@ -121,46 +118,7 @@ def simulate_upgrade(
             help="Assume that the new pods never become ready, and check whether a rollback works.",
         ),
     ] = False,
-    nodes: Annotated[
-        str | None,
-        _node_option(
-            "--nodes",
-            metavar="SELECTOR",
-            help="Upgrade the nodes with these labels instead of a workload: drain, replace, next.",
-        ),
-    ] = None,
-    like: Annotated[
-        Cloud | None,
-        _node_option(
-            "--like",
-            help="Replace nodes as this managed service does, with its defaults and time limits.",
-        ),
-    ] = None,
-    surge: Annotated[
-        str | None,
-        _node_option(
-            "--surge",
-            metavar="N",
-            help="Add so many new nodes before an old one goes, or a percentage such as 33%.",
-        ),
-    ] = None,
-    max_unavailable: Annotated[
-        int | None,
-        _node_option(
-            "--max-unavailable",
-            metavar="N",
-            min=0,
-            help="How many nodes may be missing at a time. Default: 1, or 0 with --surge.",
-        ),
-    ] = None,
-    allocatable: Annotated[
-        str | None,
-        _node_option(
-            "--allocatable",
-            metavar="CHANGES",
-            help="How much more or less upgraded nodes offer, such as cpu=-300m,memory=-500Mi.",
-        ),
-    ] = None,
+    node_upgrade: NodeUpgrade,
     no_fixes: Annotated[
         bool, _simulation_option("--no-fixes", help="Do not search for fixes.")
     ] = False,
@@ -204,29 +162,17 @@ def simulate_upgrade(
     """
     no_fixes, no_new_pods = no_fixes or no_remedies, no_new_pods or no_arrivals
     timing = timing_of(stop_seconds, start_seconds)
-    writing = SimulationOutput(output, details, fix)
+    writing = SimulationOutput(output, details, fix, fail_on, display)
     writing.validate(no_fixes=no_fixes)
     if to is None and (base or prune is not None):
         raise _contradiction("--base, --prune and --no-prune need --to")
-    node_options = (like, surge, max_unavailable, allocatable)
-    if nodes is not None:
+    if node_upgrade.nodes is not None:
         if every or target is not None or image or requests or to or replicas is not None:
             raise _contradiction("--nodes cannot be used with a workload or a change")
         if never_ready or no_new_pods or order is not Order.BOTH:
             raise _contradiction("--never-ready, --no-new-pods and --order are not for --nodes")
-        how = NodeUpgrade(like, surge, max_unavailable, allocatable)
-        return upgrade_nodes(
-            nodes,
-            how,
-            timing,
-            sources,
-            autoscaler,
-            output=writing,
-            fail_on=fail_on,
-            display=display,
-            fixes=not no_fixes,
-        )
-    if any(option is not None for option in node_options):
+        return upgrade_nodes(node_upgrade, timing, sources, autoscaler, writing, fixes=not no_fixes)
+    if node_upgrade != NodeUpgrade():
         raise _contradiction("--like, --surge, --max-unavailable and --allocatable need --nodes")
     changes = bool(image or requests or to or replicas is not None)
     _check_workload(target, to, every=every, changes=changes, fix=fix)
@@ -273,11 +219,8 @@ def simulate_upgrade(
         )
         with progress_bar(sys.stderr, "simulating", quiet=display.quiet):
             report = simulate_change(snapshot, setup, (target, namespace), change, options)
-    write_simulation(report, sources, writing, display)
-    if fix is not None:
-        return 0
     unknown = report.outcome is RolloutOutcome.NOT_CHECKED or bool(report.not_checked)
-    return EXIT_FINDING if fail_on.fails(stuck=report.outcome.finding, not_checked=unknown) else 0
+    return writing.write(report, sources, not_checked=unknown)
 
 
 def _check_workload(

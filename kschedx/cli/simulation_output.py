@@ -1,31 +1,20 @@
 """Shared options and report printing for `simulate-drain` and `simulate-upgrade`."""
 
-import sys
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 import typer
 
 from kschedx.api.errors import UsageError
 from kschedx.cli.live_cluster import add_cluster_options
-from kschedx.cli.options import Display, PageFormat, Sources
+from kschedx.cli.options import Display, PageFormat, SimulationFailsOn, Sources
 from kschedx.cli.reading import parse_seconds
-from kschedx.cli.writing import write_report
+from kschedx.cli.writing import EXIT_FINDING, write_fix, write_report
 
 if TYPE_CHECKING:
     from kschedx.cluster.clock import Timing
     from kschedx.reports.drain import DrainReport
     from kschedx.reports.upgrade import RolloutList, RolloutReport
 
-FixNumber = Annotated[
-    int | None,
-    typer.Option(
-        "--fix",
-        metavar="N",
-        help="Show only fix N, with all of its commands, ready to paste; with -o yaml, as "
-        "patches for a kustomization.",
-        min=1,
-    ),
-]
 StopSeconds = Annotated[
     float | None,
     typer.Option(
@@ -68,6 +57,8 @@ class SimulationOutput(NamedTuple):
     details: bool
     fix: int | None
     """The value of --fix: the number of one fix to print instead of the report, or None."""
+    fail_on: SimulationFailsOn
+    display: Display
 
     def validate(self, *, no_fixes: bool) -> None:
         """Raise UsageError if --fix contradicts another option."""
@@ -75,38 +66,31 @@ class SimulationOutput(NamedTuple):
             other = "--no-fixes" if no_fixes else "-o html"
             raise UsageError("options-contradict", f"--fix cannot be used with {other}")
 
+    def write(
+        self,
+        report: "DrainReport | RolloutReport | RolloutList",
+        sources: Sources,
+        *,
+        not_checked: bool,
+    ) -> int:
+        """Write the report or one of its fixes, and return the exit code. Raises KschedxError."""
+        from kschedx.reports.drain import DrainReport
+        from kschedx.reports.upgrade import RolloutList
 
-def write_simulation(
-    report: "DrainReport | RolloutReport | RolloutList",
-    sources: Sources,
-    output: SimulationOutput,
-    display: Display,
-) -> None:
-    """Write the report, or one of its fixes. Raises KschedxError if there is no such fix."""
-    from kschedx.reports.drain import DrainReport
-    from kschedx.reports.printable import printable_report
-    from kschedx.reports.upgrade import RolloutList
+        report = add_cluster_options(report, sources)
+        if self.fix is None:
+            from kschedx.render.text.drain import render_drain
+            from kschedx.render.text.upgrade import render_upgrade
 
-    report = add_cluster_options(report, sources)
-    if output.fix is None:
-        from kschedx.render.text.drain import render_drain
-        from kschedx.render.text.upgrade import render_upgrade
-
-        as_text: Any = render_drain if isinstance(report, DrainReport) else render_upgrade
-        write_report(
-            report, as_text, output.format, no_color=display.no_color, details=output.details
-        )
-    elif isinstance(report, RolloutList):
-        raise UsageError(
-            "which-workload",
-            "--fix needs one workload",
-            hint="name it: kschedx simulate-upgrade KIND/NAME",
-        )
-    elif output.format is PageFormat.TEXT:
-        from kschedx.render.text.fixes import render_fix
-
-        sys.stdout.write(render_fix(printable_report(report).fix(output.fix)))
-    else:
-        from kschedx.render.yaml import render_kustomization
-
-        sys.stdout.write(render_kustomization(report.fix(output.fix)))
+            as_text: Any = render_drain if isinstance(report, DrainReport) else render_upgrade
+            write_report(report, as_text, self.format, self.display, details=self.details)
+            fails = self.fail_on.fails(stuck=report.outcome.finding, not_checked=not_checked)
+            return EXIT_FINDING if fails else 0
+        if isinstance(report, RolloutList):
+            raise UsageError(
+                "which-workload",
+                "--fix needs one workload",
+                hint="name it: kschedx simulate-upgrade KIND/NAME",
+            )
+        write_fix(report, self.fix, self.format)
+        return 0

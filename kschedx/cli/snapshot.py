@@ -7,7 +7,14 @@ from typing import Annotated
 import typer
 
 from kschedx.api.errors import UsageError
-from kschedx.cli.options import Display, Output, OutputFormat, Sources, cluster_option, with_groups
+from kschedx.cli.options import (
+    Display,
+    Output,
+    OutputFormat,
+    Sources,
+    namespace_option,
+    with_groups,
+)
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import Events, Input, read
 from kschedx.cli.writing import write_report
@@ -54,10 +61,7 @@ def snapshot(
     sources: Sources,
     namespace: Annotated[
         str | None,
-        cluster_option(
-            "--namespace",
-            "-n",
-            metavar="NAME",
+        namespace_option(
             help="The namespace to save if you may not read the whole cluster. Default: that of the "
             "context.",
         ),
@@ -85,9 +89,8 @@ def snapshot(
     from kschedx.render.text.snapshot import render_snapshot
     from kschedx.snapshot.files.save import write
 
-    with progress_bar(
-        sys.stderr, "redacting" if redact else "saving", quiet=display.quiet
-    ) as on_progress:
+    doing = "redacting" if redact else "saving"
+    with progress_bar(sys.stderr, doing, quiet=display.quiet) as on_progress:
         taken = take_snapshot(
             read_snapshot,
             file,
@@ -95,7 +98,7 @@ def snapshot(
             redact=redact,
             plain=plain,
             with_messages=with_messages,
-            on_pod=lambda done, total: on_progress("Pending pods", done, total),
+            on_progress=on_progress,
         )
         content = list(taken.content) if file == STDOUT else []  # all or nothing
         size = 0 if file == STDOUT else write(taken.content, Path(file))
@@ -103,4 +106,4 @@ def snapshot(
         sys.stdout.buffer.writelines(content)
         return
     report = replace(taken.report, size_bytes=size)
-    write_report(report, render_snapshot, output, no_color=display.no_color)
+    write_report(report, render_snapshot, output, display)

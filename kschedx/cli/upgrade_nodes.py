@@ -1,17 +1,23 @@
 """`kschedx simulate-upgrade --nodes`, which checks whether a node upgrade would get stuck."""
 
 import enum
+import functools
 import re
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Annotated, NamedTuple
+
+import typer
 
 from kschedx.api.errors import UsageError
-from kschedx.cli.options import AutoscalerOptions, Display, SimulationFailsOn, Sources
+from kschedx.cli.options import AutoscalerOptions, Sources
 from kschedx.cli.reading import read
 from kschedx.cli.simulate_drain import run_drain
 from kschedx.cli.simulation_output import SimulationOutput
 
 if TYPE_CHECKING:
     from kschedx.cluster.clock import Timing
+
+
+_node_option = functools.partial(typer.Option, rich_help_panel="Node options")
 
 
 class Cloud(enum.StrEnum):
@@ -23,24 +29,57 @@ class Cloud(enum.StrEnum):
 
 
 class NodeUpgrade(NamedTuple):
-    """Options that describe how nodes are replaced."""
+    """Options that describe which nodes are replaced, and how."""
 
-    like: Cloud | None
-    surge: str | None
-    max_unavailable: int | None
-    allocatable: str | None
+    nodes: Annotated[
+        str | None,
+        _node_option(
+            "--nodes",
+            metavar="SELECTOR",
+            help="Upgrade the nodes with these labels instead of a workload: drain, replace, next.",
+        ),
+    ] = None
+    like: Annotated[
+        Cloud | None,
+        _node_option(
+            "--like",
+            help="Replace nodes as this managed service does, with its defaults and time limits.",
+        ),
+    ] = None
+    surge: Annotated[
+        str | None,
+        _node_option(
+            "--surge",
+            metavar="N",
+            help="Add so many new nodes before an old one goes, or a percentage such as 33%.",
+        ),
+    ] = None
+    max_unavailable: Annotated[
+        int | None,
+        _node_option(
+            "--max-unavailable",
+            metavar="N",
+            min=0,
+            help="How many nodes may be missing at a time. Default: 1, or 0 with --surge.",
+        ),
+    ] = None
+    allocatable: Annotated[
+        str | None,
+        _node_option(
+            "--allocatable",
+            metavar="CHANGES",
+            help="How much more or less upgraded nodes offer, such as cpu=-300m,memory=-500Mi.",
+        ),
+    ] = None
 
 
 def upgrade_nodes(
-    selector: str,
     how: NodeUpgrade,
     timing: "Timing",
     sources: Sources,
     autoscaler: AutoscalerOptions,
-    *,
     output: SimulationOutput,
-    fail_on: SimulationFailsOn,
-    display: Display,
+    *,
     fixes: bool,
 ) -> int:
     """Simulate a node upgrade, write the report, and return the exit code."""
@@ -48,21 +87,17 @@ def upgrade_nodes(
     from kschedx.answers.node_upgrades import UpgradeSettings, upgrade_plan
     from kschedx.api.selectors import parse_selector_text
 
-    if not selector:  # it would be every node
+    if not how.nodes:  # it would be every node
         raise UsageError("not-a-selector", "--nodes is empty", hint="use labels: pool=workers")
-    chosen, changes = (
-        parse_selector_text(selector),
-        _parse_allocatable_changes(how.allocatable or ""),
-    )
+    chosen = parse_selector_text(how.nodes)
+    changes = _parse_allocatable_changes(how.allocatable or "")
     surge = None if how.surge is None else _parse_surge(how.surge)
-    snapshot, setup = read(sources, display, autoscaler)
+    snapshot, setup = read(sources, output.display, autoscaler)
     names = selected_nodes(snapshot, chosen)
     like = how.like.value if how.like is not None else ""
     settings = UpgradeSettings(like, surge, how.max_unavailable, changes)
     plan = upgrade_plan(snapshot, names, settings, DrainPlan(timing=timing, fixes=fixes))
-    return run_drain(
-        snapshot, names, setup, plan, sources, output=output, fail_on=fail_on, display=display
-    )
+    return run_drain(snapshot, names, setup, plan, sources, output=output)
 
 
 def _parse_surge(text: str) -> int | str:

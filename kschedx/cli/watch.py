@@ -64,13 +64,13 @@ def watch(
     seconds = parse_duration(interval)
     if seconds is None:
         raise UsageError("no-interval", "--interval must be longer than 0")
-    from kschedx.cli.metrics_server import listen
+    from kschedx.cli.metrics_server import MetricsServer
 
     cluster = Rereader(sources, display, autoscaler)
     watcher = _Watcher(cluster, namespace)
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        with listen(address, port, watcher.metrics) as server:
+        with MetricsServer(address, port, watcher.metrics) as server:
             watcher.refresh()  # an error ends the command: nothing has ever worked
             server.start()
             if not display.quiet:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from kschedx.api.errors import KschedxError, UsageError
+from kschedx.cli.command_line import repeatable_arguments
 from kschedx.cli.completion import complete_node, complete_target
 from kschedx.cli.kubectl_options import hidden_option
 from kschedx.cli.live_cluster import add_cluster_options
@@ -14,6 +15,7 @@ from kschedx.cli.options import (
     AutoscalerOptions,
     Details,
     Display,
+    FixNumber,
     Namespace,
     PageFormat,
     PageOutput,
@@ -22,7 +24,7 @@ from kschedx.cli.options import (
 )
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import Events, Input, read
-from kschedx.cli.writing import EXIT_FINDING, write_report
+from kschedx.cli.writing import EXIT_FINDING, write_fix, write_report
 
 if TYPE_CHECKING:
     from kschedx.render.text.page import Style
@@ -71,16 +73,7 @@ def why(
     all_fixes: Annotated[
         bool, typer.Option("--all-fixes", help="Show more than the first 3 fixes.")
     ] = False,
-    fix: Annotated[
-        int | None,
-        typer.Option(
-            "--fix",
-            metavar="N",
-            help="Show only fix N, with all of its commands, ready to paste; with -o yaml, as "
-            "patches for a kustomization.",
-            min=1,
-        ),
-    ] = None,
+    fix: FixNumber = None,
     exit_code: Annotated[
         bool,
         typer.Option(
@@ -153,19 +146,9 @@ def why(
             report = ask(replace(question, all_fixes=True))
     report = add_cluster_options(report, sources)
     if fix is not None:
-        if output is PageFormat.TEXT:
-            from kschedx.cli.command_line import repeatable_arguments
-            from kschedx.render.text.fixes import render_fix
-            from kschedx.reports.printable import printable_report
-
-            text = render_fix(printable_report(report).fix(fix), repeatable_arguments())
-        else:
-            from kschedx.render.yaml import render_kustomization
-
-            text = render_kustomization(report.fix(fix))
-        sys.stdout.write(text)
+        write_fix(report, fix, output, repeatable_arguments())
         return 0
-    write_report(report, _as_text, output, no_color=display.no_color, details=details)
+    write_report(report, _as_text, output, display, details=details)
     return EXIT_FINDING if exit_code and report.finding else 0
 
 

@@ -3,10 +3,11 @@
 import os
 import shutil
 import sys
-from typing import TYPE_CHECKING, Final, TypeVar
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from kschedx.cli.command_line import repeatable_arguments
-from kschedx.cli.options import OutputFormat, PageFormat
+from kschedx.cli.options import Display, OutputFormat, PageFormat
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -22,8 +23,8 @@ def write_report(
     report: Report,
     as_text: "Callable[[Report, Style], str]",
     output: OutputFormat | PageFormat,
+    display: Display,
     *,
-    no_color: bool,
     details: bool = False,
 ) -> None:
     """Write the report to standard output in the format `output`, and write nothing else.
@@ -46,13 +47,24 @@ def write_report(
     else:
         from kschedx.reports.printable import printable_report
 
-        text = as_text(
-            printable_report(report), style_of_stdout(no_color=no_color, details=details)
-        )
-        sys.stdout.write(text)
+        style = _style_of_stdout(no_color=display.no_color, details=details)
+        sys.stdout.write(as_text(printable_report(report), style))
 
 
-def style_of_stdout(*, no_color: bool, details: bool = False) -> "Style":
+def write_fix(report: Any, number: int, output: PageFormat, arguments: Sequence[str] = ()) -> None:
+    """Write one fix as a script or as patches. Raises KschedxError if the report has no such fix."""
+    if output is PageFormat.TEXT:
+        from kschedx.render.text.fixes import render_fix
+        from kschedx.reports.printable import printable_report
+
+        sys.stdout.write(render_fix(printable_report(report).fix(number), arguments))
+    else:
+        from kschedx.render.yaml import render_kustomization
+
+        sys.stdout.write(render_kustomization(report.fix(number)))
+
+
+def _style_of_stdout(*, no_color: bool, details: bool) -> "Style":
     """Return the width, colours and characters that stdout supports.
 
     If stdout is not a terminal, a fixed default width is used.

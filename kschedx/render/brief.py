@@ -171,10 +171,10 @@ def _of_pods(report: WhyReport) -> Iterator[BriefStatement]:
         yield from (_group_statement(each, f"/explanations/{n}") for n, each in shown)
     if (fixes := report.creation_fixes) is not None:
         yield from _of_fixes(fixes.items, (), "/creationFixes", "items")
-    yield from (BriefStatement("note", text, "/explanations/0") for text in report.on_cron_job)
+    yield from _each("note", report.on_cron_job, "/explanations/0")
     yield from _of_rejected(report)
     yield from _of_queued(report)
-    yield from (BriefStatement("note", note, "/notes") for note in report.notes)
+    yield from _each("note", report.notes, "/notes")
 
 
 def _of_faulty(report: WhyReport) -> Iterator[BriefStatement]:
@@ -222,8 +222,7 @@ def _of_admission(admission: AdmissionExplanation, proof: str) -> Iterator[Brief
     diagnosis, fixes = admission.diagnosis, admission.fixes
     rows = (f"{first.strip()}: {second}." for first, second in admission.table)
     yield BriefStatement(diagnosis.code, " ".join((*diagnosis.story, *rows)), f"{proof}/diagnosis")
-    for text in admission.caveats:
-        yield BriefStatement("note", text, f"{proof}/caveats")
+    yield from _each("note", admission.caveats, f"{proof}/caveats")
     if diagnosis.outlook:
         yield BriefStatement("waiting", " ".join(diagnosis.outlook), f"{proof}/diagnosis/outlook")
     if fixes is not None:
@@ -347,8 +346,11 @@ _PREEMPT_PROOFS: Final = {
 
 
 def _of_paragraphs(paragraphs: Iterable[TopicParagraph], proof: str) -> Iterator[BriefStatement]:
-    for topic, text in paragraphs:
-        yield BriefStatement(topic.code, text, proof)
+    return (BriefStatement(topic.code, text, proof) for topic, text in paragraphs)
+
+
+def _each(code: str, texts: Iterable[str], proof: str) -> Iterator[BriefStatement]:
+    return (BriefStatement(code, text, proof) for text in texts)
 
 
 # Simulations and manifests
@@ -359,8 +361,7 @@ def _of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:
     for index, rollout in enumerate(report.rollouts):
         text = ": ".join(filter(None, (str(rollout.workload), rollout.message)))
         yield BriefStatement(rollout.outcome, text, f"/rollouts/{index}")
-    for text in report.caveats:
-        yield BriefStatement("note", text, "/warnings")
+    yield from _each("note", report.caveats, "/warnings")
     yield BriefStatement("note", report.footer, "/rollouts")
 
 
@@ -369,14 +370,12 @@ def _of_rollout(report: RolloutReport) -> Iterator[BriefStatement]:
     yield BriefStatement(report.outcome, " ".join(report.story), "/worst/timeline")
     for text in (*report.caveats, report.title):
         yield BriefStatement("note", text, "/change" if text == report.title else "/warnings")
-    for line in report.ending:
-        yield BriefStatement("at-the-end", line, "/worst")
+    yield from _each("at-the-end", report.ending, "/worst")
     yield from _of_fixes(report.fixes, report.avoid, "", "fixes")
     for index, failed in enumerate(report.failed_edits):
         text = f"{failed.message}: {failed.reason}"
         yield BriefStatement("does-not-help", text, f"/failedEdits/{index}")
-    for text in report.assumptions:
-        yield BriefStatement("assumed", text, "/assumptions")
+    yield from _each("assumed", report.assumptions, "/assumptions")
     yield BriefStatement("simulated", report.search_summary, "/search")
     known = f"the controller was {report.controller_basis.phrase}"
     yield BriefStatement("note", known, "/controllerBasis")
@@ -385,10 +384,8 @@ def _of_rollout(report: RolloutReport) -> Iterator[BriefStatement]:
 @_statements.register(DrainReport)
 def _of_drain(report: DrainReport) -> Iterator[BriefStatement]:
     yield BriefStatement(report.outcome, " ".join(report.story), "/worst/timeline")
-    for text in report.warnings:
-        yield BriefStatement("note", text, "/warnings")
-    for line in report.worst.held_by:
-        yield BriefStatement("held-by", line, "/worst/blocked")
+    yield from _each("note", report.warnings, "/warnings")
+    yield from _each("held-by", report.worst.held_by, "/worst/blocked")
     yield from _of_fixes(report.fixes, report.avoid, "", "fixes")
     for index, each in enumerate(report.worst.workloads):
         if min(each.lowest, each.after) < each.before:
@@ -397,8 +394,7 @@ def _of_drain(report: DrainReport) -> Iterator[BriefStatement]:
             text = f"Ready pods of {each.workload}: {counts}"
             text = f"{text}: {each.reason}" if each.reason else text
             yield BriefStatement("fewer-ready-pods", text, f"/worst/workloads/{index}")
-    for text in report.assumptions:
-        yield BriefStatement("assumed", text, "/assumptions")
+    yield from _each("assumed", report.assumptions, "/assumptions")
     yield BriefStatement("simulated", report.search.message, "/search")
 
 
@@ -418,5 +414,4 @@ def _of_check(report: CheckReport) -> Iterator[BriefStatement]:
         text = " ".join(filter(None, parts))
         commands = problem.fixes[0].commands if problem.fixes else ()
         yield BriefStatement(problem.rule, text, f"/problems/{index}", commands)
-    for text in (*report.left_out, *report.notes):
-        yield BriefStatement("note", text, "/notes")
+    yield from _each("note", (*report.left_out, *report.notes), "/notes")

@@ -73,7 +73,7 @@ def _location(finding: Finding, place: Source | None) -> dict[str, Any]:
         "logicalLocations": [{"fullyQualifiedName": name, "kind": "object"}]
     }
     if place is not None:
-        physical: dict[str, Any] = {"artifactLocation": {"uri": artifact_uri(place.file)}}
+        physical: dict[str, Any] = {"artifactLocation": {"uri": _artifact_uri(place.file)}}
         if place.line:
             region = {"startLine": place.line}
             physical["region"] = region | ({"startColumn": place.column} if place.column else {})
@@ -81,7 +81,7 @@ def _location(finding: Finding, place: Source | None) -> dict[str, Any]:
     return location
 
 
-def artifact_uri(file: str) -> str:
+def _artifact_uri(file: str) -> str:
     """Return a file's URI. A relative path stays relative, so it resolves within the repository."""
     path = Path(file)
     return path.as_uri() if path.is_absolute() else quote(path.as_posix())

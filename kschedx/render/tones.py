@@ -52,7 +52,7 @@ def of_report(report: Report) -> str:
         case RolloutReport() | RolloutList():
             return ROLLOUTS[report.outcome]
         case DrainReport():
-            losing = report.outcome is DrainOutcome.COMPLETES and not report.completes_cleanly
+            losing = report.outcome is DrainOutcome.COMPLETES and report.cause
             return "waits" if losing else _DRAINS[report.outcome]
         case CheckReport():
             return "wrong" if report.failed else "headline" if report.not_checked else "right"

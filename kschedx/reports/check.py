@@ -226,22 +226,16 @@ class CheckReport(Report, kw_only=True):
     def fails(self, finding: Finding) -> bool:
         from kschedx.gate.rules.table import RULE  # slow, and only `check` needs it
 
+        at_least = finding.severity.at_least
         if self.fail_on is FailOn.NOT_CHECKED:
-            return RULE[finding.rule].leaves_unchecked or finding.severity.at_least(
-                Severity.WARNING
-            )
-        return self.fail_on is not FailOn.NEVER and finding.severity.at_least(
-            Severity(self.fail_on.value)
-        )
+            return RULE[finding.rule].leaves_unchecked or at_least(Severity.WARNING)
+        return self.fail_on is not FailOn.NEVER and at_least(Severity(self.fail_on.value))
 
     @property
     def left_out(self) -> tuple[str, ...]:
         """Sentences that say how many findings are not reported, and why."""
-        lines = []
-        if self.in_base:
-            lines.append(
-                f"{format_count(self.in_base, 'finding')} no worse than in the base manifests"
-            )
-        if self.accepted:
-            lines.append(f"{format_count(self.accepted, 'finding')} accepted by the baseline")
-        return tuple(lines)
+        counts = {
+            "no worse than in the base manifests": self.in_base,
+            "accepted by the baseline": self.accepted,
+        }
+        return tuple(f"{format_count(n, 'finding')} {why}" for why, n in counts.items() if n)

@@ -40,7 +40,8 @@ class DrainReport(SimulationReport, kw_only=True):
 
     @property
     def title(self) -> str:
-        nodes = _nodes(self.nodes)
+        is_few = len(self.nodes) <= MAX_NAMES_LISTED
+        nodes = join_names(self.nodes) if is_few else format_count(len(self.nodes), "node")
         return f"Upgrade of {nodes} ({self.upgrade})" if self.upgrade else f"Drain of {nodes}"
 
     @published
@@ -62,11 +63,6 @@ class DrainReport(SimulationReport, kw_only=True):
         return f"{verdict} in {format_duration(self.worst.seconds)}."
 
     @property
-    def completes_cleanly(self) -> bool:
-        """Whether the drain completes with nothing to warn about, such as a loss of Ready pods."""
-        return self.outcome is DrainOutcome.COMPLETES and not self.cause
-
-    @property
     def footer(self) -> str:
         """The report's last line, which names the scheduler and says how many timings were simulated."""
         simulated = f"Simulated with {self.scheduler_name}, in {self.search.phrase}."
@@ -80,7 +76,3 @@ class DrainReport(SimulationReport, kw_only=True):
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
         return fix_by_number(self.fixes, number)
-
-
-def _nodes(names: tuple[str, ...]) -> str:
-    return join_names(names) if len(names) <= MAX_NAMES_LISTED else format_count(len(names), "node")

@@ -78,7 +78,7 @@ class QueueReport(BatchReport, kw_only=True):
         if self.queue.state != "Open":
             return f"Queue {name} is {self.queue.state or 'not open'}, and {waits} in it."
         if len(reasons) == 1:
-            waits = f"PodGroup {self.groups[0].name} waits" if count == 1 else waits
+            waits = agree(count, f"PodGroup {self.groups[0].name} waits", waits)
             return f"In queue {name}, {waits}: {reasons[0].replace(f'queue {name}', 'the queue')}."
         return f"In queue {name}, {waits}{f', for {len(reasons)} reasons' if reasons else ''}."
 

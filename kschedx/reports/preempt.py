@@ -496,19 +496,13 @@ def may_nominate(
     return tuple(sorted(best))
 
 
-def _grouping_text(cause: ReportedCause) -> str:
-    """Return what splits nodes with the same cause: different device problems stay apart."""
-    return cause.message if cause.code == NoDevices.code else ""
-
-
 def _group_by_causes(traces: Iterable[NodeTrace]) -> tuple[RejectedNodes, ...]:
     """Group the nodes that reject the pod for the same causes, the largest group first."""
-    groups: dict[tuple[tuple[str, str, str], ...], list[str]] = {}
-    first: dict[tuple[tuple[str, str, str], ...], tuple[ReportedCause, ...]] = {}
+    groups: dict[object, tuple[list[str], tuple[ReportedCause, ...]]] = {}
     for trace in traces:
         causes = causes_of(trace.verdicts)
-        key = tuple((cause.code, cause.subject, _grouping_text(cause)) for cause in causes)
-        groups.setdefault(key, []).append(trace.node)
-        first.setdefault(key, causes)
-    rejected = [RejectedNodes(tuple(nodes), first[key]) for key, nodes in groups.items()]
+        # Different problems with devices stay apart.
+        key = tuple((c.code, c.subject, c.code == NoDevices.code and c.message) for c in causes)
+        groups.setdefault(key, ([], causes))[0].append(trace.node)
+    rejected = [RejectedNodes(tuple(nodes), causes) for nodes, causes in groups.values()]
     return tuple(sorted(rejected, key=lambda group: (-len(group.nodes), group.nodes)))

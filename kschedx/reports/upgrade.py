@@ -24,6 +24,7 @@ from kschedx.simulate.scenarios.rollout.report import (
     TimelineEntry,
 )
 
+CANNOT_SIMULATE: Final = "kschedx cannot simulate such a rollout"
 _VERDICTS: Final = {
     RolloutOutcome.DEADLOCK: ("would deadlock", "would deadlock"),
     RolloutOutcome.AT_RISK: ("may deadlock", "may deadlock"),
@@ -266,7 +267,7 @@ class RolloutList(Report, kw_only=True):
 
     These are hooks (such as Helm hooks), new Jobs and custom resources.
     """
-    why_not_checked: Hidden[str] = "kschedx cannot simulate such a rollout"
+    why_not_checked: Hidden[str] = CANNOT_SIMULATE
 
     @published
     def outcome(self) -> RolloutOutcome:
@@ -282,10 +283,8 @@ class RolloutList(Report, kw_only=True):
         counts = {o: sum(rollout.outcome is o for rollout in self.rollouts) for o in RolloutOutcome}
         parts = _counted(counts)
         if not parts and self.not_checked:
-            names, verb = (
-                few_names(list(map(str, self.not_checked))),
-                agree(len(self.not_checked), "is", "are"),
-            )
+            names = few_names(list(map(str, self.not_checked)))
+            verb = agree(len(self.not_checked), "is", "are")
             return f"{names} {verb} not checked: {self.why_not_checked}."
         if not parts:
             return "There is no workload to roll out."

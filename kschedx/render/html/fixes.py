@@ -17,7 +17,7 @@ def fixes_section(fixes: Fixes, numbers: Sequence[int] = (), *, level: int = 2) 
     return section(
         _HEADING,
         fix_list(fixes.items, numbers=numbers) if fixes.items else tag("p", fixes.why_none),
-        harmful_fix_list(fixes.avoid),
+        _harmful_fix_list(fixes.avoid),
         tag("p", fixes.limit_sentence, class_="quiet") if fixes.limit_hit else "",
         level=level,
     )
@@ -70,14 +70,14 @@ def simulated_section(
     They are followed by the harmful fixes in `avoid`. Without a search, no fix is missing.
     """
     if not fixes and not searched:
-        return harmful_fix_list(avoid)
+        return _harmful_fix_list(avoid)
     if not fixes:
-        return section(_HEADING, tag("p", "kschedx found no safe fix."), harmful_fix_list(avoid))
+        return section(_HEADING, tag("p", "kschedx found no safe fix."), _harmful_fix_list(avoid))
     each = " (each was simulated)" if all(fix.replayed for fix in fixes) else ""
-    return section(f"{_HEADING}{each}", fix_list(fixes, more), harmful_fix_list(avoid))
+    return section(f"{_HEADING}{each}", fix_list(fixes, more), _harmful_fix_list(avoid))
 
 
-def harmful_fix_list(fixes: Sequence[Fix]) -> Markup:
+def _harmful_fix_list(fixes: Sequence[Fix]) -> Markup:
     """Render the changes not to make as a collapsed list, below the warning of one of them."""
     if not fixes:
         return Markup()

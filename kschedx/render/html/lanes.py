@@ -130,16 +130,12 @@ def _merge_periods(spells: Iterable[Period]) -> list[Period]:
         key = spell.lane, spell.state, spell.start, spell.end
         alike.setdefault(key, []).append(spell)
     return [
-        Period(
-            first.lane,
-            tuple(dict.fromkeys(pod for spell in same for pod in spell.pods)),
-            first.state,
-            first.start,
-            first.end,
-            "; ".join(dict.fromkeys(spell.text for spell in same[:_MAX_BARS] if spell.text)),
+        replace(
+            same[0],
+            pods=tuple(dict.fromkeys(pod for spell in same for pod in spell.pods)),
+            text="; ".join(dict.fromkeys(spell.text for spell in same[:_MAX_BARS] if spell.text)),
         )
         for same in alike.values()
-        for first in same[:1]
     ]
 
 
@@ -150,13 +146,11 @@ def _lane(name: str, spells: Sequence[Period], scale: _Scale) -> Markup:
     """
     rows: list[list[Period]] = []
     for spell in sorted(spells, key=lambda spell: (spell.start, spell.pods)):
-        row = next((row for row in rows if _follows(row[-1], spell)), None)
-        if row is None:
-            row = next((row for row in rows if _is_free(row[-1], spell)), None)
-        if row is None:
-            rows.append([spell])
+        free = [row for row in rows if row[-1].end is not None and row[-1].end <= spell.start]
+        if free:
+            next((row for row in free if row[-1].pods == spell.pods), free[0]).append(spell)
         else:
-            row.append(spell)
+            rows.append([spell])
     bars = [
         _bar(spell, number, scale) for number, row in enumerate(rows[:_MAX_BARS]) for spell in row
     ]
@@ -168,14 +162,6 @@ def _lane(name: str, spells: Sequence[Period], scale: _Scale) -> Markup:
             tag("svg", *bars, width="100%", height=height, aria_hidden="true"),
         )
     )
-
-
-def _follows(last: Period, spell: Period) -> bool:
-    return last.pods == spell.pods and _is_free(last, spell)
-
-
-def _is_free(last: Period, spell: Period) -> bool:
-    return last.end is not None and last.end <= spell.start
 
 
 def _bar(spell: Period, row: int, scale: _Scale) -> Markup:

@@ -95,7 +95,8 @@ def _rows(result: Explanation | AlsoBlocked, causes: Sequence[Blocker]) -> Itera
     ]
     blocked = [frozenset(blocker.nodes) for blocker in causes]
     each = {node.node: node for node in result.nodes}
-    all_names = list(each) or [*result.feasible, *_blocked_nodes(result)]
+    rejecting = dict.fromkeys(node for blocker in result.blockers for node in blocker.nodes)
+    all_names = list(each) or [*result.feasible, *rejecting]
 
     def cells(name: str) -> tuple[str | None, ...]:
         return tuple(
@@ -133,10 +134,6 @@ def _with_closest(row: _Row, causes: Sequence[Blocker]) -> _Row:
         for blocker, cell in zip(causes, row.cells, strict=True)
     )
     return _Row(row.nodes, tuple(cells))
-
-
-def _blocked_nodes(result: Explanation | AlsoBlocked) -> dict[str, None]:
-    return dict.fromkeys(node for blocker in result.blockers for node in blocker.nodes)
 
 
 def _missing(blocker: Blocker, name: str, node: NodeResult | None, details: dict[str, str]) -> str:

@@ -1,5 +1,8 @@
 """Selects the HTML renderer for a report."""
 
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
 from kschedx.render.html.check import render_check
 from kschedx.render.html.drain import render_drain
 from kschedx.render.html.pod_groups import render_group, render_queue
@@ -13,24 +16,18 @@ from kschedx.reports.preempt import PreemptReport
 from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.reports.why import WhyReport
 
+_PAGES: Final[Mapping[type, Callable[[Any], str]]] = {
+    CheckReport: render_check,
+    DrainReport: render_drain,
+    PodGroupReport: render_group,
+    PreemptReport: render_preempt,
+    QueueReport: render_queue,
+    RolloutList: render_rollouts,
+    RolloutReport: render_rollout,
+    WhyReport: render_why,
+}
+
 
 def render_html(report: object) -> str:
     """Render a report as one self-contained HTML document."""
-    match report:
-        case CheckReport():
-            return render_check(report)
-        case DrainReport():
-            return render_drain(report)
-        case PodGroupReport():
-            return render_group(report)
-        case PreemptReport():
-            return render_preempt(report)
-        case QueueReport():
-            return render_queue(report)
-        case RolloutList():
-            return render_rollouts(report)
-        case RolloutReport():
-            return render_rollout(report)
-        case WhyReport():
-            return render_why(report)
-    raise TypeError(f"{type(report).__name__} has no page")
+    return _PAGES[type(report)](report)

@@ -86,15 +86,13 @@ def _write_details(page: Page, report: DrainReport) -> None:
     events = [(format_duration(e.at_seconds), e.message, e.detail) for e in run.timeline]
     page.timeline(events, max_events=_MAX_EVENTS)
     lost = [f"{w.workload}: {w.reason}" for w in run.workloads if w.after < w.before and w.reason]
-    lines = run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *lost[:_MAX_ROWS]
+    lines = [run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *lost[:_MAX_ROWS]]
+    if report.blocking_budgets[1:]:
+        lines.append(f"blocking budgets: {', '.join(report.blocking_budgets)}")
+    if run.lost_claims:
+        lines.append(f"claims that lose their data: {', '.join(run.lost_claims)}")
     for line in filter(None, lines):
         page.prose(line, indent=2, prefix="- ")
-    if report.blocking_budgets[1:]:
-        page.prose(f"blocking budgets: {', '.join(report.blocking_budgets)}", indent=2, prefix="- ")
-    if run.lost_claims:
-        page.prose(
-            f"claims that lose their data: {', '.join(run.lost_claims)}", indent=2, prefix="- "
-        )
     _write_budgets(page, run.budgets)
 
 

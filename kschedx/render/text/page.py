@@ -176,15 +176,13 @@ class Page:
         self.prose(text, style="heading")
 
     def head(self, report: Report, *, style: str) -> None:
+        styled = self._console.render_str
         if isinstance(report, PodReport) and report.premise:
-            self._write_line(report.premise, "headline")
-        self._write_line(report.message, style)
-        self._write_line(report.scheduler_name, "quiet")
+            self.write(styled(report.premise, style="headline"))
+        self.write(styled(report.message, style=style))
+        self.write(styled(report.scheduler_name, style="quiet"))
 
-    def _write_line(self, text: str, style: str) -> None:
-        self.write(self._console.render_str(text, style=style))
-
-    def paragraphs(self, items: Iterable[Paragraph], *, indent: int = 0) -> None:
+    def paragraphs(self, items: Iterable[Paragraph]) -> None:
         from rich.text import Text
 
         grid = _grid()
@@ -195,7 +193,7 @@ class Page:
             grid.add_row(Text("" if heading == last else heading, style="heading"), Text(body))
             last = heading
         if grid.rows:
-            self.write(grid, indent=indent)
+            self.write(grid)
 
     def block(self, items: Iterable[Paragraph]) -> None:
         paragraphs = list(items)

@@ -155,12 +155,8 @@ def _write_explanation(page: Page, report: WhyReport, explanation: Explanation) 
     write_sentences(page, (*explanation.diagnosis.story, *others))
     write_sentences(page, report.caveats if is_featured else explanation.caveats)
     later = explanation.also_blocked
-    if (
-        report.node is not None
-        or explanation.nodes
-        or (later and later.nodes)
-        or page.style.details
-    ):
+    has_nodes = explanation.nodes or (later and later.nodes)
+    if report.node is not None or has_nodes or page.style.details:
         from kschedx.render.text.why_details import write_details, write_node, write_nodes
     if report.node is not None:
         page.block(explanation.place())

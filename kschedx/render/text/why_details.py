@@ -108,9 +108,9 @@ def _write_groups(page: Page, scale_up: ScaleUp, count: int) -> None:
         page.write(Text(note, style="quiet"), indent=2)
 
 
-def _write_recorded(page: Page, recorded: RecordedMessage, *, indent: int = 0) -> None:
+def _write_recorded(page: Page, recorded: RecordedMessage) -> None:
     """Write the message of the cluster's own scheduler, with one row for each reason."""
-    page.write(Text(recorded.title, style="heading"), indent=indent)
+    page.write(Text(recorded.title, style="heading"))
     wide = table(["nodes", "reason", "look at"], right=["nodes"])
     narrow = table(["nodes", "reason"], right=["nodes"])
     for reason in recorded.reasons:
@@ -118,8 +118,8 @@ def _write_recorded(page: Page, recorded: RecordedMessage, *, indent: int = 0) -
         wide.add_row(nodes, reason.message, reason.look_at)
         look_at = f"\nlook at {reason.look_at}" if reason.look_at else ""
         narrow.add_row(nodes, f"{reason.message}{look_at}")
-    page.write(wide if page.fits(wide, indent=indent + 2) else narrow, indent=indent + 2)
-    page.paragraphs(recorded.paragraphs(), indent=indent)
+    page.write(wide if page.fits(wide, indent=2) else narrow, indent=2)
+    page.paragraphs(recorded.paragraphs())
 
 
 # Causes over all nodes

@@ -1,6 +1,6 @@
 """Loading of a Snapshot from files: `-f`, `--with` and `--without`, then defaults and admission."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from kschedx.api.errors import KschedxError
@@ -15,11 +15,6 @@ from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
 from kschedx.snapshot.files.sources import OnRead, documents
 from kschedx.snapshot.snapshot import Snapshot
 
-ServerFor = Callable[[str | None], Release]
-"""A function that chooses which Kubernetes release to assume for the API server.
-
-Its argument is the version stated in the input files, or None if they state none.
-"""
 ObjectName = tuple[type[Object], str]
 """An object's type and its key in a Snapshot."""
 
@@ -117,9 +112,8 @@ def apply_what_if(  # noqa: PLR0913 - each is an option
     )
 
 
-def apply_server_defaults(snapshot: Snapshot, release: Release | ServerFor) -> Snapshot:
+def apply_server_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
     """Apply this release's API server defaults and admission to the snapshot's objects."""
-    server = release(snapshot.version) if callable(release) else release
     snapshot = with_admission(with_defaults(snapshot, server), server)
     notes = snapshot.notes
     if len(notes) > _MAX_NOTES:
