@@ -9,8 +9,7 @@ from datetime import datetime
 from functools import cache, partial
 from typing import Final
 
-from kschedx.answers.pending_pods import map_pending, pods_in
-from kschedx.answers.replay import AllReplays, Replay
+from kschedx.answers.replay import AllReplays, Replay, map_pending, pods_in
 from kschedx.answers.setup import Setup
 from kschedx.answers.subjects import faulty_workloads
 from kschedx.api.pod import Pod

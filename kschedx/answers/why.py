@@ -9,8 +9,7 @@ from collections import Counter
 from collections.abc import Container, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from kschedx.answers.pending_pods import map_pending, pods_in
-from kschedx.answers.replay import AllReplays, Explained, Replay
+from kschedx.answers.replay import AllReplays, Explained, Replay, map_pending, pods_in
 from kschedx.answers.resource_pods import ResourcePods, find_resource
 from kschedx.answers.setup import Setup
 from kschedx.answers.subjects import (

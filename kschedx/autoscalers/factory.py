@@ -17,7 +17,7 @@ from kschedx.cluster.clock import Calendar
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import AUTOSCALER_IMAGE, AUTOSCALER_NAME, AUTOSCALER_TAINTS
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.snapshot.autoscaler_status import read_status
+from kschedx.snapshot.config_maps import read_status
 from kschedx.snapshot.files.coverage import lacks_node_pools
 from kschedx.snapshot.group_members import group_creator
 from kschedx.snapshot.snapshot import Snapshot

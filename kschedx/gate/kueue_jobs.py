@@ -30,8 +30,8 @@ from kschedx.gate.pod_sets import pod_sets_of, whole_of
 from kschedx.gate.suspects import of_diagnosis
 from kschedx.gate.targets import NEW, CheckTarget
 from kschedx.kueue.results import KueueGap
+from kschedx.snapshot.config_maps import kueue_settings
 from kschedx.snapshot.files.convert import WrongTypeError, convert
-from kschedx.snapshot.kueue_configuration import kueue_settings
 from kschedx.snapshot.snapshot import Snapshot, Source, key_of
 
 _TIMING: Final = (

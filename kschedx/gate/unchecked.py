@@ -5,7 +5,7 @@ from typing import Final, Self
 
 from kschedx.api.record import Record
 from kschedx.gate.delivery import ManifestChange
-from kschedx.snapshot.files.manifest_builder import Unread
+from kschedx.snapshot.files.manifests import Unread
 from kschedx.snapshot.files.other_resources import OtherResource
 from kschedx.snapshot.files.unrendered import Unrendered
 

@@ -25,7 +25,7 @@ from kschedx.kueue.results import (
     Usage,
     WorkloadVerdict,
 )
-from kschedx.snapshot.kueue_configuration import kueue_settings
+from kschedx.snapshot.config_maps import kueue_settings
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_SHARE: Final = 2**63 - 1

@@ -45,12 +45,14 @@ from kschedx.ecosystem.raised_requests import (
 )
 from kschedx.ecosystem.taints import FARGATE_OPT_OUT
 from kschedx.snapshot import kinds
-from kschedx.snapshot.autoscaler_status import trim_to_status
+from kschedx.snapshot.config_maps import (
+    trim_to_kueue_settings,
+    trim_to_status,
+    trim_to_volcano_settings,
+)
 from kschedx.snapshot.custom_resources import UNREADABLE, CustomResource, Leaf, through_pod_spec
-from kschedx.snapshot.kueue_configuration import trim_to_kueue_settings
 from kschedx.snapshot.node_writers import NODE_WRITERS
 from kschedx.snapshot.other_objects import KIND_NAMES
-from kschedx.snapshot.volcano_configuration import trim_to_settings
 
 T = TypeVar("T", bound=Struct)
 
@@ -515,7 +517,7 @@ def _allowed_condition(condition: PodCondition) -> PodCondition:
 _ALLOWED: Final[Mapping[Text, Change]] = {
     Text.ANNOTATIONS: _allowed_annotations,
     Text.CONFIGURATION: lambda data: (
-        trim_to_settings(data) | trim_to_status(data) | trim_to_kueue_settings(data)
+        trim_to_volcano_settings(data) | trim_to_status(data) | trim_to_kueue_settings(data)
     ),
     Text.MESSAGE: lambda message: "",
     Text.PHRASES: only_phrases,

@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Final
 import msgspec
 from msgspec.structs import force_setattr
 
+from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodSpec
@@ -232,7 +233,7 @@ def through_pod_spec(setting: str, value: Any, change: Callable[[PodSpec], PodSp
     steps = [] if setting == POD_SPEC else setting.split(".")
     for step in reversed(steps):
         value = {"containers": [{step: value}]} if step == RESOURCES else {step: value}
-    plain = _plain(change(_converted(value, PodSpec)))
+    plain = as_document(change(_converted(value, PodSpec)))
     if setting == RESOURCES:
         plain = plain["containers"][0]
     for step in steps:
@@ -251,13 +252,8 @@ _EMPTY: Final[Mapping[str, Callable[[], Any]]] = {
 }
 
 
-def _plain(value: Struct) -> Any:
-    return msgspec.json.decode(msgspec.json.encode(value))
-
-
 def _converted(value: Any, cls: Any) -> Any:
-    from kschedx.snapshot.files.convert import convert
-    from kschedx.snapshot.files.written_scalars import with_texts
+    from kschedx.snapshot.files.convert import convert, with_texts
 
     return convert(with_texts(value, cls), cls)
 

@@ -31,6 +31,8 @@ UNREAD names the kinds that could not be read. ASKED names those of `kinds.ADD_O
 for, so a kind that is newer than the file does not count as absent from the cluster.
 """
 
+LIST_ANNOTATIONS: Final = (VERSION, TAKEN_AT, COMPLETE, UNREAD, ASKED, REDACTED, LACKS_WARNINGS)
+
 T = TypeVar("T", bound=Object)
 V = TypeVar("V")
 Original = bytes | dict[str, Any]

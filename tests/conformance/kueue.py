@@ -13,7 +13,7 @@ from kschedx.api.record import replace
 from kschedx.cluster.clock import Calendar
 from kschedx.kueue.replay import replay_admission
 from kschedx.kueue.results import AdmissionRound, AdmissionState, WorkloadVerdict
-from kschedx.snapshot.kueue_configuration import FILE
+from kschedx.snapshot.config_maps import KUEUE_FILE
 from kschedx.snapshot.snapshot import Snapshot
 from tests.conformance import kueue_messages
 from tests.loading import read_text
@@ -29,7 +29,7 @@ def snapshot_of(case: Json) -> Snapshot:
         "apiVersion": "v1",
         "kind": "ConfigMap",
         "metadata": {"name": SETTINGS_MAP, "namespace": "kueue-system"},
-        "data": {FILE: json.dumps(case.get("config") or {})},
+        "data": {KUEUE_FILE: json.dumps(case.get("config") or {})},
     }
     content = json.dumps([*case["objects"], settings]).encode()
     return replace(read_text(content, complete=True), taken_at=case.get("now"))

@@ -13,7 +13,7 @@ from kschedx.fixes.creation import edits_against
 from kschedx.fixes.edits.creation import CompleteSecurityContext
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.files.decode import read_document
-from kschedx.snapshot.files.manifest_builder import ManifestBuilder
+from kschedx.snapshot.files.manifests import ManifestBuilder
 from kschedx.snapshot.files.sources import Document
 
 

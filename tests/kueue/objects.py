@@ -6,7 +6,7 @@ from typing import Any
 from kschedx.api.kueue import SETTINGS_MAP
 from kschedx.kueue.replay import replay_admission
 from kschedx.kueue.results import AdmissionReplay
-from kschedx.snapshot.kueue_configuration import FILE
+from kschedx.snapshot.config_maps import KUEUE_FILE
 from tests.loading import read_text
 
 Json = dict[str, Any]
@@ -48,7 +48,12 @@ def running(name: str, queue: str, cpu: int, *, ready: bool = True) -> Json:
 
 def settings(text: str = "{}") -> Json:
     metadata = {"name": SETTINGS_MAP, "namespace": "kueue-system"}
-    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {FILE: text}}
+    return {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": metadata,
+        "data": {KUEUE_FILE: text},
+    }
 
 
 def replay(*objects: Json, complete: bool = True) -> AdmissionReplay:

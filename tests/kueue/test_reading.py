@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from kschedx.api.kueue import ClusterQueue
-from kschedx.snapshot.kueue_configuration import FILE, parse_settings, trim_to_kueue_settings
+from kschedx.snapshot.config_maps import KUEUE_FILE, parse_settings, trim_to_kueue_settings
 from kschedx.snapshot.live.client import HttpResponse
 from kschedx.snapshot.live.read import read_cluster
 from tests.kueue.objects import Json, kueue, settings
@@ -97,9 +97,9 @@ def test_settings_are_saved_with_their_meaning(text: str, expected: tuple[bool, 
     ready = own.wait_for_pods_ready
 
     assert (own.fair_sharing is not None, ready.enable, ready.block_admission) == expected
-    assert parse_settings(trim_to_kueue_settings({FILE: text})[FILE]) == own
+    assert parse_settings(trim_to_kueue_settings({KUEUE_FILE: text})[KUEUE_FILE]) == own
 
 
 @pytest.mark.parametrize("text", ["", "[", "7", "resources: 7", "fairSharing: [a]"])
 def test_invalid_settings_are_not_saved(text: str) -> None:
-    assert trim_to_kueue_settings({FILE: text}) == {}
+    assert trim_to_kueue_settings({KUEUE_FILE: text}) == {}

@@ -11,7 +11,7 @@ from kschedx.api.karpenter import EC2NodeClass, NodePool
 from kschedx.api.meta import StringMap
 from kschedx.api.node import Node
 from kschedx.snapshot.allow_list import apply_allow_list
-from kschedx.snapshot.autoscaler_status import read_status, trim_to_status
+from kschedx.snapshot.config_maps import read_status, trim_to_status
 from kschedx.snapshot.group_members import group_members
 from kschedx.snapshot.redact.redact import Redaction
 from kschedx.snapshot.snapshot import Snapshot

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kschedx.api.meta import StringMap
-from kschedx.snapshot.volcano_configuration import trim_to_settings
+from kschedx.snapshot.config_maps import trim_to_volcano_settings
 
 CONFIGURED = """
 actions: "enqueue, mine, allocate"
@@ -48,7 +48,7 @@ CASES: dict[str, tuple[StringMap, object]] = {
 
 @pytest.mark.parametrize(("data", "expected"), CASES.values(), ids=CASES.keys())
 def test_only_settings_are_kept(data: StringMap, expected: object) -> None:
-    kept = trim_to_settings(data)
+    kept = trim_to_volcano_settings(data)
 
     assert {name: json.loads(text) for name, text in kept.items()} == (
         {} if expected is None else {"volcano-scheduler.conf": expected}

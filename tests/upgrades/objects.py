@@ -2,7 +2,7 @@
 
 import json
 
-from kschedx.snapshot.admission.field_sets import fields_of
+from kschedx.snapshot.admission.merge import fields_of
 from tests.gate.sets import document, running, workload
 
 HELM = {"annotations": {"meta.helm.sh/release-name": "shop"}}

@@ -16,8 +16,8 @@ from kschedx.api.release import parse_release
 from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.volcano import ACTIONS, CONFIG_MAP, PLUGINS
 from kschedx.schedulers.shared.configuration import UnreadableError, as_list, as_mapping, as_name
+from kschedx.snapshot.config_maps import configured_text
 from kschedx.snapshot.files.convert import BOOLEAN_WORDS
-from kschedx.snapshot.volcano_configuration import configured_text
 
 KUBERNETES: Final = parse_release("1.36", {})
 

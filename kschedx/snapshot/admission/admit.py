@@ -11,7 +11,7 @@ comes from an API server and is not changed.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, Final
 
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement, Object, StringMap
@@ -84,9 +84,8 @@ class Admission(Record, dict=True):
         pod = pod.with_spec(tolerations=tolerations)
         pod = self._with_runtime(pod, notes.append)
         pod = with_label_keys(pod, self.server)
-        if self.server.enabled("PodLevelResources") and self.server.enabled(
-            "PodLevelResourcesFixDefaulting"
-        ):
+        enabled = self.server.enabled
+        if enabled("PodLevelResources") and enabled("PodLevelResourcesFixDefaulting"):
             pod = with_pod_level_requests(pod, without_limits=True)
         if not pod.status.phase:
             pod = replace(pod, status=replace(pod.status, phase="Pending"))
@@ -127,7 +126,7 @@ class Admission(Record, dict=True):
                 if limit.type == "Container":
                     requests |= limit.default_request
                     limits |= limit.default
-            pod = _with_missing_resources(pod, requests, limits)
+            pod = pod.with_containers(partial(_with_missing_resources, requests, limits))
         return pod
 
     @cached_property
@@ -204,20 +203,12 @@ def _amounts(resources: Mapping[str, Quantity]) -> dict[str, int]:
 
 
 def _with_missing_resources(
-    pod: Pod, requests: Mapping[str, Quantity], limits: Mapping[str, Quantity]
-) -> Pod:
-    """Fill in these requests and limits in every container that does not set its own."""
-
-    def complete(container: Container) -> Container:
-        stated = container.resources
-        resources = replace(
-            stated,
-            requests={**requests, **stated.requests},
-            limits={**limits, **stated.limits},
-        )
-        return replace(container, resources=resources)
-
-    return pod.with_containers(complete)
+    requests: Mapping[str, Quantity], limits: Mapping[str, Quantity], container: Container
+) -> Container:
+    """Fill in those of the requests and limits that the container does not set."""
+    own = container.resources
+    filled = replace(own, requests={**requests, **own.requests}, limits={**limits, **own.limits})
+    return replace(container, resources=filled)
 
 
 def _default_tolerations(stated: Sequence[Toleration]) -> Iterator[Toleration]:

@@ -19,16 +19,17 @@ from kschedx.api.workloads.workload import Workload
 from kschedx.ecosystem.deploy_tools import has_option
 from kschedx.snapshot.admission.defaults import apply_defaults
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners
-from kschedx.snapshot.admission.field_sets import (
+from kschedx.snapshot.admission.merge import (
     Fields,
+    Value,
     fields_of,
+    merge_manifest,
     overwritten_fields,
     remove_dropped_fields,
     union,
     with_keys_of_maps,
     without_values,
 )
-from kschedx.snapshot.admission.merge import Value, merge_manifest
 from kschedx.snapshot.admission.stored_template import changed_fields, normalize_spec
 from kschedx.snapshot.admission.unread_fields import with_unread_fields
 from kschedx.snapshot.allow_list import apply_allow_list

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Mapping
 from itertools import chain
+from operator import is_
 from typing import Any, Final, TypeVar
 
 from kschedx.api.core import Namespace
@@ -115,9 +116,7 @@ def _set(item: T, **fields: Any) -> T:
 def _each(items: tuple[T, ...], change: Callable[[T], T]) -> tuple[T, ...]:
     """Apply `change` to each item. Return the original tuple if no item changes."""
     changed = tuple(map(change, items))
-    return (
-        changed if any(new is not old for new, old in zip(changed, items, strict=True)) else items
-    )
+    return items if all(map(is_, changed, items)) else changed
 
 
 def _or_from(stated: Mapping[str, Quantity], fallback: Mapping[str, Quantity]) -> Any:
@@ -134,7 +133,7 @@ def pod_defaults(pod: Pod, server: Release) -> Pod:
     """
     spec = pod.spec
     if not _has_defaults(spec):
-        pod = _set(pod, spec=_pod_spec(spec, host_network=spec.host_network, in_pod=True))
+        pod = _set(pod, spec=_pod_spec(spec, in_pod=True))
     if (
         spec.resources is not None
         and server.enabled("PodLevelResources")
@@ -184,8 +183,7 @@ def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
     for name, limit in limits.items():
         if name in (CPU, MEMORY) or name.startswith(_HUGEPAGES):
             requests.setdefault(name, limit)
-    resources = replace(stated, requests=requests, limits=limits)
-    return replace(pod, spec=replace(pod.spec, resources=resources))
+    return pod.with_spec(resources=replace(stated, requests=requests, limits=limits))
 
 
 def _aggregate(pod: Pod, field: str) -> dict[str, Quantity]:
@@ -229,15 +227,15 @@ def template_defaults(template: PodTemplate) -> PodTemplate:
 
     Unlike a pod, a template gets no default requests or host ports.
     """
-    return _set(template, spec=_pod_spec(template.spec, host_network=False, in_pod=False))
+    return _set(template, spec=_pod_spec(template.spec, in_pod=False))
 
 
 _NO_CONTEXT: Final = SecurityContext()
 
 
-def _pod_spec(spec: PodSpec, *, host_network: bool, in_pod: bool) -> PodSpec:
+def _pod_spec(spec: PodSpec, *, in_pod: bool) -> PodSpec:
     def port(port: ContainerPort) -> ContainerPort:
-        if host_network and not port.host_port:
+        if in_pod and spec.host_network and not port.host_port:
             port = _set(port, host_port=port.container_port)
         return _fill(port, protocol="TCP")
 
@@ -292,10 +290,8 @@ def _replication_controller(item: ReplicationController, server: Release) -> Rep
 
 
 def _replica_set(item: ReplicaSet, server: Release) -> ReplicaSet:
-    return _set(
-        item,
-        spec=_set(_fill(item.spec, replicas=1), template=template_defaults(item.spec.template)),
-    )
+    spec = _fill(item.spec, replicas=1)
+    return _set(item, spec=_set(spec, template=template_defaults(spec.template)))
 
 
 def _deployment(item: Deployment, server: Release) -> Deployment:
@@ -357,9 +353,8 @@ def _job(job: Job, server: Release) -> Job:
     spec = job.spec
     if spec.completions is None and spec.parallelism is None:
         spec = _set(spec, completions=1)
-    return _set(
-        job, spec=_set(_fill(spec, parallelism=1), template=template_defaults(spec.template))
-    )
+    spec = _fill(spec, parallelism=1)
+    return _set(job, spec=_set(spec, template=template_defaults(spec.template)))
 
 
 def _custom_workload(item: W, server: Release) -> W:
@@ -367,10 +362,9 @@ def _custom_workload(item: W, server: Release) -> W:
 
 
 def _node(node: Node, server: Release) -> Node:
-    status = node.status
-    return (
-        node if status.allocatable else _set(node, status=_set(status, allocatable=status.capacity))
-    )
+    if node.status.allocatable:
+        return node
+    return _set(node, status=_set(node.status, allocatable=node.status.capacity))
 
 
 def _namespace(namespace: Namespace, server: Release) -> Namespace:

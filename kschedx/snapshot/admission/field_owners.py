@@ -20,7 +20,7 @@ from kschedx.ecosystem.deploy_tools import (
     deploy_tool_of,
     has_option,
 )
-from kschedx.snapshot.admission.field_sets import Fields, fields_of, union, within
+from kschedx.snapshot.admission.merge import Fields, fields_of, union, within
 from kschedx.snapshot.kinds import APPLIED, MERGED
 from kschedx.snapshot.snapshot import Snapshot, decode_annotation, with_annotation
 

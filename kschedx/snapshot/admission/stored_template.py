@@ -6,7 +6,6 @@ uses their defaults only to compare templates.
 """
 
 from collections.abc import Callable, Iterator, Mapping
-from types import MappingProxyType
 from typing import Any, Final
 
 from kschedx.api.quantity import is_quantity, nano
@@ -89,7 +88,13 @@ def changed_fields(
     or DaemonSet, pass `canonical`: these compare strings, so changing 1Gi to 1073741824 starts a
     rollout.
     """
-    stored = (normalize_template(template, quantity) for template in (old, new))
+    stored = (
+        {
+            "metadata": _normalize(template.get("metadata"), "metadata", quantity),
+            "spec": _normalize(template.get("spec") or {}, _POD, quantity),
+        }
+        for template in (old, new)
+    )
     return sorted(set(_changed_names("template", *stored)))
 
 
@@ -107,17 +112,6 @@ def _changed_names(field: str, old: Any, new: Any) -> Iterator[str]:
                 yield name
     else:
         yield field
-
-
-def normalize_template(template: Mapping[str, Any], quantity: Callable[[Any], Any] = nano) -> Any:
-    """Normalize a pod template for comparison.
-
-    Two normalized templates are equal if the API server would store them identically.
-    """
-    return {
-        "metadata": _normalize(template.get("metadata"), "metadata", quantity),
-        "spec": _normalize(template.get("spec") or {}, _POD, quantity),
-    }
 
 
 def normalize_spec(
@@ -144,16 +138,14 @@ def _normalize(value: Any, field: str, quantity: Callable[[Any], Any]) -> Any:
         return {k: quantity(part) if is_quantity(part) else part for k, part in value.items()}
     fields = {name: _normalize(part, name, quantity) for name, part in value.items()}
     fields = {name: part for name, part in fields.items() if not _unset(name, part)}
-    for name, default in _DEFAULTS.get(field, MappingProxyType({})).items():
+    for name, default in _DEFAULTS.get(field, {}).items():
         fields.setdefault(name, _normalize(default, name, quantity))
     if field in ("containers", "initContainers"):
         fields.setdefault("imagePullPolicy", _pull_policy(fields.get("image", "")))
     if field == "volumes" and fields.keys() == {"name"}:
         fields["emptyDir"] = {}
-    if field == _POD:
-        account = fields.pop("serviceAccount", "")  # the old name of the same field
-        if account:
-            fields.setdefault("serviceAccountName", account)
+    if field == _POD and (account := fields.pop("serviceAccount", "")):  # the field's old name
+        fields.setdefault("serviceAccountName", account)
     return fields
 
 

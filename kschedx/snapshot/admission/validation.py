@@ -20,10 +20,10 @@ from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.ecosystem.kueue_integrations import POD_SHAPE, integration_of
 from kschedx.snapshot.admission.apply import Update
-from kschedx.snapshot.admission.field_sets import differs
+from kschedx.snapshot.admission.merge import differs
 from kschedx.snapshot.admission.stored_template import changed_fields, normalize_spec
+from kschedx.snapshot.config_maps import kueue_settings
 from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.kueue_configuration import kueue_settings
 from kschedx.snapshot.snapshot import Snapshot
 
 _MUTABLE_IN_PODS: Final = frozenset(
@@ -42,17 +42,12 @@ def immutable_in_workload(before: Object, update: Update) -> Iterator[InvalidFie
 def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Iterator[InvalidField]:
     """Yield the changes of a workload in a queue that Kueue's webhook refuses."""
     row, label = integration_of(before.kind_name), before.metadata.labels.get(QUEUE_LABEL)
-    if not (
-        row.keeps_pods
-        and label
-        and snapshot.all(LocalQueue)
-        and isinstance(before, Workload)
-        and isinstance(after, Workload)
-    ):
+    if not (row.keeps_pods and label and snapshot.all(LocalQueue)):
         return
-    if row.framework not in (
-        (kueue_settings(snapshot) or KueueSettings()).integrations.frameworks or (row.framework,)
-    ):
+    if not (isinstance(before, Workload) and isinstance(after, Workload)):
+        return
+    frameworks = (kueue_settings(snapshot) or KueueSettings()).integrations.frameworks
+    if frameworks and row.framework not in frameworks:
         return
     why, remedy = "is immutable while Kueue manages it", "Keep the old value, or recreate it."
     if row.keeps_size and 0 != before.replicas != after.replicas != 0:

@@ -18,12 +18,11 @@ from kschedx.api.other_object import OtherObject
 from kschedx.api.record import replace
 from kschedx.api.words import format_count, join_names, printable
 from kschedx.snapshot import kinds
-from kschedx.snapshot.custom_resources import CustomResource
+from kschedx.snapshot.custom_resources import CustomResource, value_at
 from kschedx.snapshot.events import with_relevant_events
 from kschedx.snapshot.files import tables
-from kschedx.snapshot.files.convert import WrongTypeError, convert
+from kschedx.snapshot.files.convert import WrongTypeError, convert, with_texts
 from kschedx.snapshot.files.limits import Limit
-from kschedx.snapshot.files.written_scalars import with_texts
 from kschedx.snapshot.kinds import Kind
 from kschedx.snapshot.node_writers import with_writers
 from kschedx.snapshot.other_objects import is_custom, reduced, without_unrelated
@@ -31,6 +30,7 @@ from kschedx.snapshot.snapshot import (
     ASKED,
     COMPLETE,
     LACKS_WARNINGS,
+    LIST_ANNOTATIONS,
     REDACTED,
     TAKEN_AT,
     UNREAD,
@@ -126,11 +126,11 @@ class SnapshotBuilder:
     def annotate(self, metadata: Any) -> None:
         """Read the snapshot's annotations, such as its version, from the metadata of a List."""
         annotations = metadata.get("annotations") if isinstance(metadata, dict) else None
-        self._trimmed = isinstance(annotations, dict) and any(map(_OWN.match, annotations))
-        for key in (VERSION, TAKEN_AT, COMPLETE, UNREAD, ASKED, REDACTED, LACKS_WARNINGS):
-            value = annotations.get(key) if isinstance(annotations, dict) else None
-            if isinstance(value, str):
-                self._annotations[key] = value
+        stated = annotations if isinstance(annotations, dict) else {}
+        self._trimmed = any(map(_OWN.match, stated))
+        for key in LIST_ANNOTATIONS:
+            if isinstance(stated.get(key), str):
+                self._annotations[key] = stated[key]
 
     def add(self, kind: Kind, item: Object, source: Source, original: Original) -> None:
         """Add an object to the snapshot.
@@ -151,9 +151,7 @@ class SnapshotBuilder:
         if kind.type is Node and original:
             item = with_writers(item, original)
         elif isinstance(item, CustomResource) and self.reads_dumps and not self._trimmed:
-            with suppress(
-                msgspec.DecodeError, RecursionError
-            ):  # such as a number that is too large
+            with suppress(msgspec.DecodeError, RecursionError):  # such as too large a number
                 whole = original if isinstance(original, dict) else msgspec.json.decode(original)
                 self._add_status(kind.api_version, kind.kind, whole)
         key = kind.key(metadata.name, metadata.namespace)
@@ -217,7 +215,7 @@ class SnapshotBuilder:
         """Convert decoded JSON or YAML to an object, and add it to the snapshot.
 
         With `as_written`, an unquoted value such as 1.10 keeps its spelling in a string field (see
-        written_scalars.py). Raises KschedxError if a value has the wrong type.
+        `with_texts`). Raises KschedxError if a value has the wrong type.
         """
         metadata = value.get("metadata") if isinstance(value, dict) else None
         name = metadata.get("name") if isinstance(metadata, dict) else None
@@ -298,11 +296,7 @@ class SnapshotBuilder:
 
     def _newest_kubelet(self) -> str | None:
         """Return the newest kubelet version. The API server is at least as new."""
-        versions = {
-            node.status.node_info.kubelet_version
-            for node in self._objects.get(Node, {}).values()
-            if isinstance(node, Node)
-        }
+        versions = {node.status.node_info.kubelet_version for node in self.objects(Node).values()}
         parsed = [
             (tuple(int(part or 0) for part in match.groups()), version)
             for version in versions
@@ -312,10 +306,7 @@ class SnapshotBuilder:
 
 
 def _wrong_type(problem: str, value: Any, kind: Kind, source: Source) -> KschedxError:
-    metadata = value.get("metadata") if isinstance(value, dict) else None
-    parts = (
-        [metadata.get(key) for key in ("namespace", "name")] if isinstance(metadata, dict) else ()
-    )
+    parts = value_at(value, "metadata.namespace"), value_at(value, "metadata.name")
     key = "/".join(part for part in parts if isinstance(part, str) and part)
     message = printable(f"{source}: {kind.name}{' ' if key else ''}{key}: {problem}")
     if problem.endswith("is not a quantity"):

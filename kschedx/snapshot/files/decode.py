@@ -30,13 +30,12 @@ from kschedx.api.record import replace
 from kschedx.snapshot.files.archives import GZIP_MAGIC
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.cluster_info import ABOVE_DUMP, after_logs, mark_namespaces
-from kschedx.snapshot.files.convert import LongNumber
+from kschedx.snapshot.files.convert import LongNumber, as_kubectl_reads, was_stored
 from kschedx.snapshot.files.limits import BYTES_PER_VALUE, DEFAULT_MAX_BYTES
 from kschedx.snapshot.files.mistakes import MISTAKES
 from kschedx.snapshot.files.old_versions import is_old, to_current_version
 from kschedx.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts
 from kschedx.snapshot.files.sources import EXAMPLE, STDIN, Document
-from kschedx.snapshot.files.written_scalars import as_kubectl_reads, was_stored
 from kschedx.snapshot.kinds import READ_TWICE, Kind, kind_of
 from kschedx.snapshot.snapshot import Source
 

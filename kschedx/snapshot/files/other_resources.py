@@ -6,6 +6,7 @@ from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.numbers import parse_integer
 from kschedx.api.record import Record
 from kschedx.ecosystem.custom_resources import RENDERERS, makes_pods, text_at
+from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.snapshot import Source
 
 _PAUSED_AT: Final = "autoscaling.keda.sh/paused-replicas"
@@ -58,8 +59,7 @@ class OtherResource(Record):
 
     @property
     def labels(self) -> dict[str, Any]:
-        metadata = self.value.get("metadata")
-        labels = metadata.get("labels") if isinstance(metadata, dict) else None
+        labels = value_at(self.value, "metadata.labels")
         return labels if isinstance(labels, dict) else {}
 
     @property
@@ -81,8 +81,7 @@ class OtherResource(Record):
         """The replica limits if this is a KEDA ScaledObject, otherwise None."""
         if (self.group, self.kind) != ("keda.sh", "ScaledObject"):
             return None
-        metadata = self.value.get("metadata")
-        annotations = metadata.get("annotations") if isinstance(metadata, dict) else None
+        annotations = value_at(self.value, "metadata.annotations")
         paused = annotations.get(_PAUSED_AT) if isinstance(annotations, dict) else None
         minimum = parse_integer(text_at(self.spec, "minReplicaCount")) or 0
         maximum = parse_integer(text_at(self.spec, "maxReplicaCount")) or _KEDA_MAXIMUM

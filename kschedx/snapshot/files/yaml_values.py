@@ -20,9 +20,8 @@ import yaml
 from kschedx.api.errors import KschedxError
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
-from kschedx.snapshot.files.convert import BOOLEAN_WORDS
+from kschedx.snapshot.files.convert import BOOLEAN_WORDS, Written, usual_text
 from kschedx.snapshot.files.sources import documents as source_documents
-from kschedx.snapshot.files.written_scalars import Written, usual_text
 
 MAX_DEPTH: Final = 200
 MAX_ALIASED: Final = 1_000_000
@@ -198,15 +197,10 @@ class _Reader:
             for event in yaml.parse(self._text, Loader=LOADER):
                 self.take(event)
                 if isinstance(event, yaml.DocumentEndEvent):
-                    yield self.finish_document()
+                    yield YamlDocument(self._root, self._line, self._places)
+                    self._root, self._places, self._anchors = None, {}, {}
         except yaml.YAMLError as error:
             raise self.parser_error(error) from error
-
-    def finish_document(self) -> YamlDocument:
-        """Return the document that has just ended, and reset the reader for the next one."""
-        document = YamlDocument(self._root, self._line, self._places)
-        self._root, self._places, self._anchors = None, {}, {}
-        return document
 
     def take(self, event: yaml.Event) -> None:
         if isinstance(event, yaml.ScalarEvent):
@@ -252,17 +246,13 @@ class _Reader:
         if self._at_key and text == "<<" and (unquoted or event.tag == f"{_TAG}merge"):
             self._open[-1].merging = True
             return
+        kept: Scalar | Written = value
         if unquoted and self._as_written and isinstance(value, int | float):
-            kept = (
-                text
-                if self._at_key
-                else value
-                if usual_text(value) == text
-                else Written(text, value)
-            )
-            self._put(kept, 1, event, event.anchor)
-        else:
-            self._put(value, 1, event, event.anchor)
+            if self._at_key:
+                kept = text
+            elif usual_text(value) != text:
+                kept = Written(text, value)
+        self._put(kept, 1, event, event.anchor)
 
     def _resolve_tagged(self, event: yaml.ScalarEvent) -> Scalar:
         """Return the value of a scalar that has quotes or a tag."""

@@ -7,9 +7,9 @@ Differences: without a current context there is no cluster, not localhost:8080.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final
 
 import msgspec
 
@@ -190,14 +190,6 @@ def _set_fields(item: Struct) -> dict[str, Any]:
     return {name: value for name, value in msgspec.structs.asdict(item).items() if value}
 
 
-class _Named(Protocol):
-    @property
-    def name(self) -> str: ...
-
-
-T = TypeVar("T", bound=_Named)
-
-
 class Kubeconfig:
     """Several kubeconfig files, merged into one.
 
@@ -208,9 +200,10 @@ class Kubeconfig:
     def __init__(self, paths: Sequence[Path]) -> None:
         files = [_read(path) for path in paths]
         self._shown = os.pathsep.join(map(str, paths)) or "no kubeconfig"
-        self._servers = _first(item for file in files for item in file.clusters)
-        self._users = _first(item for file in files for item in file.users)
-        self._contexts = _first(item for file in files for item in file.contexts)
+        # In reverse, so that the first entry with a name replaces the others.
+        self._servers = {c.name: c.cluster for f in files[::-1] for c in f.clusters[::-1]}
+        self._users = {u.name: u.user for f in files[::-1] for u in f.users[::-1]}
+        self._contexts = {c.name: c.context for f in files[::-1] for c in f.contexts[::-1]}
         self.current = next((f.current_context for f in files if f.current_context), "")
 
     @property
@@ -232,8 +225,8 @@ class Kubeconfig:
             ResolvedContext(
                 name,
                 found.namespace or "default",
-                self._servers.get(cluster, _NamedServer()).cluster,
-                self._users[user].user if user else User(),
+                self._servers.get(cluster, Server()),
+                self._users[user] if user else User(),
                 "the cluster of --server" if overrides.server.server else shown,
             )
         )
@@ -254,7 +247,7 @@ class Kubeconfig:
             raise KschedxError(
                 "no-such-context", f"{self._shown}: there is no context {name!r}", hint=available
             )
-        return self._contexts[name].context if name else _Context()
+        return self._contexts[name] if name else _Context()
 
     def _unusable(self, problem: str, noun: str, names: Iterable[str]) -> KschedxError:
         hint = f"{noun}: {', '.join(sorted(names)) or 'none'}"
@@ -275,13 +268,6 @@ def find_kubeconfig(named: str | None) -> Kubeconfig | None:
     paths = [Path(part).expanduser() for part in listed.split(os.pathsep) if part]
     found = [path for path in paths if path.exists()]
     return Kubeconfig(found) if found else None
-
-
-def _first(items: Iterable[T]) -> Mapping[str, T]:
-    by_name: dict[str, T] = {}
-    for item in items:
-        by_name.setdefault(item.name, item)
-    return by_name
 
 
 def _read(path: Path) -> _File:
@@ -317,15 +303,15 @@ def _resolve_paths(file: _File, folder: Path) -> _File:
     def paths(item: Any, *fields: str) -> Any:
         named = {field: getattr(item, field) for field in fields}
         absolute = {field: str(folder / path) for field, path in named.items() if path}
-        return msgspec.structs.replace(item, **absolute)
+        return replace(item, **absolute)
 
     def user(item: User) -> User:
         plugin = item.exec
         if plugin is not None and Path(plugin.command).name != plugin.command:
-            item = msgspec.structs.replace(item, exec=paths(plugin, "command"))
+            item = replace(item, exec=paths(plugin, "command"))
         return paths(item, "client_certificate", "client_key", "token_file")  # type: ignore[no-any-return]
 
-    return msgspec.structs.replace(
+    return replace(
         file,
         clusters=tuple(
             _NamedServer(item.name, paths(item.cluster, "certificate_authority"))

@@ -29,7 +29,7 @@ from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
-from kschedx.api.words import OnProgress
+from kschedx.api.words import OnProgress, no_progress
 from kschedx.snapshot import kinds
 from kschedx.snapshot.files.old_versions import is_old
 from kschedx.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts
@@ -194,7 +194,7 @@ class Lister:
         self,
         transport: Transport,
         sleep: Callable[[float], None] = time.sleep,
-        progress: OnProgress | None = None,
+        progress: OnProgress = no_progress,
         listener: PodListener | None = None,
     ) -> None:
         self._transport = transport
@@ -326,9 +326,8 @@ class Lister:
             page = f"{path}?{urlencode(query)}" if query else path
             meta, items = self._get(page, partial(decode, kind=kind, old=old), tries)
             objects.update(items)
-            if self._progress is not None:
-                left = meta.remaining_item_count or 0
-                self._progress(kind.plural, len(objects), len(objects) + left)
+            left = meta.remaining_item_count or 0
+            self._progress(kind.plural, len(objects), len(objects) + left)
             token = meta.continue_
             if not token:
                 return objects
@@ -367,8 +366,7 @@ class Lister:
                 objects.update(items)
                 if len(objects) > MAX_OBJECTS:
                     raise self._endless(kind)
-                if self._progress is not None:
-                    self._progress(kind.plural, len(objects), 0)
+                self._progress(kind.plural, len(objects), 0)
                 if listener is not None:
                     listener.add(cast("Mapping[str, Pod]", items), self._version)
         except (NotInPartsError, NoAnswerError) as error:

@@ -17,7 +17,7 @@ from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.record import replace
 from kschedx.api.scheduling import KubePodGroup, KubeWorkload
 from kschedx.api.volcano import CONFIG_MAP, Queue
-from kschedx.api.words import OnProgress
+from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.workloads.job import CronJob
 from kschedx.snapshot import kinds
 from kschedx.snapshot.live.lister import (
@@ -50,7 +50,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     essential: Collection[type[Object]] = ESSENTIAL,
     namespaces: Sequence[str] = (),
     default_namespace: str = "default",
-    progress: OnProgress | None = None,
+    progress: OnProgress = no_progress,
     events: EventScope | None = None,
     with_operators: bool = True,
     listener: PodListener | None = None,

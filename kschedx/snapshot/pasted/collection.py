@@ -4,9 +4,10 @@ That happens after all files are read: JSON and YAML know more about an object, 
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from datetime import datetime
+from functools import lru_cache
 from itertools import starmap
 from typing import Final
 
@@ -15,7 +16,8 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.event import Event, EventSource
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.node import Node
-from kschedx.api.pod import Pod
+from kschedx.api.pod import Container, Pod, PodSpec, PodStatus, ResourceRequirements
+from kschedx.api.quantity import amount, exact
 from kschedx.api.record import replace
 from kschedx.api.storage import ObjectReference
 from kschedx.api.words import few_names, format_count, join_names, printable, quoted
@@ -30,7 +32,6 @@ from kschedx.snapshot.pasted.described import FLAT, GARBLED, Draft, Key
 from kschedx.snapshot.pasted.events import EventRow
 from kschedx.snapshot.pasted.layouts import GENERIC, LAYOUTS
 from kschedx.snapshot.pasted.lines import CUT
-from kschedx.snapshot.pasted.node_tables import NodeTables
 from kschedx.snapshot.pasted.scraps import Scrap
 from kschedx.snapshot.pasted.sections import before
 from kschedx.snapshot.snapshot import Snapshot, Source, key_of
@@ -232,7 +233,7 @@ class Collection:
             self._unknown[type(item), key_of(item)] = frozenset(draft.unknown)
 
     def _add_node_pods(self) -> None:
-        tables = NodeTables(self._builder.objects(Pod), self._unknown)
+        tables = _NodeTables(self._builder.objects(Pod), self._unknown)
         hidden = frozenset((*unknown.WHOLE_POD, unknown.PHASE))
         for key, draft in self._drafts.items():
             for pod in tables.pods_on(draft) if draft.kind == "Node" else ():
@@ -287,3 +288,70 @@ def _subject(row: EventRow, namespace: str) -> Key:
     if kind is None:
         return Key(row.kind, namespace, row.name)
     return Key(kind.name, namespace if kind.namespaced else "", row.name)
+
+
+_RUNNING: Final = PodStatus(phase="Running")
+Unknown = dict[tuple[type[Object], str], frozenset[str]]
+
+
+class _NodeTables:
+    """Makes each node as full as the table of its pods in `kubectl describe node` says."""
+
+    def __init__(self, known: Mapping[str, Pod], unknown_fields: Unknown) -> None:
+        """`known` has the pods that were read from elsewhere."""
+        waiting = [pod for pod in known.values() if not pod.spec.node_name]
+        self._known = known
+        self._unknown = unknown_fields
+        # No listed pod has a lower priority than a waiting one, so that no replay evicts it.
+        self._priority = max((pod.priority for pod in waiting), default=0)
+        self._asked = {name for pod in waiting for name in _requests(pod)} - {"cpu", "memory"}
+
+    def pods_on(self, node: Draft) -> Iterator[Pod]:
+        """Yield the pods that are new, or that the table adds something to.
+
+        The table lacks other resources, such as GPUs. One more pod holds what is left of their totals.
+        """
+        name, totals = node.key.name, node.value.get("allocated", {})
+        left = Counter({own: amount(own, totals[own]) for own in self._asked & totals.keys()})
+        for namespace, own, cpu, memory in node.value.get(unknown.NODE_PODS, {}).get("rows", ()):
+            key, requests = f"{namespace}/{own}", (("cpu", cpu), ("memory", memory))
+            if (pod := self._known.get(key)) is None:
+                yield self._pod(ObjectMeta(own, namespace, unknown.UID + key), name, requests)
+                continue
+            left -= _requests(pod)
+            lacks = self._unknown.get((Pod, key), ())
+            if unknown.CONTAINERS in lacks:
+                spec = _spec(self._priority, requests)
+                yield pod.with_spec(
+                    node_name=name, containers=spec.containers, priority=spec.priority
+                )
+            elif lacks and pod.spec.resources is None:  # sidecars and overhead are not described
+                more = Counter({r: amount(r, listed) for r, listed in requests}) - _requests(pod)
+                yield pod.with_spec(overhead={r: exact(r, rest) for r, rest in more.items()})
+        if rests := tuple((own, exact(own, rest)) for own, rest in sorted((+left).items())):
+            yield self._pod(
+                ObjectMeta(f"pods-of-{name}", "unknown", unknown.UID + name), name, rests
+            )
+
+    def _pod(self, metadata: ObjectMeta, node: str, requests: tuple[tuple[str, str], ...]) -> Pod:
+        spec = replace(_spec(self._priority, requests), node_name=node)
+        return Pod(metadata=metadata, spec=spec, status=_RUNNING)
+
+
+@lru_cache(maxsize=4096)
+def _spec(priority: int, requests: tuple[tuple[str, str], ...]) -> PodSpec:
+    resources = ResourceRequirements({name: own for name, own in requests if own != "0"})
+    return PodSpec(containers=(Container(resources=resources),), priority=priority)
+
+
+def _requests(pod: Pod) -> Counter[str]:
+    """Return what the pod requests, if none of its init containers is a sidecar."""
+    total = sum(map(_amounts, pod.spec.containers), Counter[str]())
+    for container in pod.spec.init_containers:
+        total |= _amounts(container)
+    return total
+
+
+def _amounts(container: Container) -> Counter[str]:
+    stated = container.resources.limits | container.resources.requests
+    return Counter({name: amount(name, own) for name, own in stated.items()})

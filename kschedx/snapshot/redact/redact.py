@@ -1,5 +1,7 @@
 """Redaction of a snapshot, which replaces all strings except public words with pseudonyms."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import cache, partial
@@ -13,7 +15,7 @@ from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.label_syntax import label_key_error
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.lease import Lease
-from kschedx.api.meta import Object
+from kschedx.api.meta import Object, StringMap
 from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod, PodSpec
@@ -30,19 +32,20 @@ from kschedx.ecosystem.raised_requests import vpa_name_in, vpa_updates_by
 from kschedx.snapshot import custom_resources, kinds
 from kschedx.snapshot.admission.field_owners import deploy_tool_annotations, with_deploy_tool
 from kschedx.snapshot.allow_list import ANNOTATIONS, Rewriter, T, Text, fields_of_types
-from kschedx.snapshot.autoscaler_status import read_status, rename_node_groups
+from kschedx.snapshot.config_maps import (
+    KUEUE_FILE,
+    encode_settings,
+    parse_settings,
+    read_status,
+    rename_node_groups,
+)
 from kschedx.snapshot.events import with_relevant_events
 from kschedx.snapshot.files.save import trim_snapshot
 from kschedx.snapshot.group_members import group_creator, group_members, with_group_label
-from kschedx.snapshot.redact import kueue_settings, public_words, selectors
+from kschedx.snapshot.redact import public_words, selectors
 from kschedx.snapshot.redact.pseudonyms import VALUE, Collector, Names, Pseudonyms
 from kschedx.snapshot.snapshot import (
-    ASKED,
-    COMPLETE,
-    REDACTED,
-    TAKEN_AT,
-    UNREAD,
-    VERSION,
+    LIST_ANNOTATIONS,
     Snapshot,
     key_of,
 )
@@ -160,7 +163,7 @@ _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
     },
     Text.CONFIGURATION: lambda names, data: (
         rename_node_groups(data, lambda name: names.text(name, "nodegroup"))
-        | kueue_settings.redact_settings(data, _rewriter(names))
+        | _kueue_settings(data, _rewriter(names))
     ),
     Text.COUNTS: lambda names, counts: {
         names.text(name, VALUE): count for name, count in counts.items()
@@ -235,13 +238,8 @@ class _Redactor(Rewriter):
 
 
 def _rewriter(names: Names) -> Rewriter:
-    return _Redactor(
-        {
-            text: partial(_redact_value, names, text)
-            for text in Text
-            if text is not Text.POD_CONDITION
-        }
-    )
+    texts = (text for text in Text if text is not Text.POD_CONDITION)
+    return _Redactor({text: partial(_redact_value, names, text) for text in texts})
 
 
 class Redaction:
@@ -258,7 +256,7 @@ class Redaction:
         kept_kinds = {k: v for k, v in snapshot.objects.items() if k not in dropped}
         plain = with_relevant_events(trim_snapshot(replace(snapshot, objects=kept_kinds)))
         plain = selectors.precompute_selectors(_with_group_labels(plain))
-        plain = kueue_settings.expand_prefixes(plain)
+        plain = _expand_prefixes(plain)
         roles = {kind.type: _role(kind) for kind in kinds.ALL}
         collected = Collector((*roles.values(), "container", "name", "region", VALUE), kept)
         collect = _rewriter(collected)
@@ -347,18 +345,7 @@ class Redaction:
 def _words_of_the_format() -> frozenset[bytes]:
     """Return the field names and annotation keys that a snapshot file can contain."""
     fields = {field.encode_name for fields in fields_of_types().values() for field in fields}
-    about = {
-        VERSION,
-        TAKEN_AT,
-        COMPLETE,
-        UNREAD,
-        ASKED,
-        REDACTED,
-        "apiVersion",
-        "items",
-        "kind",
-        "List",
-    }
+    about = {*LIST_ANNOTATIONS, "apiVersion", "items", "kind", "List"}
     fields |= custom_resources.field_names() | {custom_resources.UNREADABLE}
     return frozenset(word.encode() for word in fields | about | ANNOTATIONS.keys())
 
@@ -456,3 +443,38 @@ def _composed_claims(
             yield claim.claim_name, (volume.name, *parts)
         elif volume.ephemeral is not None:
             yield f"{pod}-{volume.name}", (*parts, volume.name)
+
+
+def _expand_prefixes(snapshot: Snapshot) -> Snapshot:
+    """Replace Kueue's excludeResourcePrefixes with the resources that they match.
+
+    The pseudonym of a prefix would not be a prefix of the pseudonyms of these resources.
+    """
+    for item in snapshot.all(ConfigMap).values():
+        settings = parse_settings(item.data.get(KUEUE_FILE, ""))
+        if settings and (prefixes := settings.resources.exclude_resource_prefixes):
+            names = tuple(sorted(n for n in _resource_names(snapshot) if n.startswith(prefixes)))
+            resources = replace(settings.resources, exclude_resource_prefixes=names)
+            data = encode_settings(replace(settings, resources=resources))
+            snapshot = snapshot.with_objects([replace(item, data=item.data | data)])
+    return snapshot
+
+
+def _resource_names(snapshot: Snapshot) -> set[str]:
+    names = set(public_words.RESOURCES)
+
+    def note(quantities: StringMap) -> StringMap:
+        names.update(quantities)
+        return quantities
+
+    collect = Rewriter({Text.QUANTITIES: note})
+    for items in snapshot.objects.values():
+        for item in items.values():
+            collect(item)
+    return names
+
+
+def _kueue_settings(data: StringMap, redact: Rewriter) -> StringMap:
+    """Return Kueue's file in a ConfigMap's data with its strings redacted, or {} if it has none."""
+    settings = parse_settings(data.get(KUEUE_FILE, ""))
+    return {} if settings is None else encode_settings(redact(settings))

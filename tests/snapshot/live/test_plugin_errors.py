@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.snapshot.live.kubeconfig import EnvironmentVariable, ExecConfig
-from kschedx.snapshot.live.plugin_errors import plain_words
+from kschedx.snapshot.live.plugin import plain_words
 
 PLUGIN = ExecConfig(
     command="login",
