@@ -75,8 +75,6 @@ class WhyQuestion(Record):
     """Whether to search for fixes. This is ignored if no pod or workload is named."""
     all_fixes: bool = False
     """Whether to search for more than the first few fixes."""
-    with_kueue: bool = True
-    """Whether an overview also explains the workloads that wait for Kueue."""
     spread: ParallelMap = map_sequentially
     """The function that computes the explanations of many pods, possibly in parallel."""
 
@@ -204,7 +202,7 @@ def _why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     pods = [pod for pod in pods if question.selector.matches(pod.labels)]
     report = _report(replays, _explain_all(replays, pods, question))
     asked = "all namespaces" if namespace is None else f"namespace {namespace}"
-    if question.with_kueue and (admissions := admissions_of(replays)):
+    if admissions := admissions_of(replays):
         report = admissions.add_overview(report, admissions.waiting(namespace, question.selector))
     faulty = list(faulty_workloads(replays, namespace, question.selector))
     is_empty = not (pods or report.admissions or faulty)

@@ -1,15 +1,16 @@
-"""Connects to the live cluster that a command's options select."""
+"""Reads the live cluster that a command's options select, and works ahead while it waits."""
 
 import math
 import re
 import sys
-from collections.abc import Collection, Sequence
-from contextlib import nullcontext, suppress
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext, suppress
 from functools import cached_property
+from importlib import import_module
+from threading import Thread
 from typing import TYPE_CHECKING, TypeVar
 
 from kschedx.api.errors import KschedxError
-from kschedx.cli.head_start import importing_the_answer
 from kschedx.cli.kubectl_options import overrides_of
 from kschedx.cli.options import Display, Sources, parse_duration
 from kschedx.cli.progress import progress_bar
@@ -73,7 +74,7 @@ class LiveCluster:
         cluster = self.access.connect()
         try:
             bar = progress_bar(sys.stderr, "reading the cluster", quiet=display.quiet)
-            with bar as progress, importing_the_answer() if listener else nullcontext():
+            with bar as progress, _importing_the_answer() if listener else nullcontext():
                 snapshot = read_cluster(
                     cluster,
                     essential=essential,
@@ -120,3 +121,56 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
         )
 
     return replace_parts(report, Step, add_options)
+
+
+if TYPE_CHECKING:
+    from kschedx.api.pod import Pod
+    from kschedx.cluster.views import ClusterView, ViewBuilder
+    from kschedx.schedulers.choice import SchedulerChoice
+    from kschedx.snapshot.snapshot import Snapshot
+
+
+_SWITCH_SECONDS = 0.0005
+"""How soon a request gets the interpreter back from the imports. Python's default is 10 times that."""
+
+
+@contextmanager
+def _importing_the_answer() -> Iterator[None]:
+    """Import the code of the answer in another thread while the block runs."""
+    before = sys.getswitchinterval()
+    sys.setswitchinterval(_SWITCH_SECONDS)
+    thread = Thread(target=import_module, args=("kschedx.answers.why",), daemon=True)
+    thread.start()
+    try:
+        yield
+        thread.join()  # a process that forks must have no other thread
+    finally:
+        sys.setswitchinterval(before)
+
+
+class HeadStart:
+    """A PodListener that builds the view of the cluster while a long list of pods arrives.
+
+    The API server writes such a list more slowly than kschedx decodes it, so there is time to spare.
+    """
+
+    def __init__(self, request: "SchedulerChoice") -> None:
+        self._request = request
+        self._builder: ViewBuilder | None = None
+
+    def add(self, pods: "Mapping[str, Pod]", version: str | None) -> None:
+        """Add the next part of the list. Raises KschedxError if the scheduler cannot be set up."""
+        if self._builder is None:
+            from kschedx.answers.setup import set_up
+            from kschedx.cluster.views import ViewBuilder
+
+            self._builder = ViewBuilder(set_up(self._request, version).scheduler.accounting)
+        self._builder.add(pods)
+
+    def discard(self) -> None:
+        self._builder = None
+
+    def view_of(self, snapshot: "Snapshot") -> "ClusterView | None":
+        """Return the snapshot's view; None if it has other pods, such as after `--with`."""
+        builder = self._builder
+        return builder.build(snapshot) if builder and builder.has_pods_of(snapshot) else None

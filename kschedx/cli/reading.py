@@ -13,8 +13,7 @@ from typing import TYPE_CHECKING
 from kschedx.api.errors import EXIT_USAGE, KschedxError, UsageError
 from kschedx.api.words import printable
 from kschedx.cli import garbage_collection
-from kschedx.cli.head_start import HeadStart
-from kschedx.cli.live_cluster import LiveCluster
+from kschedx.cli.live_cluster import HeadStart, LiveCluster
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.progress import progress_bar
 

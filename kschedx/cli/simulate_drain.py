@@ -25,12 +25,7 @@ from kschedx.cli.options import (
 )
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import read
-from kschedx.cli.simulation_output import (
-    SimulationOutput,
-    StartSeconds,
-    StopSeconds,
-    timing_of,
-)
+from kschedx.cli.simulation_output import SimulationOutput, StartSeconds, StopSeconds, timing_of
 
 if TYPE_CHECKING:
     from kschedx.answers.drain import DrainPlan

@@ -22,8 +22,7 @@ from kschedx.render.text.page import (
     write_rows,
     write_sentences,
 )
-from kschedx.reports.overview import OverviewRow
-from kschedx.reports.why import WhyReport, workload_details, workload_headline
+from kschedx.reports.why import OverviewRow, WhyReport, workload_details, workload_headline
 
 _MAX_FUNNEL_ROWS: Final = 5
 _MAX_OVERVIEW_LINES: Final = 20

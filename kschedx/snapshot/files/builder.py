@@ -87,9 +87,6 @@ class SnapshotBuilder:
         skipped.
         """
 
-    def __len__(self) -> int:
-        return len(self._sources)
-
     def skip(self, kind: str) -> None:
         """Count a skipped object of this kind. Pass "" for a document without a kind."""
         self._skipped[kind] += 1

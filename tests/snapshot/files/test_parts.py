@@ -145,7 +145,7 @@ def test_compressed_file_is_read_in_parts_within_the_size_limit(tmp_path: Path) 
     builder = SnapshotBuilder()
     assert not decode.read_long_file(str(path), 1000, builder)  # for Limit to refuse
     assert decode.read_long_file(str(path), 1 << 20, builder)
-    assert len(builder) == 25
+    assert len(builder.snapshot().sources) == 25
     path.write_bytes(packed[:-20])
     with pytest.raises(KschedxError, match="the gzip file is incomplete"):
         read_files([str(path)])
