@@ -189,9 +189,8 @@ class KueueState:
         if local.spec.stop_policy != NOT_STOPPED:
             return Obstacle.LOCAL_QUEUE_STOPPED
         if queue is None:
-            return (
-                Obstacle.NO_CLUSTER_QUEUE if self.snapshot.read(ClusterQueue) else Obstacle.NOT_READ
-            )
+            read = self.snapshot.read(ClusterQueue)
+            return Obstacle.NO_CLUSTER_QUEUE if read else Obstacle.NOT_READ
         if queue.inactive:
             return Obstacle.CLUSTER_QUEUE_INACTIVE
         return Obstacle.NOT_READ if queue.name in self.circular else None
@@ -200,10 +199,8 @@ class KueueState:
         """Return whether a queue's selector matches. It is taken to match an unread namespace."""
         if (queue, name) not in self._matches:
             selector, namespace = queue.spec.namespace_selector, self.snapshot.get(Namespace, name)
-            labels = {
-                "kubernetes.io/metadata.name": name,
-                **(namespace.metadata.labels if namespace else {}),
-            }
+            stated = namespace.metadata.labels if namespace else {}
+            labels = {"kubernetes.io/metadata.name": name, **stated}
             try:
                 matches = selectors.parse(selector).matches(labels)
             except selectors.SelectorError:

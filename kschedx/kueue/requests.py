@@ -139,10 +139,8 @@ def _above(amounts: ResourceList, bounds: ResourceList) -> set[str]:
 
 
 def _containers(spec: PodSpec) -> Iterator[tuple[str, ResourceRequirements]]:
-    for field, listed in (
-        ("initContainers", spec.init_containers),
-        ("containers", spec.containers),
-    ):
+    lists = {"initContainers": spec.init_containers, "containers": spec.containers}
+    for field, listed in lists.items():
         yield from ((f"{field}[{index}]", own.resources) for index, own in enumerate(listed))
 
 
