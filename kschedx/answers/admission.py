@@ -19,7 +19,7 @@ from kschedx.api.words import agree, join_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.autoscalers.factory import autoscaler_of
 from kschedx.cluster.clock import latest_time
-from kschedx.cluster.ownership import Owner
+from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.kueue.diagnoses import Admitted, diagnose_admission, explain_admission
@@ -30,7 +30,6 @@ from kschedx.explain.kueue.never_admitted import NoWorkload
 from kschedx.explain.kueue.owners import (
     Queued,
     QueuedIndex,
-    parent_of,
     planned_workload,
     pod_set_of,
 )
@@ -67,7 +66,8 @@ class Admissions:
             itself = Owner(target.owner.kind, target.namespace, target.owner.name)
             owners = [itself, *map(Owner.of, target.pods)]
         else:
-            parent = parent_of(target) if integration_of(target.kind_name).suspends else None
+            suspends = integration_of(target.kind_name).suspends
+            parent = owner_of(target.metadata) if suspends else None
             owners = [Owner.of(target), *filter(None, [parent])]
         by_owner = self.kueue.index.by_owner
         found = by_owner.get(owners[0]) or [q for own in owners for q in by_owner.get(own, ())]

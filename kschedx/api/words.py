@@ -123,6 +123,16 @@ def agree(count: int, singular: str, plural: str) -> str:
     return singular if count == 1 else plural
 
 
+def noun_and_names(noun: str, names: Sequence[str]) -> str:
+    """Put a noun before a short list, such as "claim a" or "claims a and b"."""
+    return f"{agree(len(names), noun, f'{noun}s')} {few_names(names)}"
+
+
+def all_nodes(count: int) -> str:
+    """Return "the only node", "both nodes", or words such as "all 3 nodes"."""
+    return {1: "the only node", 2: "both nodes"}.get(count, f"all {count} nodes")
+
+
 def quoted(text: str, max_length: int) -> str:
     """Put a text in quotes, on one line. If it is too long, it ends after a word with "..."."""
     return f'"{shorten(text, max_length, placeholder=" ...")}"'

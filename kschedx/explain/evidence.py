@@ -10,10 +10,11 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
-from kschedx.api.workloads.workload import Workload
+from kschedx.api.words import few_names
+from kschedx.api.workloads.workload import Templated, Workload
 from kschedx.cluster.events import events_of
 from kschedx.cluster.names import relative_name, workload_name
-from kschedx.cluster.ownership import pods_of, template_of
+from kschedx.cluster.ownership import pods_of, template_of, template_owner
 from kschedx.cluster.template_differences import TemplateDifferences
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
@@ -26,11 +27,11 @@ from kschedx.explain.forecasts.what_if import NOTHING, PreemptionSummary, WhatIf
 from kschedx.explain.leads.actors import Actor, find_actor
 from kschedx.explain.needs import Need
 from kschedx.explain.rejections.also_blocked import AlsoBlocked
-from kschedx.explain.rejections.funnel import Funnel, changes_funnel, funnel_of
+from kschedx.explain.rejections.funnel import Funnel, NodeGroup, changes_funnel, funnel_of
 from kschedx.explain.remark import Causes
 from kschedx.explain.reported.agreement import Agreement, Replayed, compare
 from kschedx.explain.reported.gaps import Gap
-from kschedx.explain.reported.placement import Nomination, Placement
+from kschedx.explain.reported.placement import Nomination, Placement, StartProgress
 from kschedx.explain.resources.requests import resource_request
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.explain.situation import (
@@ -96,6 +97,14 @@ class Evidence(Record, dict=True):
     def snapshot(self) -> Snapshot:
         return self.cluster.snapshot
 
+    @property
+    def progress(self) -> StartProgress | None:
+        return self.placement.progress if self.placement is not None else None
+
+    @property
+    def template_owner(self) -> Templated | None:
+        return template_owner(self.pod, self.snapshot)
+
     @cached_property
     def preemption(self) -> PreemptionSummary | None:
         """The result of the preemption dry run; None if the attempt ended before it."""
@@ -116,8 +125,8 @@ class Evidence(Record, dict=True):
 
         Empty if an autoscaler would add a node for the pod.
         """
-        shortage, scale_up = self.shortage, self.scale_up
-        if shortage is None or shortage.others or (scale_up is not None and scale_up.adds):
+        shortage = self.shortage
+        if shortage is None or shortage.others or self.gets_new_node:
             return frozenset()
         return frozenset(filter(shortage.exceeds_all, shortage.common))
 
@@ -125,6 +134,11 @@ class Evidence(Record, dict=True):
     def funnel(self) -> Funnel:
         """The nodes that reject the pod, grouped by the main cause on each."""
         return self._funnel_and_shortage[0]
+
+    @property
+    def left(self) -> tuple[NodeGroup, ...]:
+        """The nodes that reject the pod although it may use them; empty if it gets a node."""
+        return () if self.attempt.winners else self.funnel.left
 
     @cached_property
     def _funnel_and_shortage(self) -> tuple[Funnel, Shortage | None]:
@@ -177,6 +191,10 @@ class Evidence(Record, dict=True):
         if self.situation is Situation.REJECTED_BEFORE_NODES:
             return forecast if forecast and forecast.node else None  # it lacks more than a node
         return with_events(forecast, self.pod, self.cluster, self.waited)
+
+    @property
+    def gets_new_node(self) -> bool:
+        return self.scale_up is not None and bool(self.scale_up.adds)
 
     @property
     def shortage(self) -> Shortage | None:
@@ -254,6 +272,13 @@ class Evidence(Record, dict=True):
     def name(self, key: str) -> str:
         """Shorten the key "namespace/name" to "name" if it is in the pod's namespace."""
         return relative_name(key, self.pod.namespace)
+
+    def names(self, keys: Iterable[str], last: str = "and") -> str:
+        return few_names([self.name(key) for key in keys], last)
+
+    @property
+    def own_workload(self) -> str:
+        return self.workload_of(self.pod)
 
     def workload_of(self, pod: Pod) -> str:
         """Return a pod's workload, such as "Deployment web", or "pod NAME" for a bare pod."""

@@ -244,9 +244,8 @@ class Explanation(Record):
         for resource in self.fragmentation:
             yield Topic.ROOM, resource.message
         yield from ((Topic.DETAILS, remark.message) for remark in self.remarks)
-        yield from (
-            (Topic.LEAD, f"{own.message} ({own.certainty})") for own in self.diagnosis.leads
-        )
+        for lead in self.diagnosis.leads:
+            yield Topic.LEAD, f"{lead.message} ({lead.certainty})"
         if self.also_blocked is not None:
             yield from self.also_blocked.paragraphs()
         yield from self._other_pods()
@@ -264,7 +263,6 @@ class Explanation(Record):
             yield Topic.NOT_REPLAYED, f"{', '.join(self.not_modelled)}; this answer ignores them"
 
     def _other_pods(self) -> Iterator[TopicParagraph]:
-        """Yield paragraphs about other pods that affect this one."""
         terminating = self.what_if.after_terminating
         if terminating is not None and self.nomination is None:
             for pod in terminating.pods:

@@ -10,7 +10,14 @@ from kschedx.api.meta import Object
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
 from kschedx.api.volcano import PodGroup
-from kschedx.api.words import agree, as_sentence, few_names, format_count, join_names
+from kschedx.api.words import (
+    agree,
+    as_sentence,
+    few_names,
+    format_count,
+    join_names,
+    noun_and_names,
+)
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.units import Unit
@@ -28,11 +35,11 @@ from kschedx.explain.leads.lead import Lead
 from kschedx.explain.needs import RETRY_SECONDS
 from kschedx.explain.rejections.blockers import Blocker, ReportedCause, blockers
 from kschedx.explain.rejections.funnel import Stage
-from kschedx.explain.rejections.funnel_rows import group_sentence, phrase
+from kschedx.explain.rejections.funnel_rows import group_sentence, name_or_count, phrase
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.commands import kubectl
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 CONSEQUENCES: Final = (queues.GroupIncomplete, queues.GroupNotAdmitted, queues.OtherMemberFailed)
 """Causes that are only symptoms of another problem in the PodGroup, such as a failed member."""
@@ -145,9 +152,8 @@ def _of_members(cause: Cause, pod: str) -> Wording:
                 "It waits until its controller creates the missing pods.",
             )
         case SchedulingGated(gates=gates):
-            named = f"{agree(len(gates), 'gate', 'gates')} {few_names(gates)}"
             return Wording(
-                f"{pod} has the scheduling {named}",
+                f"{pod} has the scheduling {noun_and_names('gate', gates)}",
                 ("Volcano does not try a pod with a gate.",),
                 "It waits until the controller that set the gate removes it.",
             )
@@ -251,15 +257,11 @@ class WaitingMember(Record):
     def message(self) -> str:
         """The reason why the pod is pending, in one sentence."""
         if self.blockers:
-            rows = (f"{blocker.subject} on {_nodes(blocker)}" for blocker in self.blockers[:3])
+            rows = (f"{own.subject} on {name_or_count(own.nodes)}" for own in self.blockers[:3])
             return f"fits no node: {', '.join(rows)}"
         if self.causes and self.causes[0].code != GroupIncomplete.code:
             return "; ".join(cause.message for cause in self.causes)
         return "placed, waiting for the others" if self.node else "was not tried"
-
-
-def _nodes(blocker: Blocker) -> str:
-    return blocker.nodes[0] if len(blocker.nodes) == 1 else format_count(len(blocker.nodes), "node")
 
 
 class ProtectedPods(Record):
@@ -319,9 +321,8 @@ class GroupExplanation(Record):
     def reason(self) -> str:
         """A short clause that says why the group is pending, or what happens to it now."""
         if self.state is GroupState.STARTS:
-            count = len(self.starts)
             but = f", but {few_names(self.may_refuse)} may refuse" if self.may_refuse else ""
-            return f"{format_count(count, 'pod')} would get a node now{but}"
+            return f"{format_count(len(self.starts), 'pod')} would get a node now{but}"
         if self.state is GroupState.RUNS:
             return f"it has {format_count(self.pod_count, 'pod')}, and needs {self.min_member}"
         if self.state is GroupState.FINISHED:
@@ -364,7 +365,6 @@ class GroupExplanation(Record):
         yield from (sentence for lead in self.leads for sentence in lead.sentences)
 
     def outlook(self) -> Iterator[str]:
-        """Yield the sentences on whether waiting or evictions get the group started."""
         stuck = next((lead.outlook for lead in self.leads if lead.outlook), "")
         if self.stalled or stuck:
             yield from (*self.stalled, stuck or "Waiting will probably not help.")
@@ -388,15 +388,13 @@ class GroupExplanation(Record):
             return repairs[0]
         if self.stalled:
             part = "controllers" if self.state is GroupState.ADMITTED else "scheduler"
-            return ManualStep(f"Check that volcano-{part} runs, and read its log.", changes=False)
+            return reading_step(f"Check that volcano-{part} runs, and read its log.")
         if not self.overdue:
-            wait = ManualStep("Wait until those pods have terminated.", changes=False)
-            return wait if self.leaving else None
+            return reading_step("Wait until those pods have terminated.") if self.leaving else None
         namespace, _, name = self.overdue[0].partition("/")
-        return ManualStep(
+        return reading_step(
             f"Find out why {self._relative(self.overdue)[0]} does not end: check its finalizers and its node.",
-            command=kubectl("get", "pod", name, "-n", namespace, "-o", "yaml"),
-            changes=False,
+            kubectl("get", "pod", name, "-n", namespace, "-o", "yaml"),
         )
 
     def _describe_evictions(self) -> str:
@@ -435,16 +433,12 @@ class GroupExplanation(Record):
             yield f"{pods[0]}{more}", message
 
     def paragraphs(self) -> Iterator[TopicParagraph]:
-        """Yield paragraphs on further causes, evictions and the scheduler's message."""
         for cause in self.causes[1:]:
             yield Topic.ALSO, cause.message
         if self.phase == "Unknown":
             running = self.pod_count - len(self.waiting)
-            runs = agree(running, "runs", "run")
-            yield (
-                Topic.PHASE,
-                f"Unknown: {running} of the {self.min_member} pods that it needs {runs}",
-            )
+            needed = f"{running} of the {self.min_member} pods that it needs"
+            yield Topic.PHASE, f"Unknown: {needed} {agree(running, 'runs', 'run')}"
         if self.ahead:
             yield Topic.FIRST, f"{join_names(self.ahead)} of the same queue"
         if self.could_go and self.state is not GroupState.MAKES_ROOM:

@@ -70,9 +70,8 @@ class Investigation(Record, dict=True):
             return own, True
         ends = [lead.message]
         for before, each in pairwise(lead.chain):
-            ends.insert(
-                0, each.message if each.need else f"{before.message} because {each.message}"
-            )
+            because = "" if each.need else f"{before.message} because "
+            ends.insert(0, f"{because}{each.message}")
         starts = [*[own] * is_declared, *filter(None, [lead.wanted])]
         is_guess = lead.code == "actor-broken" and lead.certainty is Certainty.PROBABLE
         joints = {own: "probably because"} if is_guess else {}

@@ -1,7 +1,6 @@
 """The steps that any diagnosis can end in: to wait, to recreate the pod, and a last resort."""
 
 from collections.abc import Iterator
-from functools import partial
 from typing import Final
 
 from kschedx.api.quantity import PODS
@@ -14,7 +13,7 @@ from kschedx.explain.forecasts.what_if import PreemptionVerdict
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import delete_command, describe_command, kubectl
 from kschedx.fixes.edits.edit import Approach, Edit
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.owners import operator_of_pod
 from kschedx.fixes.recreation import recreate_command
 
@@ -29,16 +28,20 @@ _NEEDS_NO_STEP: Final = (
 
 def wait_step(evidence: Evidence) -> ManualStep | None:
     """Return the step to wait, if the forecast is that the pod gets a node by itself."""
-    preemption, scale_up = evidence.preemption, evidence.scale_up
-    wait = partial(ManualStep, changes=False, approach=Approach.WAIT)
+    preemption = evidence.preemption
     if preemption is not None and preemption.verdict is PreemptionVerdict.WOULD_EVICT:
         if all(victim.terminating for victim in preemption.victims):
             return None  # whether they will end is the diagnosis's to say
         lost = [v.pod.key for v in preemption.victims if not v.pod.owner and not v.terminating]
         manifest, it = agree(len(lost), "manifest", "manifests"), agree(len(lost), "it", "them")
         save = f"Save the {manifest} of {name_pods(lost, evidence)} if you need {it} again."
-        return wait("Wait.", (save,) * bool(lost))
-    return wait("Wait for the new node.") if scale_up is not None and scale_up.adds else None
+        return advise_waiting("Wait.", *[save] * bool(lost))
+    return advise_waiting("Wait for the new node.") if evidence.gets_new_node else None
+
+
+def advise_waiting(action: str, *notes: str) -> ManualStep:
+    """Return a step that only waits."""
+    return ManualStep(action, notes, changes=False, approach=Approach.WAIT)
 
 
 def recreate_step(evidence: Evidence, *notes: str) -> ManualStep:
@@ -49,11 +52,10 @@ def recreate_step(evidence: Evidence, *notes: str) -> ManualStep:
         save = ("Save the pod's manifest first.",) * (not command)
         notes = ("It has no controller.", *save, *notes)
         return ManualStep("Delete the pod and create it again.", notes, command)
-    if workload_kind(owner).runs_to_completion:
+    kind = workload_kind(owner)
+    if kind.runs_to_completion:
         notes += ("That can count as a failure, and fails the Job if its backoffLimit is used up.",)
-    elif not workload_kind(owner).recreates_deleted_pods and not operator_of_pod(
-        pod, evidence.snapshot
-    ):
+    elif not kind.recreates_deleted_pods and not operator_of_pod(pod, evidence.snapshot):
         notes += (f"Check first that its {owner.kind} replaces a deleted pod, and does not fail.",)
     action = f"Delete the pod, so that {evidence.workload_of(pod)} recreates it."
     return ManualStep(action, notes, delete_command([pod.key]))
@@ -61,21 +63,19 @@ def recreate_step(evidence: Evidence, *notes: str) -> ManualStep:
 
 def edit_step(edit: Edit, evidence: Evidence, *notes: str) -> ManualStep:
     """Return the advice to correct a value in the template."""
-    action = as_sentence(
-        f"{edit.message} in {evidence.subject_name or evidence.workload_of(evidence.pod)}"
-    )
+    action = as_sentence(f"{edit.message} in {evidence.subject_name or evidence.own_workload}")
     return ManualStep(action, notes, edits=(edit,), in_template=True, approach=Approach.CORRECT)
 
 
 def events_step(evidence: Evidence, action: str = "Read the pod's events.") -> ManualStep:
     """Return advice that changes nothing, with the command that shows the pod's events."""
-    return ManualStep(action, command=describe_command(evidence.pod), changes=False)
+    return reading_step(action, describe_command(evidence.pod))
 
 
 def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """Yield one general piece of advice for a Pending pod for which no fix was found."""
-    pod, scale_up, situation = evidence.pod, evidence.scale_up, evidence.situation
-    if pod.spec.node_name or situation in _NEEDS_NO_STEP or (scale_up and scale_up.adds):
+    pod, situation = evidence.pod, evidence.situation
+    if pod.spec.node_name or situation in _NEEDS_NO_STEP or evidence.gets_new_node:
         return
     shortage, left = evidence.shortage, evidence.funnel.left
     if any(isinstance(group.cause, TooFewDevices) for group in left):
@@ -96,4 +96,4 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
     elif pod.metadata.uid:
         yield events_step(evidence, "Read the pod's events, where its scheduler may say more.")
     else:
-        yield ManualStep("Create the pod in a test cluster, and read its events.", changes=False)
+        yield reading_step("Create the pod in a test cluster, and read its events.")

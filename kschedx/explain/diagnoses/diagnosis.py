@@ -88,9 +88,8 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         """Return the pod's state for the headline: "is Pending", "would be Pending" or similar."""
         if self.fixed_state or evidence.pod.metadata.uid:
             return self.filled(self.fixed_state) or "is Pending"
-        return (
-            "may be Pending" if evidence.situation is Situation.NOT_CHECKED else "would be Pending"
-        )
+        is_undecided = evidence.situation is Situation.NOT_CHECKED
+        return "may be Pending" if is_undecided else "would be Pending"
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         """Yield what the pod waits for. The investigation finds out who should provide it."""
@@ -102,9 +101,7 @@ class Diagnosis(BaseDiagnosis[Evidence]):
 
     def needs_funnel(self, evidence: Evidence) -> bool:
         """Return whether the report needs a table of why each group of nodes rejects the pod."""
-        return (
-            self.shows_funnel and len(evidence.funnel.groups) > 1 and not evidence.attempt.winners
-        )
+        return self.shows_funnel and bool(evidence.left) and len(evidence.funnel.groups) > 1
 
     def short_resource(self, evidence: Evidence) -> tuple[str, str] | None:
         """Return a node and a resource, such as ("n1", "cpu"), if the report should list its users."""

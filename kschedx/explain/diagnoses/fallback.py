@@ -37,8 +37,8 @@ class MixedCauses(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        left = () if evidence.attempt.winners else evidence.funnel.left
-        return cls(tuple(dict.fromkeys(group.cause.code for group in left))) if left else None
+        codes = tuple(dict.fromkeys(group.cause.code for group in evidence.left))
+        return cls(codes) if codes else None
 
     def reason(self, evidence: Evidence) -> str:
         *others, last = evidence.funnel.left
@@ -114,13 +114,10 @@ class OtherCause(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         texts = list(dict.fromkeys(cause.sentence() for cause in early_causes(evidence)))
-        if not texts:
-            said = quoted_reason(evidence.pod)
-            yield (
-                f"The scheduler reports {said}."
-                if said
-                else "The scheduler has recorded no reason."
-            )
-            return
-        yield from map(plain, texts[1:3] if is_short(texts[0]) else texts[:2])
-        yield "The scheduler checks no node until this is corrected."
+        if texts:
+            yield from map(plain, texts[1:3] if is_short(texts[0]) else texts[:2])
+            yield "The scheduler checks no node until this is corrected."
+        elif said := quoted_reason(evidence.pod):
+            yield f"The scheduler reports {said}."
+        else:
+            yield "The scheduler has recorded no reason."

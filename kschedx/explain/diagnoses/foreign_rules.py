@@ -49,7 +49,7 @@ class ForeignRule(Record):
 
     def sentence(self, evidence: Evidence) -> str:
         """Return a sentence that names the difference, and who probably made it."""
-        template, rule = f"the template of {evidence.workload_of(evidence.pod)}", self.rule.words
+        template, rule = f"the template of {evidence.own_workload}", self.rule.words
         differences = evidence.template_differences
         resource = differences.not_in_resource.get(self.rule)
         fact = f"Its {rule} is not in {resource or template}"
@@ -86,10 +86,7 @@ class ForeignRule(Record):
         if self._is_cluster_default(evidence):
             return clear_annotation_step("", evidence)
         change = f"{'adds' if self.added else 'removes'} the {self.rule.words}"
-        return ManualStep(
-            f"Change the webhook or policy that {change}, and recreate the pod.",
-            confirm=kubectl("get", "mutatingwebhookconfigurations"),
-        )
+        return webhook_step(f"Change the webhook or policy that {change}, and recreate the pod.")
 
     def _beside_resource(self, evidence: Evidence) -> str:
         """Return a clause on where a rule comes from that the operator's resource lacks."""
@@ -114,10 +111,7 @@ class ForeignRule(Record):
         # To delete a pod that runs to completion may fail its job.
         if differences.resource_may_be_newer and evidence.pod.spec.restart_policy in ("", "Always"):
             return recreate_step(evidence, f"If the new pod has the rule too, change {source} it.")
-        return ManualStep(
-            f"Change {source} the {self.rule.words}, and recreate the pod.",
-            confirm=kubectl("get", "mutatingwebhookconfigurations"),
-        )
+        return webhook_step(f"Change {source} the {self.rule.words}, and recreate the pod.")
 
     def _annotation(self, evidence: Evidence) -> str:
         if self.rule.kind is not RuleKind.NODE_SELECTOR:
@@ -197,7 +191,6 @@ def _blamed(cause: Cause) -> Iterator[tuple[RuleKind, str]]:
 
 
 def _is_due_to_runtime(cause: Cause, evidence: Evidence) -> bool:
-    """Return whether the cause comes from the selector or overhead of the pod's RuntimeClass."""
     if isinstance(cause, InsufficientResource):
         overhead = evidence.pod.spec.overhead.get(cause.resource, 0)
         return amount(cause.resource, overhead) >= cause.short_by()
@@ -206,7 +199,6 @@ def _is_due_to_runtime(cause: Cause, evidence: Evidence) -> bool:
 
 
 def _runtime_selector(evidence: Evidence) -> tuple[str, ...]:
-    """Return the keys of the nodeSelector that the pod's RuntimeClass adds."""
     item = evidence.snapshot.get(RuntimeClass, evidence.pod.spec.runtime_class_name or "")
     return tuple(item.scheduling.node_selector) if item and item.scheduling else ()
 
@@ -244,6 +236,11 @@ def gets_openshift_default(evidence: Evidence) -> bool:
     if namespace is not None and OPENSHIFT_SELECTOR in namespace.metadata.annotations:
         return False
     return any(OPENSHIFT_NODE_LABEL in node.labels for node in evidence.cluster.nodes.values())
+
+
+def webhook_step(action: str) -> ManualStep:
+    """Return advice with the command that lists the webhooks which may change pods."""
+    return ManualStep(action, confirm=kubectl("get", "mutatingwebhookconfigurations"))
 
 
 def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:

@@ -4,17 +4,18 @@ from collections.abc import Iterable, Iterator
 from typing import Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.words import agree, best_names, few_names, format_count
+from kschedx.api.words import agree, best_names, format_count, noun_and_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.clock import format_age, format_duration
 from kschedx.cluster.names import domain_word
-from kschedx.cluster.ownership import template_owner
 from kschedx.engine.causes import neighbours, room
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
+from kschedx.explain.diagnoses.common_steps import advise_waiting
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.neighbours.scope import (
     domain_noun,
+    groups_of,
     is_sibling,
     matches,
     on_all_available,
@@ -24,12 +25,10 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import default_outlook, name_pods, why_no_preemption
 from kschedx.explain.leads.waits import finalizer_needs
 from kschedx.explain.needs import RETRY_SECONDS, Need
-from kschedx.explain.rejections.funnel import NodeGroup
 from kschedx.explain.rejections.funnel_rows import group_sentence, node_sentences
 from kschedx.explain.situation import FITS_NO_NODE, Situation
 from kschedx.fixes.commands import kubectl
-from kschedx.fixes.edits.edit import Approach
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 
 class RolloutStuck(Diagnosis):
@@ -64,7 +63,7 @@ class RolloutStuck(Diagnosis):
         deadlock = evidence.what_if.deadlock
         if deadlock is None or evidence.situation is not Situation.ROLLOUT_DEADLOCK:
             return None
-        if evidence.scale_up is not None and evidence.scale_up.adds:
+        if evidence.gets_new_node:
             return None
         node, pods = deadlock.nodes[0], tuple(pod.key for pod in deadlock.pods)
         causes = evidence.causes.by_node.get(node)
@@ -110,7 +109,7 @@ class RolloutStuck(Diagnosis):
             f"one is Ready{deadlock.because and f', {deadlock.because}'}."
         )
         yield f"The new one {self._needs(cause, evidence)}."
-        owner = template_owner(evidence.pod, evidence.snapshot)
+        owner = evidence.template_owner
         if self.domains and owner is not None and isinstance(cause, neighbours.PodToBeApartFrom):
             domains = format_count(self.domains, domain_noun(cause.topology_key))
             yield f"Even without old pods, {owner.replicas} replicas do not fit on {domains}."
@@ -152,7 +151,7 @@ def _too_few_domains(evidence: Evidence) -> int:
     causes = on_all_available(neighbours.PodToBeApartFrom, evidence)
     keys, view = {cause.topology_key for cause in causes.values()}, evidence.attempt.pod
     holders = pods_named((cause.pod for cause in causes.values()), evidence)
-    owner = template_owner(evidence.pod, evidence.snapshot)
+    owner = evidence.template_owner
     if len(keys) != 1 or owner is None or not all(is_sibling(pod, evidence) for pod in holders):
         return 0
     key = keys.pop()
@@ -197,9 +196,8 @@ def seconds_overdue(pods: Iterable[Pod], evidence: Evidence) -> dict[str, int]:
 
 def tell_obstacle(node: str, evidence: Evidence) -> Iterator[str]:
     """Yield a sentence on why the node rejects the pod while the terminating pods are there."""
-    for group in evidence.funnel.groups:
-        if node in group.causes:
-            yield node_sentences(NodeGroup(group.stage, {node: group.causes[node]}), evidence)[0]
+    for group in groups_of([node], evidence):
+        yield node_sentences(group, evidence)[0]
 
 
 class TerminationStuck(Diagnosis):
@@ -244,11 +242,11 @@ class TerminationStuck(Diagnosis):
         more = f", like {self.stuck_count - 1} more" if self.stuck_count > 1 else ""
         yield f"That pod should have ended {ago} ago, but still counts on {pod.spec.node_name}{more}."
         yield from tell_obstacle(self.node, evidence)
-        if self._node_is_down(pod, evidence):
+        node = evidence.cluster.nodes.get(pod.spec.node_name)
+        if node is not None and node.node.readiness not in ("", "True"):
             yield f"{pod.spec.node_name} is not Ready, so its kubelet cannot confirm the end."
         elif finalizers := pod.metadata.finalizers:
-            has = agree(len(finalizers), "the finalizer", "the finalizers")
-            yield f"The terminating pod still has {has} {few_names(finalizers)}."
+            yield f"The terminating pod still has the {noun_and_names('finalizer', finalizers)}."
         else:
             yield "The kubelet probably cannot stop a container or unmount a volume."
         if evidence.pod.status.nominated_node_name == self.node:
@@ -257,11 +255,6 @@ class TerminationStuck(Diagnosis):
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         return finalizer_needs(evidence.snapshot.all(Pod)[self.pod], evidence)
 
-    @staticmethod
-    def _node_is_down(pod: Pod, evidence: Evidence) -> bool:
-        node = evidence.cluster.nodes.get(pod.spec.node_name)
-        return node is not None and node.node.readiness not in ("", "True")
-
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         yield "Waiting will probably not help."
         yield why_no_preemption(evidence)
@@ -269,7 +262,7 @@ class TerminationStuck(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         namespace, _, name = self.pod.partition("/")
         confirm = kubectl("describe", "pod", name, "-n", namespace)
-        yield ManualStep(f"Find out why pod {name} does not end.", confirm=confirm, changes=False)
+        yield reading_step(f"Find out why pod {name} does not end.", confirm)
 
 
 class WaitsForTermination(Diagnosis):
@@ -314,7 +307,7 @@ class WaitsForTermination(Diagnosis):
         yield f"No {'further ' if self.nominated else ''}preemption is needed."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        yield ManualStep("Wait.", changes=False, approach=Approach.WAIT)
+        yield advise_waiting("Wait.")
 
 
 class NominationOutdated(Diagnosis):
@@ -357,9 +350,8 @@ class NominationOutdated(Diagnosis):
                 f"requests {unit.number(facts['requested'], needed=True)}."
             )
             return
-        groups = (g for g in evidence.funnel.groups if g.cause.code == cause.code)
-        if group := next((own for own in groups if self.node in own.causes), None):
-            alone = NodeGroup(group.stage, {self.node: group.causes[self.node]})
-            yield f"{after}, it cannot go there: {group_sentence(alone, evidence)}"
+        groups = groups_of([self.node], evidence)
+        if groups and groups[0].cause.code == cause.code:
+            yield f"{after}, it cannot go there: {group_sentence(groups[0], evidence)}"
         else:
             yield f"{after}, {self.node} would reject it: {cause.message}."

@@ -6,10 +6,16 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.words import MAX_NAMES_LISTED, agree, best_names, few_names, format_count
+from kschedx.api.words import (
+    MAX_NAMES_LISTED,
+    agree,
+    best_names,
+    few_names,
+    format_count,
+    noun_and_names,
+)
 from kschedx.cluster.clock import format_age
 from kschedx.engine.causes.devices import NoDevices
-from kschedx.engine.causes.placement import NodeCordoned
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.what_if import (
     ByHand,
@@ -18,7 +24,7 @@ from kschedx.explain.forecasts.what_if import (
     may_recover,
 )
 from kschedx.explain.needs import Need, NeedKind
-from kschedx.explain.rejections.blockers import is_cordon_taint
+from kschedx.explain.rejections.blockers import is_cordon
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.situation import Situation
 from kschedx.snapshot.unknown_fields import PRIORITY
@@ -62,7 +68,7 @@ def default_outlook(
     if with_autoscaler and scale_up is not None and scale_up.headline:
         autoscaler = f"{scale_up.message if scale_up.adds else scale_up.headline}."
     no_preemption = why_no_preemption(evidence)
-    if scale_up is not None and scale_up.adds:
+    if evidence.gets_new_node:
         sentences = ["Waiting should help.", autoscaler, no_preemption]
     elif scale_up is not None and scale_up.retries:
         again = f"Waiting may help, as {scale_up.autoscaler} tries again."
@@ -128,8 +134,7 @@ def _what_it_waits_for(evidence: Evidence) -> str:
     events = []
     if recovering:
         causes = (cause for node in recovering for cause in filter(may_recover, by_node[node]))
-        cordoned = all(isinstance(own, NodeCordoned) or is_cordon_taint(own) for own in causes)
-        state = "is uncordoned" if cordoned else "can be used again"
+        state = "is uncordoned" if all(map(is_cordon, causes)) else "can be used again"
         events.append(f"{few_names(recovering, 'or')} {state}")
     if evidence.situation in (Situation.FULL_NOW, Situation.PREEMPTION_BY_HAND):
         full = [n for g in evidence.funnel.left if g.stage is Stage.CAPACITY for n in g.nodes]
@@ -138,7 +143,6 @@ def _what_it_waits_for(evidence: Evidence) -> str:
 
 
 def _evictions(preemption: PreemptionSummary, evidence: Evidence) -> Iterator[str]:
-    """Yield sentences on the pods that preemption would evict."""
     node, *ties = preemption.nodes
     victims = preemption.victims
     priorities = {victim.pod.priority for victim in victims}
@@ -152,7 +156,7 @@ def _evictions(preemption: PreemptionSummary, evidence: Evidence) -> Iterator[st
     broken = sorted({evidence.name(key) for victim in victims for key in victim.budgets_violated})
     budget = "breaks no disruption budget"
     if broken:
-        budget = f"breaks disruption {agree(len(broken), 'budget', 'budgets')} {few_names(broken)}"
+        budget = f"breaks disruption {noun_and_names('budget', broken)}"
     elif not preemption.budgets_read:
         budget = "was not checked against disruption budgets"
     lost = [evidence.name(v.pod.key) for v in victims if not v.pod.owner and not v.terminating]
@@ -224,10 +228,9 @@ def why_by_hand(by_hand: ByHand, evidence: Evidence) -> str:
     if why := _why_not_tried(evidence):
         return why
     if by_hand.near:
-        near = few_names([evidence.name(key) for key in by_hand.near])
         return (
-            f"its dry run first removes all pods of lower priority, including {near}, "
-            "which this pod must run next to"
+            "its dry run first removes all pods of lower priority, "
+            f"including {evidence.names(by_hand.near)}, which this pod must run next to"
         )
     if evidence.causes.on_nodes(NoDevices):
         return "it never takes devices from running pods"

@@ -9,7 +9,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, few_names, format_count, join_names
+from kschedx.api.words import format_count, join_names, noun_and_names
 from kschedx.cluster.clock import format_age, format_duration
 from kschedx.cluster.events import Reported, events_of
 from kschedx.cluster.views import ClusterView
@@ -336,4 +336,4 @@ def _read(event: Reported, cluster: ClusterView) -> ScaleUpEvent:
 def _name_taints(event: Reported) -> str:
     """Return words such as "the taint gpu=true", or "a taint" if the event names none."""
     names = sorted({"=".join(filter(None, found)) for found in _TAINT.findall(event.text)})
-    return f"the {agree(len(names), 'taint', 'taints')} {few_names(names)}" if names else "a taint"
+    return f"the {noun_and_names('taint', names)}" if names else "a taint"

@@ -55,9 +55,8 @@ class Victim(Record):
     @property
     def text(self) -> str:
         """A description of the victim, such as "prod/web-1 (priority 5), violates prod/web"."""
-        violates = (
-            f", violates {join_names(self.budgets_violated)}" if self.budgets_violated else ""
-        )
+        budgets = join_names(self.budgets_violated)
+        violates = f", violates {budgets}" if self.budgets_violated else ""
         terminating = ", already terminating" if self.terminating else ""
         return f"{self.pod.key} (priority {self.pod.priority}){violates}{terminating}"
 
@@ -153,19 +152,12 @@ def summarize(attempt: Attempt, cluster: ClusterView) -> PreemptionSummary | Non
         return PreemptionSummary(PreemptionVerdict.NOT_ELIGIBLE, why_not=why_not)
     if preemption.unknown_reason:
         return PreemptionSummary(PreemptionVerdict.NOT_CHECKED, why_not=preemption.unknown_reason)
-    verdict = PreemptionVerdict.CANNOT_HELP
-    victims: tuple[Victim, ...] = ()
-    equals: tuple[PodReference, ...] = ()
-    if preemption.nominated:
-        verdict = PreemptionVerdict.WOULD_EVICT
-        chosen = preemption.candidates[preemption.nominated[0]]
-        victims = victims_of(chosen)
-        equals = tuple(PodReference.of(pod.pod) for pod in chosen.equivalent_pods)
+    chosen = preemption.candidates[preemption.nominated[0]] if preemption.nominated else None
     return PreemptionSummary(
-        verdict,
+        PreemptionVerdict.WOULD_EVICT if chosen else PreemptionVerdict.CANNOT_HELP,
         nodes=preemption.nominated,
-        victims=victims,
-        equals=equals,
+        victims=victims_of(chosen) if chosen else (),
+        equals=tuple(PodReference.of(pod.pod) for pod in chosen.equivalent_pods) if chosen else (),
         decided_by=preemption.decided_by,
         candidate_count=len(preemption.candidates),
         budgets_read=cluster.snapshot.read(PodDisruptionBudget),
@@ -216,9 +208,8 @@ class Deadlock(Record):
         """The rollout deadlock, described in one sentence."""
         older = agree(len(self.pods), "pod", "pods")
         names = join_names([pod.key for pod in self.pods])
-        limit = (
-            f"maxUnavailable {self.max_unavailable}{', used up' if self.max_unavailable else ''}"
-        )
+        used_up = ", used up" if self.max_unavailable else ""
+        limit = f"maxUnavailable {self.max_unavailable}{used_up}"
         why = limit if "maxUnavailable" in self.because else self.because or limit
         return (
             f"it fits only without the older {older} {names}, which {self.workload.kind} "
@@ -228,7 +219,7 @@ class Deadlock(Record):
     @published
     def command(self) -> str:
         """The kschedx command that simulates the rollout step by step."""
-        return rollout_command(self.workload)
+        return _rollout_command(self.workload)
 
 
 class Outdated(Record):
@@ -264,11 +255,10 @@ class Outdated(Record):
     @published
     def command(self) -> str:
         """The kschedx command that simulates the rollout step by step."""
-        return rollout_command(self.workload)
+        return _rollout_command(self.workload)
 
 
-def rollout_command(workload: ObjectName) -> str:
-    """Return the kschedx command that simulates a workload's rollout."""
+def _rollout_command(workload: ObjectName) -> str:
     place = f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
     return kschedx("simulate-upgrade", place)
 
@@ -309,11 +299,8 @@ def what_if(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Wha
     def place(pod: PodView, cluster: ClusterView) -> tuple[str, ...]:
         return scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False).winners
 
-    preempts = (
-        attempt.preemption is not None
-        and attempt.preemption.enabled
-        and attempt.preemption.nominated
-    )
+    preemption = attempt.preemption
+    preempts = preemption is not None and preemption.enabled and preemption.nominated
     return WhatIf(
         after_terminating=_after_terminating(attempt.pod, cluster, place),
         deadlock=_deadlock(attempt.pod, cluster, place),

@@ -18,7 +18,7 @@ from kschedx.explain.kueue.evidence import AdmissionEvidence, missing, no_node_r
 from kschedx.explain.kueue.explanation import AdmissionExplanation, QuotaHolder
 from kschedx.fixes.commands import kschedx
 from kschedx.fixes.edits.edit import Approach
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.kueue.results import AdmissionState, KueueGap, Obstacle, QuotaInUse
 
 
@@ -126,6 +126,7 @@ class AdmissionNotChecked(AdmissionDiagnosis):
 
     code = "admission-not-checked"
     helps = "Read the Workload's status, which may be outdated."
+    fixed_reason = "{cause}"
     fixed_shared_reason = "waits for Kueue, not checked: {cause}"
     state: ClassVar[str] = "waits for Kueue, and why is not checked"
 
@@ -139,9 +140,6 @@ class AdmissionNotChecked(AdmissionDiagnosis):
             return cls(sentences.gap(parts[0], evidence))
         unknown = evidence.hopeless or evidence.verdict.obstacle is Obstacle.NOT_READ
         return cls("not all of Kueue's queues were read") if unknown else None
-
-    def reason(self, evidence: AdmissionEvidence) -> str:
-        return self.cause
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         if evidence.queued.workload is None:
@@ -209,10 +207,8 @@ class VictimsNotLeaving(AdmissionDiagnosis):
         return cls(tuple(own.key for own in victims)) if recorded else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
-        still = agree(
-            len(self.victims), "is evicted, but still holds", "are evicted, but still hold"
-        )
-        return f"{evidence.names(self.victims)} {still} the quota"
+        are, hold = agree(len(self.victims), "is", "are"), agree(len(self.victims), "holds", "hold")
+        return f"{evidence.names(self.victims)} {are} evicted, but still {hold} the quota"
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         victim, name = evidence.about(self.victims[0]), evidence.name(self.victims[0])
@@ -257,15 +253,13 @@ class EvictsOthers(AdmissionDiagnosis):
         yield "Evicted workloads lose their pods, and go back to their queues."
 
     def outlook(self, evidence: AdmissionEvidence) -> Iterator[str]:
-        if not evidence.kueue.quick:
-            other = "In the replay, another workload then takes the quota first."
-            yield (
-                "It gets the quota once their pods are gone." if evidence.admitted_later else other
-            )
+        if evidence.kueue.quick:
+            return
+        other = "In the replay, another workload then takes the quota first."
+        yield "It gets the quota once their pods are gone." if evidence.admitted_later else other
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-        owners = evidence.names(self.victims)
-        yield ManualStep(f"Wait, and tell the owner of {owners}.", changes=False)
+        yield reading_step(f"Wait, and tell the owner of {evidence.names(self.victims)}.")
 
 
 class BehindTheHead(AdmissionDiagnosis):

@@ -169,14 +169,11 @@ class KueueView:
     def idle(self) -> AdmissionReplay:
         """A replay in which all quota stays free, because all Workloads are deactivated."""
         waiting = (own.workload for own in self.replay.workloads.values() if own.obstacle)
-        return replay_admission(
-            self._with_only(
-                replace(
-                    w, spec=replace(w.spec, active=False), status=replace(w.status, admission=None)
-                )
-                for w in waiting
-            )
+        inactive = (
+            replace(w, spec=replace(w.spec, active=False), status=replace(w.status, admission=None))
+            for w in waiting
         )
+        return replay_admission(self._with_only(inactive))
 
     @cached_property
     def calendar(self) -> Calendar:
@@ -208,9 +205,8 @@ class KueueView:
         near = (
             v for v in verdicts if v.cluster_queue in names or v.cluster_queue not in self.trees
         )
-        return KueueView(
-            self._with_only(v.workload for v in near).with_objects(changed), self.index
-        )
+        snapshot = self._with_only(own.workload for own in near)
+        return KueueView(snapshot.with_objects(changed), self.index)
 
     def _with_only(self, workloads: Iterable[KueueWorkload]) -> Snapshot:
         objects = dict(self.snapshot.objects)

@@ -376,10 +376,8 @@ class AdmissionFixSearch:
             return f"The queue can then admit it{but}", not but
         if _is_repair(change.made.code) or (self.diagnosis.lasting and not diagnosis.lasting):
             still = "That removes this obstacle, and the rest is not checked"
-            return (
-                f"{still if unknown else 'It then still waits'}: {diagnosis.reason(after)}",
-                False,
-            )
+            start = still if unknown else "It then still waits"
+            return f"{start}: {diagnosis.reason(after)}", False
         return None
 
     def _fix(self, change: QueueingChange, after: AdmissionEvidence) -> Fix | None:
@@ -408,9 +406,8 @@ class AdmissionFixSearch:
         for own in evidence.shortfalls[:1] if is_tried and not evidence.uncovered else ():
             lender = [(queue, "lendingLimit") for queue in evidence.keepers(own)[:1]]
             for queue, field in ((name, "borrowingLimit"), *lender, (name, "nominalQuota")):
-                yield from self._raise(
-                    evidence.snapshot.all(ClusterQueue)[queue], field, own.flavor
-                )
+                item = evidence.snapshot.all(ClusterQueue)[queue]
+                yield from self._raise(item, field, own.flavor)
 
     def _raise(self, queue: ClusterQueue, field: str, flavor: str) -> list[_Tried]:
         """Raise a field step by step, because Workloads ahead of this one take their part first."""

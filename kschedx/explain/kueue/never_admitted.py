@@ -9,7 +9,7 @@ from kschedx.api.kueue import GATED_BY, QUEUE_LABEL, ClusterQueue, WorkloadPrior
 from kschedx.api.numbers import parse_integer
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import PODS
-from kschedx.api.words import agree, few_names
+from kschedx.api.words import agree, few_names, noun_and_names
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.units import Unit
 from kschedx.explain.kueue import sentences
@@ -32,6 +32,7 @@ class NoWorkload(AdmissionDiagnosis):
 
     code = "no-workload"
     helps = "Create the missing priority class or pods, or read Kueue's log."
+    fixed_reason = "{cause}"
     fixed_shared_reason = "has no Workload in Kueue: {cause}"
     lasting = True
     state: ClassVar[str] = "has no Workload in Kueue"
@@ -69,9 +70,6 @@ class NoWorkload(AdmissionDiagnosis):
             remedy = f"Add {own.framework} to integrations.frameworks in Kueue's settings."
             return cls(f"Kueue is not set up to manage {queued.owner.kind}s", remedy)
         return cls("its labels and Kueue's settings show no reason")
-
-    def reason(self, evidence: AdmissionEvidence) -> str:
-        return self.cause
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         stays = "gated" if evidence.queued.pods else "suspended"
@@ -125,7 +123,7 @@ class LocalQueueMissing(AdmissionDiagnosis):
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         if evidence.snapshot.get(ClusterQueue, self.local_queue):
             yield f"That is the name of a ClusterQueue, but {QUEUE_LABEL} must name a LocalQueue."
-        the = f"the {agree(len(self.existing), 'LocalQueue', 'LocalQueues')} {few_names(self.existing)}"
+        the = f"the {noun_and_names('LocalQueue', self.existing)}"
         yield f"The namespace has {the if self.existing else 'no LocalQueue at all'}."
 
 
@@ -134,6 +132,7 @@ class QueueInactive(AdmissionDiagnosis):
 
     code = "queue-inactive"
     helps = "The queue's administrator has to repair the queue."
+    fixed_reason = "{cause}"
     lasting = True
 
     cause: str
@@ -158,17 +157,13 @@ class QueueInactive(AdmissionDiagnosis):
             detail = "The queue has no namespaceSelector, which means no namespace at all."
         return cls(f"{queue} does not accept namespace {evidence.namespace}", detail)
 
-    def reason(self, evidence: AdmissionEvidence) -> str:
-        return self.cause
-
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         yield self.detail
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         if evidence.verdict.obstacle is Obstacle.NO_CLUSTER_QUEUE:
-            yield ManualStep(
-                f"Have the administrator create {evidence.queue_name}.", approach=Approach.JOIN
-            )
+            action = f"Have the administrator create {evidence.queue_name}."
+            yield ManualStep(action, approach=Approach.JOIN)
         for own in evidence.inactive:
             if own.reason == "AdmissionCheckInactive":
                 action = f"Have the administrator find out why check {own.names[0]} is not active."
@@ -262,10 +257,10 @@ class LargerThanQuota(AdmissionDiagnosis):
             return None
         if evidence.queue.spec.cohort_name and not evidence.snapshot.read(ClusterQueue):
             return None  # unknown queues may lend it more
-        above = (own for own in evidence.shortfalls if isinstance(own, AboveMaximum))
-        return next(
-            (cls(a.flavor, a.resource, a.earlier + a.request, a.maximum) for a in above), None
-        )
+        for own in evidence.shortfalls:
+            if isinstance(own, AboveMaximum):
+                return cls(own.flavor, own.resource, own.earlier + own.request, own.maximum)
+        return None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         unit = evidence.unit(evidence.shortfalls[0])
@@ -303,9 +298,8 @@ class NoSuitableFlavor(AdmissionDiagnosis):
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         if any(own.template.spec.affinity for own in evidence.workload.spec.pod_sets):
-            yield ManualStep(
-                "Have its owner make the node affinity match a flavor.", approach=Approach.GIVE_UP
-            )
+            action = "Have its owner make the node affinity match a flavor."
+            yield ManualStep(action, approach=Approach.GIVE_UP)
 
 
 class WorkloadHeld(AdmissionDiagnosis):
@@ -313,6 +307,7 @@ class WorkloadHeld(AdmissionDiagnosis):
 
     code = "workload-held"
     helps = "Remove the cause of the eviction, and activate the Workload again."
+    fixed_reason = "{cause}"
 
     cause: str
 
@@ -327,9 +322,6 @@ class WorkloadHeld(AdmissionDiagnosis):
         }
         cause = causes.get(evidence.verdict.obstacle)
         return cls(cause) if cause else None
-
-    def reason(self, evidence: AdmissionEvidence) -> str:
-        return self.cause
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         if evicted := evidence.workload.status.condition("Evicted", "True"):

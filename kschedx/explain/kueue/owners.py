@@ -13,7 +13,7 @@ from kschedx.api.record import Record
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Workload, is_suspended
-from kschedx.cluster.ownership import Owner, pods_by_owner, top_controller_of
+from kschedx.cluster.ownership import Owner, owner_of, pods_by_owner, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.ecosystem.kueue_integrations import Integration, integration_of
 from kschedx.fixes.owners import find_object
@@ -101,7 +101,7 @@ class QueuedIndex:
         found = [
             Queued(Owner.of(job), None, job)
             for job in self.snapshot.all(Job).values()
-            if waits_for_kueue(job) and owners.isdisjoint((Owner.of(job), parent_of(job)))
+            if waits_for_kueue(job) and owners.isdisjoint((Owner.of(job), owner_of(job.metadata)))
         ]
         known = {pod.key for each in linked for pod in each.pods}
         groups: dict[tuple[str, str, bool], list[Pod]] = {}
@@ -134,7 +134,7 @@ class QueuedIndex:
             name = owner.name.rpartition("-")[0].removesuffix("-raycluster")
             yield Owner("RayJob", owner.namespace, name)
         elif integration_of(owner.kind).suspends and (job := self._find(owner)):
-            yield parent_of(job)
+            yield owner_of(job.metadata)
 
     def _find(self, owner: Owner) -> Object | None:
         return find_object(ObjectIdentity(*owner), self.snapshot)
@@ -164,12 +164,6 @@ class QueuedIndex:
         if top.kind == "Pod" and workload is not None and len(pods) > 1:
             owner = Owner("Workload", first.namespace, workload.name)
         return Queued(owner, workload, self._find(owner), tuple(pods))
-
-
-def parent_of(item: Object) -> Owner | None:
-    """Return the controller of an object, such as the JobSet of a Job."""
-    above = item.metadata.controller
-    return Owner(above.kind, item.namespace, above.name) if above else None
 
 
 def is_gated(pod: Pod) -> bool:

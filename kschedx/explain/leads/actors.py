@@ -101,9 +101,8 @@ class Actor(Record):
 def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
     """Return the actor of something that the pod `asker` waits for."""
     snapshot = cluster.snapshot
-    known = known_actor(
-        NeedKind.DECISION if need.kind is NeedKind.EVICTION else need.kind, need.name
-    )
+    kind = NeedKind.DECISION if need.kind is NeedKind.EVICTION else need.kind
+    known = known_actor(kind, need.name)
     unknown = Actor(need, known, ActorState.UNKNOWN, lease=_lease_of(need, known, snapshot))
     if known.name and not known.pods:
         return unknown
@@ -118,16 +117,14 @@ def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
     best, found = max(ranks), []
     for rank, ((certainty, *_), program) in zip(ranks, ranked, strict=True):
         if rank == best or is_chained:
-            actor = _with_state(
-                replace(unknown, certainty=certainty, program=program), asker, cluster
-            )
+            actor = replace(unknown, certainty=certainty, program=program)
+            actor = _with_state(actor, asker, cluster)
             found += [actor] if rank == best or actor.is_broken else []
     worst = min(found, key=lambda own: list(ActorState).index(own.state))
     return replace(worst, is_asker=any(own.is_asker for own in found))
 
 
 def _with_state(actor: Actor, asker: Pod, cluster: ClusterView) -> Actor:
-    """Return the actor with the state of its program, and the pod that shows that state."""
     need, program = actor.need, actor.program
     assert program is not None
     actor = replace(actor, is_asker=any(pod.key == asker.key for pod in program.pods))

@@ -252,7 +252,7 @@ def check_step(actor: Actor) -> ManualStep:
     known, lease, name = actor.known, actor.lease, actor.name
     if actor.pod is not None and actor.certainty is not Certainty.POSSIBLE:
         command = "" if known.remover else log_command(actor.pod)
-        return ManualStep(f"Check the log of {known.remover or name}.", (), command, changes=False)
+        return reading_step(f"Check the log of {known.remover or name}.", command)
     if actor.need.kind is NeedKind.TAINT and not known.name:
         name = f"the agent that removes {actor.need.name}"
     notes = (known.check, "On a managed cluster, only the provider can." * known.may_be_hidden)
@@ -260,7 +260,7 @@ def check_step(actor: Actor) -> ManualStep:
     if known.follows_kubernetes and not confirm:
         confirm = kubectl("describe", "lease", known.lease, "-n", "kube-system")
     action = f"Check that {name} runs, and read its log."
-    return ManualStep(action, tuple(filter(None, notes)), confirm=confirm, changes=False)
+    return reading_step(action, confirm, *filter(None, notes))
 
 
 def _version_skew(known: KnownActor, pod: Pod, evidence: Evidence) -> Iterator[str]:

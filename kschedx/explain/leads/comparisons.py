@@ -16,9 +16,8 @@ from kschedx.api.words import agree, as_sentence, few_names, format_count
 from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import REVISION_LABEL, Templated, Workload
-from kschedx.cluster.events import Reported
 from kschedx.cluster.names import object_name
-from kschedx.cluster.ownership import ordinal, owner_of, pods_by_owner, pods_of, template_owner
+from kschedx.cluster.ownership import ordinal, owner_of, pods_by_owner, pods_of
 from kschedx.cluster.programs import programs_of
 from kschedx.cluster.revisions import (
     FieldChange,
@@ -118,26 +117,20 @@ def compared(evidence: Evidence, reason: str) -> Iterator[Lead]:
     if evidence.subject is not None:
         yield from filter(None, [_last_change(evidence.subject.item, evidence, reason)])
         return
-    pod = evidence.pod
-    progress = evidence.placement.progress if evidence.placement is not None else None
+    pod, progress = evidence.pod, evidence.progress
     is_stuck = not progress.normal if progress is not None else not pod.ready and not pod.terminal
     if not (evidence.exists and is_stuck) or pod.terminating:
         return
-    owner = template_owner(pod, evidence.snapshot)
+    owner = evidence.template_owner
     lead = _node_at_fault(progress, evidence) if progress is not None else None
-    yield from filter(
-        None, [lead or _outdated(owner, evidence) or _last_change(owner, evidence, reason)]
-    )
+    if lead := lead or _outdated(owner, evidence) or _last_change(owner, evidence, reason):
+        yield lead
     yield from () if pod.spec.node_name else _rollout_waits(owner, evidence)
-
-
-def _symptom(progress: StartProgress) -> Reported | None:
-    return progress.error or progress.setback
 
 
 def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
     """Return a lead if other workloads fail on the pod's node in the same way, and run elsewhere."""
-    pod, snapshot, own = evidence.pod, evidence.snapshot, _symptom(progress)
+    pod, snapshot, own = evidence.pod, evidence.snapshot, progress.symptom
     node = evidence.cluster.nodes.get(pod.spec.node_name)
     if own is None or node is None or own.reason == "CrashLoopBackOff" or own.meaning not in _VAGUE:
         return None
@@ -148,9 +141,8 @@ def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
         is_newer = (other.metadata.creation_timestamp or "") > created
         if other.ready and is_newer and not other.spec.host_network:
             return None
-        theirs = other.pending and _symptom(
-            StartProgress.of(other, snapshot, evidence.cluster.calendar)
-        )
+        calendar = evidence.cluster.calendar
+        theirs = other.pending and StartProgress.of(other, snapshot, calendar).symptom
         if theirs and (theirs.reason, theirs.meaning) == (own.reason, own.meaning):
             alike.append(other)
     owners = {other.metadata.controller or other.key for other in alike}
@@ -196,10 +188,8 @@ def _relevant(changes: Iterable[FieldChange], evidence: Evidence, text: str) -> 
 
 
 def _is_named(change: FieldChange, text: str) -> bool:
-    value = re.escape(change.after)
-    return change.after not in ("", HIDDEN) and bool(
-        re.search(rf"(?<![\w.-]){value}(?![\w-])", text)
-    )
+    word = rf"(?<![\w.-]){re.escape(change.after)}(?![\w-])"
+    return change.after not in ("", HIDDEN) and bool(re.search(word, text))
 
 
 def _tell(changes: Sequence[FieldChange]) -> str:
@@ -216,10 +206,8 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
         specs = (PodTemplate(spec=own.template.spec) for own in (job, top.spec.job_template.spec))
         # Only a Job's template gets the API server's defaults for its other fields.
         changes = [own for own in template_changes(*specs) if _OF_A_JOB.search(own.path)]
-        name, command = (
-            f"CronJob {top.name}",
-            kubectl("delete", "job", job.name, "-n", pod.namespace),
-        )
+        name = f"CronJob {top.name}"
+        command = kubectl("delete", "job", job.name, "-n", pod.namespace)
         action = f"Delete Job {job.name}. The next run has the current template."
     elif owner is not None and not owner.replaces_waiting_pods and pod.spec.node_name:
         old = (own for own in revisions_of(owner, snapshot)[1:] if is_of_revision(pod, own))
@@ -255,8 +243,7 @@ def _last_change(owner: Object | None, evidence: Evidence, reason: str) -> Lead 
     old = sum(pod.ready and is_of_revision(pod, previous) for pod in pods)
     if not is_new or not old or any(pod.ready for pod in new):
         return None
-    progress = evidence.placement.progress if evidence.placement is not None else None
-    symptom = _symptom(progress) if progress is not None else None
+    symptom = evidence.progress.symptom if evidence.progress is not None else None
     text = f"{reason} {symptom.text if symptom else ''}"
     changes = _relevant(template_facts(owner, snapshot).changes, evidence, text)
     if not changes:
@@ -267,13 +254,12 @@ def _last_change(owner: Object | None, evidence: Evidence, reason: str) -> Lead 
     # An error that says what is wrong, or a cause that the replay shows, needs no guess.
     is_clue = symptom.meaning in _VAGUE if symptom else not any(pod.pending for pod in new)
     is_sure = is_clue and (len({pod.spec.node_name for pod in new}) > 1 or symptom is None)
-    is_told = is_clue or named or bool(changes[0].after and not any(p.spec.node_name for p in new))
-    undo = (
-        UndoRollout.of(owner, snapshot)
-        if is_told and any(pod.spec.node_name for pod in new)
-        else None
-    )
-    approach = Approach.CORRECT if is_sure or named else Approach.GIVE_UP
+    is_placed = any(pod.spec.node_name for pod in new)
+    is_told = is_clue or named or bool(changes[0].after and not is_placed)
+    steps: tuple[ManualStep, ...] = ()
+    if is_told and is_placed and (undo := UndoRollout.of(owner, snapshot)):
+        approach = Approach.CORRECT if is_sure or named else Approach.GIVE_UP
+        steps = (ManualStep(undo.action, command=undo.command, approach=approach, edits=(undo,)),)
     return Lead(
         "revision-changed",
         object_name(owner),
@@ -282,9 +268,7 @@ def _last_change(owner: Object | None, evidence: Evidence, reason: str) -> Lead 
         sentences=(as_sentence(f"{revision} {_tell(changes)}"), as_sentence(run)) * is_told,
         brief="No pod of that revision is Ready." * (len(changes) == 1),
         joint="probably because" * is_sure,
-        steps=(ManualStep(undo.action, command=undo.command, approach=approach, edits=(undo,)),)
-        if undo
-        else (),
+        steps=steps,
     )
 
 
@@ -316,10 +300,7 @@ def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead
         for own in (pods_by_owner(snapshot).get(controller, ()) if controller else ())
     )
     if old:
-        message = (
-            f"the rollout of {top} waits for this pod, and keeps {format_count(old, 'old pod')}"
-        )
-        subject = f"{top.kind} {pod.namespace}/{top.name}"
-        yield Lead(
-            "rollout-waits", subject, message, Certainty.SEEN, sentences=(as_sentence(message),)
-        )
+        pods, subject = format_count(old, "old pod"), f"{top.kind} {pod.namespace}/{top.name}"
+        message = f"the rollout of {top} waits for this pod, and keeps {pods}"
+        sentences = (as_sentence(message),)
+        yield Lead("rollout-waits", subject, message, Certainty.SEEN, sentences=sentences)

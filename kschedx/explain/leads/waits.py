@@ -43,13 +43,11 @@ def general_needs(evidence: Evidence) -> Iterator[Need]:
     scheduler = pod.spec.scheduler_name or DEFAULT_NAME
     if situation is Situation.PREEMPTION_WILL_HELP:
         yield Need(NeedKind.EVICTION, scheduler, waited=_since_victims(evidence))
-    elif (
-        evidence.waited and pod.condition("PodScheduled") is None and evidence.attempt.held is None
-    ):
+    elif evidence.waited and not pod.condition("PodScheduled") and evidence.attempt.held is None:
         yield Need(NeedKind.DECISION, scheduler, waited=evidence.waited, certain=False)
     if situation in LACKS_A_NODE:
         yield from () if evidence.ignores_autoscaler else _new_node(evidence)
-        if not (evidence.scale_up and evidence.scale_up.adds):
+        if not evidence.gets_new_node:
             yield from _on_nodes(evidence)
 
 
@@ -97,9 +95,8 @@ def _on_nodes(evidence: Evidence) -> Iterator[Need]:
         nodes = tuple(traces.nodes_in(alike))
         is_only_way = not set(nodes).isdisjoint(evidence.funnel.left_nodes)
         chosen = len(evidence.cluster.nodes) == 1 or spec.node_selector.keys() - {name, _OS}
-        yield Need(
-            kind, name, nodes, certain=bool(is_only_way and (chosen or kind is NeedKind.TAINT))
-        )
+        certain = is_only_way and (bool(chosen) or kind is NeedKind.TAINT)
+        yield Need(kind, name, nodes, certain=certain)
 
 
 def _lack(cause: Cause) -> tuple[NeedKind, str] | None:

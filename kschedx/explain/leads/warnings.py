@@ -81,7 +81,7 @@ def lacks_network(node: Node) -> bool:
 
 def node_not_ready(evidence: Evidence) -> Iterator[Lead]:
     """Yield a lead if the pod does not start, and its node is not Ready for a reason of its own."""
-    progress = evidence.placement.progress if evidence.placement is not None else None
+    progress = evidence.progress
     node = evidence.snapshot.get(Node, evidence.pod.spec.node_name)
     if node is None or progress is None or progress.node_ready != "False" or progress.normal:
         return

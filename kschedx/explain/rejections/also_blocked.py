@@ -9,26 +9,11 @@ from typing import Final
 
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, format_count, join_names
+from kschedx.api.words import agree, all_nodes, format_count, join_names
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
+from kschedx.engine.causes import claims, devices
 from kschedx.engine.causes.cause import Cause, Outcome
-from kschedx.engine.causes.claims import (
-    ClaimBeingDeleted,
-    ClaimLost,
-    ClaimNotFound,
-    ClaimOfAnotherPod,
-    EphemeralClaimPending,
-    VolumeNotFound,
-)
-from kschedx.engine.causes.devices import (
-    DeviceClaimBeingDeleted,
-    DeviceClaimCause,
-    DeviceClaimNotFound,
-    DeviceClaimOfAnotherPod,
-    DeviceClassNotFound,
-    RequestNotSupported,
-)
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection
 from kschedx.explain.rejections.blockers import (
@@ -44,17 +29,17 @@ from kschedx.explain.rejections.blockers import (
 from kschedx.explain.topic import Topic, TopicParagraph
 
 _STATE_ONCE_FIXED: Final[dict[type[Cause], str]] = {
-    ClaimNotFound: "exists and is bound",
-    EphemeralClaimPending: "exists and is bound",
-    ClaimOfAnotherPod: "belongs to the pod",
-    ClaimBeingDeleted: "is recreated",
-    ClaimLost: "has a volume again",
-    VolumeNotFound: "has a volume again",
-    DeviceClaimNotFound: "exists",
-    DeviceClaimBeingDeleted: "is recreated",
-    DeviceClaimOfAnotherPod: "belongs to the pod",
-    DeviceClassNotFound: "names a DeviceClass that exists",
-    RequestNotSupported: "asks for nothing that the scheduler does not support",
+    claims.ClaimNotFound: "exists and is bound",
+    claims.EphemeralClaimPending: "exists and is bound",
+    claims.ClaimOfAnotherPod: "belongs to the pod",
+    claims.ClaimBeingDeleted: "is recreated",
+    claims.ClaimLost: "has a volume again",
+    claims.VolumeNotFound: "has a volume again",
+    devices.DeviceClaimNotFound: "exists",
+    devices.DeviceClaimBeingDeleted: "is recreated",
+    devices.DeviceClaimOfAnotherPod: "belongs to the pod",
+    devices.DeviceClassNotFound: "names a DeviceClass that exists",
+    devices.RequestNotSupported: "asks for nothing that the scheduler does not support",
 }
 _MAX_CAUSES: Final = 3
 """The maximum number of causes to name in the message; the rest are only counted."""
@@ -104,10 +89,8 @@ class AlsoBlocked(Record):
             volumes = agree(len(self.unknown_claims), "volume is", "volumes are")
             yield Topic.NOT_KNOWN, f"which nodes the pod can use until its {volumes} bound"
         if self.device_claims:
-            yield (
-                Topic.NOT_KNOWN,
-                f"which nodes have devices for claim {join_names(self.device_claims)}",
-            )
+            names = join_names(self.device_claims)
+            yield Topic.NOT_KNOWN, f"which nodes have devices for claim {names}"
 
     def _outcome(self) -> Iterator[str]:
         if self.error:
@@ -127,7 +110,7 @@ class AlsoBlocked(Record):
     def _how_many(self, count: int) -> str:
         if count < self.node_count:
             return f"{count} of {format_count(self.node_count, 'node')}"
-        return {1: "the only node", 2: "both nodes"}.get(count, f"all {count} nodes")
+        return all_nodes(count)
 
     def _causes(self) -> str:
         checked = [blocker for blocker in self.blockers if blocker.checked]
@@ -135,10 +118,9 @@ class AlsoBlocked(Record):
             f"{blocker.subject} on {len(blocker.nodes)}" if len(checked) > 1 else blocker.subject
             for blocker in checked[:_MAX_CAUSES]
         ]
-        more = len(checked) - _MAX_CAUSES
-        return ", ".join(
-            [*causes, f"and {format_count(more, 'more cause')}"] if more > 0 else causes
-        )
+        if more := checked[_MAX_CAUSES:]:
+            causes.append(f"and {format_count(len(more), 'more cause')}")
+        return ", ".join(causes)
 
 
 def also_blocked(
@@ -151,18 +133,16 @@ def also_blocked(
     """
     rules, resolved = hypothetical.rules, hypothetical.resolved
     assumed = dict(state for ignored in resolved for state in _assumed_states(ignored))
-    claims = {
-        claim: _is_about_device_claim(ignored) for ignored in resolved for claim in ignored.claims
-    }
+    is_device = {claim: _is_about_device_claim(own) for own in resolved for claim in own.claims}
     supposes = tuple(f"{name} {state}" for name, state in assumed.items())
-    only_claim = len(supposes) == len(claims) == 1
+    condition = join_names(supposes)
+    if len(supposes) == len(is_device) == 1:
+        condition = f"the claim {next(iter(assumed.values()))}"
     next_up = AlsoBlocked(
-        condition=f"once the claim {next(iter(assumed.values()))}"
-        if only_claim
-        else f"once {join_names(supposes)}",
+        condition=f"once {condition}",
         supposes=supposes,
-        unknown_claims=tuple(claim for claim, devices in claims.items() if not devices),
-        device_claims=tuple(claim for claim, devices in claims.items() if devices),
+        unknown_claims=tuple(claim for claim in is_device if not is_device[claim]),
+        device_claims=tuple(claim for claim in is_device if is_device[claim]),
         rejection=causes_of(ignored.rejection for ignored in resolved[1:]),
         node_count=len(cluster.nodes),
         error=hypothetical.error,
@@ -192,7 +172,7 @@ def assumptions(resolved: IgnoredRejection) -> Iterator[str]:
 
 
 def _is_about_device_claim(resolved: IgnoredRejection) -> bool:
-    return any(isinstance(cause, DeviceClaimCause) for cause in resolved.rejection.causes)
+    return any(isinstance(cause, devices.DeviceClaimCause) for cause in resolved.rejection.causes)
 
 
 def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:

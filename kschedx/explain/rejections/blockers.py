@@ -98,12 +98,8 @@ class Blocker(Record):
         if not self.details:
             closest = "closest " if len(self.nodes) > 1 else ""
             return [f"{closest}{self.nearest}: {self.cause.message}"]
-        lines = [
-            f"{join_names(detail.nodes)}: {detail.text}"
-            if detail.text
-            else join_names(detail.nodes)
-            for detail in self.details[:max_lines]
-        ]
+        shown = ((join_names(detail.nodes), detail.text) for detail in self.details[:max_lines])
+        lines = [f"{nodes}: {text}" if text else nodes for nodes, text in shown]
         rest = sum(len(detail.nodes) for detail in self.details[max_lines:])
         return [*lines, f"and {format_count(rest, 'more node')}"] if rest else lines
 
@@ -291,7 +287,8 @@ def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> 
         if rejection.cause.short_by() is None:
             key = _distance(rejection.cause), rejection.cause.detail()
             details.setdefault(key, []).append(rejection)
-    detailed = {key: nodes_of(own) for key, own in details.items()}
+    detailed = [(far, Detail(text, nodes_of(own))) for (far, text), own in details.items()]
+    detailed.sort(key=lambda item: (item[0], -len(item[1].nodes), item[1].text))
     return Blocker(
         subject=subject,
         nodes=nodes_of(rejections),
@@ -301,12 +298,7 @@ def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> 
         nearest=node,
         cause=ReportedCause.of(nearest.plugin, cause),
         short_by=cause.short_by(),
-        details=tuple(
-            Detail(text, nodes)
-            for (_, text), nodes in sorted(
-                detailed.items(), key=lambda item: (item[0][0], -len(item[1]), item[0][1])
-            )
-        ),
+        details=tuple(detail for _, detail in detailed),
     )
 
 

@@ -111,7 +111,6 @@ class NodeGroup(Record, dict=True):
 
     @cached_property
     def nodes(self) -> tuple[str, ...]:
-        """Names of the group's nodes."""
         return tuple(self.causes)
 
     @property

@@ -22,7 +22,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.blockers import Blocker, is_cordon_taint
 from kschedx.explain.rejections.funnel import NodeGroup, Stage
 from kschedx.explain.resources.requests import resource_request
-from kschedx.explain.resources.room import is_resized
+from kschedx.explain.resources.room import is_resized, reserving_pods
 
 _MAX_HOLDERS: Final = 3
 
@@ -55,10 +55,9 @@ class ClosestNode(Record):
             state = " (terminating)" if other.terminating else ""
             name = evidence.workload_of(other.pod)
             amounts[f"{name[0].upper()}{name[1:]}{state}"] += other.requests.get(resource, 0)
-        for other in cluster.nominated.get(node, ()):
-            if other.key != pod.key and other.priority >= pod.priority:
-                name = f"reserved for pod {evidence.name(other.key)}"
-                amounts[name] += other.spec_requests.get(resource, 0)
+        for other in reserving_pods(node, pod, cluster):
+            name = f"reserved for pod {evidence.name(other.key)}"
+            amounts[name] += other.spec_requests.get(resource, 0)
         ranked = sorted((+amounts).items(), key=lambda item: (-item[1], item[0]))
         holders = [Holder(name, amount) for name, amount in ranked]
         if len(holders) > _MAX_HOLDERS:
@@ -102,10 +101,8 @@ def _describe_holders(node: str, resource: str, evidence: Evidence) -> str:
     ]
     held += [
         (other.spec_requests[resource], f"reserved for {evidence.name(other.key)}")
-        for other in cluster.nominated.get(node, ())
-        if other.key != pod.key
-        and other.priority >= pod.priority
-        and other.spec_requests.get(resource, 0)
+        for other in reserving_pods(node, pod, cluster)
+        if other.spec_requests.get(resource, 0)
     ]
     held.sort(key=lambda item: (-item[0], item[1]))
     if len(held) > _MAX_HOLDERS + 1:
@@ -188,6 +185,11 @@ def obstacle(groups: Sequence[NodeGroup], evidence: Evidence) -> str:
     return words if len(words.split()) <= _MAX_OBSTACLE_WORDS and ":" not in words else ""
 
 
+def name_or_count(nodes: Sequence[str]) -> str:
+    """Return the name of a single node, or else words such as "3 nodes"."""
+    return agree(len(nodes), nodes[0], f"{len(nodes)} nodes")
+
+
 def group_sentence(group: NodeGroup, evidence: Evidence) -> str:
     """Return a sentence on one group of nodes, such as "node-b1 is cordoned."."""
     return f"{few_names(group.nodes)} {phrase(group, evidence)}."
@@ -208,10 +210,9 @@ def node_sentences(group: NodeGroup, evidence: Evidence, subject: str = "") -> t
     unit, free = closest.unit, max(0, cause.allocatable - cause.used)
     subject = subject or few_names(group.nodes)
     requests = f"and the pod requests {unit.number(cause.requested, needed=True)}"
-    if cause.requested > max(each.allocatable for each in short.values()):
-        largest = unit.amount(max(each.allocatable for each in short.values()))
+    if cause.requested > (largest := max(each.allocatable for each in short.values())):
         has = agree(len(short), "has only", "have at most")
-        return (f"{subject} {has} {largest} in all, {requests}.",)
+        return (f"{subject} {has} {unit.amount(largest)} in all, {requests}.",)
     has = agree(len(short), "has", "have at most")
     first = f"{subject} {has} {unit.amount(free)} free, {requests}."
     if len(short) > 1 or not closest.holders:
@@ -242,9 +243,7 @@ def _taint(cause: placement.UntoleratedTaint, group: NodeGroup, evidence: Eviden
         return "have the control-plane taint"
     if is_startup_taint(cause.key):
         return f"have the startup taint {cause.key}"
-    if any(
-        each is not cause and each.subject() != cause.subject() for each in group.causes.values()
-    ):
+    if any(own is not cause and own.subject() != cause.subject() for own in group.causes.values()):
         return f"have a taint with the key {cause.key}"
     return f"have the taint {Taint(cause.key, cause.value, cause.effect)}"
 

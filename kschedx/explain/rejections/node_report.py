@@ -146,8 +146,7 @@ def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[V
     """Return a sentence on whether preemption helps on this node, and the pods to evict."""
     if preemption is None or not preemption.eligible:
         return "", ()
-    candidate = preemption.candidates.get(node)
-    if candidate is not None:
+    if (candidate := preemption.candidates.get(node)) is not None:
         helps = "evicting pods of lower priority makes room; "
         if node not in preemption.best:
             helps += f"the scheduler would choose {preemption.best[0]} instead"
@@ -156,8 +155,7 @@ def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[V
         return helps, victims_of(candidate)
     if node in preemption.no_victims:
         return "no pods of lower priority on this node", ()
-    trace = preemption.still_rejected.get(node)
-    if trace is not None:
+    if (trace := preemption.still_rejected.get(node)) is not None:
         causes = "; ".join(cause.sentence() for cause in trace.causes)
         return f"does not fit even without all pods of lower priority: {causes}", ()
     if node in preemption.not_helpful:

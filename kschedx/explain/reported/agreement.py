@@ -68,15 +68,14 @@ class Replayed(Record):
 
     @classmethod
     def of(cls, attempt: Attempt, *, has_what_if_changes: bool = False) -> Self:
+        held = attempt.held.causes if attempt.held is not None else ()
+        is_unchecked = attempt.outcome is Outcome.NOT_CHECKED
         return cls(
             attempt.message,
             attempt.winners,
             held=attempt.held is not None,
-            served=attempt.held is None
-            or not any(isinstance(r, SchedulerNotServed) for r in attempt.held.causes),
-            undecided=bool(attempt.may_reject)
-            if attempt.winners
-            else attempt.outcome is Outcome.NOT_CHECKED,
+            served=not any(isinstance(cause, SchedulerNotServed) for cause in held),
+            undecided=bool(attempt.may_reject) if attempt.winners else is_unchecked,
             can_write_reason=attempt.can_write_reason,
             has_what_if_changes=has_what_if_changes,
         )
@@ -108,16 +107,13 @@ def parse_fit_error(message: str) -> FitErrorText | None:
         return None
     node_count, body = int(match.group(1)), match.group(2).strip()
     tail = ""
-    split = _TAIL.search(body)
-    if split is not None:
+    if split := _TAIL.search(body):
         body, tail = body[: split.start()], body[split.start() + 1 :].strip()
-    body = body.rstrip(". ")
-    tail = tail.rstrip(". ")
+    body, tail = body.rstrip(". "), tail.rstrip(". ")
     reasons: dict[str, int] = {}
     last = ""
     for part in body.split(", ") if body else ():
-        counted = _COUNTED.fullmatch(part)
-        if counted is not None:
+        if counted := _COUNTED.fullmatch(part):
             last = counted.group(2)
             reasons[last] = reasons.get(last, 0) + int(counted.group(1))
         elif last:  # a reason with a comma in it
@@ -190,7 +186,6 @@ def gives_same_reasons(recorded: str, replayed: str) -> bool:
 
 
 def _reasons(condition: PodCondition) -> Iterator[str]:
-    """Yield the reason texts from the message of a pod's PodScheduled condition."""
     parsed = parse_fit_error(condition.message)
     if parsed is not None:
         yield from filter(None, (parsed.prefilter, *(parsed.reasons or ()), parsed.tail))
@@ -202,9 +197,8 @@ def _compare_condition(condition: PodCondition, replayed: Replayed) -> tuple[Agr
     if not replayed.served:
         return AgreementStatus.NOT_COMPARABLE, "the message is from another scheduler"
     gated = condition.reason == "SchedulingGated"
-    if replayed.can_write_reason is not None and not all(
-        map(replayed.can_write_reason, _reasons(condition))
-    ):
+    can_write = replayed.can_write_reason
+    if can_write is not None and not all(map(can_write, _reasons(condition))):
         return AgreementStatus.NOT_COMPARABLE, "the message is from another version"
     if gated and replayed.held:
         # The API server writes this condition, with a message of its own.

@@ -73,7 +73,7 @@ class StartProgress(Record):
         events = events_of(snapshot, pod)
         sandbox = pod.condition("PodReadyToStartContainers")
         prepared = current is not None or (sandbox is not None and sandbox.status == "True")
-        claims = [f"{pod.namespace}/{claim_name(pod, own)}" for own in pod.spec.volumes]
+        claims = (f"{pod.namespace}/{claim_name(pod, own)}" for own in pod.spec.volumes)
         pulls = [own.reason for own in events if own.reason in ("Pulling", "Pulled")]
         return cls(
             seconds=_age(pod, snapshot, calendar),
@@ -85,11 +85,12 @@ class StartProgress(Record):
             error=None if waiting is None else _error(waiting, events),
             setback=None if prepared else _setback(events),
             pulling=pulls[:1] == ["Pulling"],
-            awaits_scheduler=any(
-                _awaits_scheduler(snapshot.get(PersistentVolumeClaim, key), snapshot)
-                for key in claims
-            ),
+            awaits_scheduler=any(_awaits_scheduler(key, snapshot) for key in claims),
         )
+
+    @property
+    def symptom(self) -> Reported | None:
+        return self.error or self.setback
 
     @property
     def node_down(self) -> bool:
@@ -178,8 +179,9 @@ def _setback(events: Sequence[Reported]) -> Reported | None:
     )
 
 
-def _awaits_scheduler(claim: PersistentVolumeClaim | None, snapshot: Snapshot) -> bool:
+def _awaits_scheduler(key: str, snapshot: Snapshot) -> bool:
     """Return whether the claim is not bound until the scheduler chooses a node."""
+    claim = snapshot.get(PersistentVolumeClaim, key)
     if claim is None or claim.spec.volume_name or SELECTED_NODE in claim.metadata.annotations:
         return False
     own = snapshot.get(StorageClass, class_of(claim))
@@ -249,11 +251,8 @@ class Nomination(Record):
 def terminating_victims(pod: PodView, cluster: ClusterView) -> tuple[PodView, ...]:
     """Return the lower-priority pods that are terminating on the pod's nominated node."""
     node = cluster.nodes.get(pod.pod.status.nominated_node_name)
-    if node is None:
-        return ()
-    return tuple(
-        other for other in node.pods if other.terminating and other.priority < pod.priority
-    )
+    pods = node.pods if node is not None else ()
+    return tuple(other for other in pods if other.terminating and other.priority < pod.priority)
 
 
 def kubelet_waits(pod: Pod) -> tuple[str, ...]:
@@ -275,16 +274,11 @@ def _waits(pod: Pod) -> Iterator[str]:
     if sandbox is not None and sandbox.status == "False":
         yield "the pod's sandbox, network or volumes are not ready"
     for container in (*status.init_container_statuses, *status.container_statuses):
-        yield from _container_waits(container)
-
-
-def _container_waits(container: ContainerStatus) -> Iterator[str]:
-    waiting = container.state.waiting
-    if waiting is None or waiting.reason == "PodInitializing":
-        return
-    restarts = f", restarted {container.restart_count} times" if container.restart_count else ""
-    message = f": {waiting.message}" if waiting.message else ""
-    yield f"container {container.name} is waiting: {waiting.reason}{restarts}{message}"
+        waiting, count = container.state.waiting, container.restart_count
+        if waiting is not None and waiting.reason != "PodInitializing":
+            restarts = f", restarted {count} times" if count else ""
+            message = f": {waiting.message}" if waiting.message else ""
+            yield f"container {container.name} is waiting: {waiting.reason}{restarts}{message}"
 
 
 class RejectedPods(Record):
@@ -358,15 +352,8 @@ def _is_replaced(newest: Pod, siblings: Sequence[Pod], wanted: int | None) -> bo
 
     If that number is unknown, a pod that is newer than the `newest` rejected one is enough.
     """
-    living = [
-        pod
-        for pod in siblings
-        if not (
-            pod.terminal
-            or pod.terminating
-            or (pod.pending and pod.spec.node_name and not pod.status.start_time)
-        )
-    ]
+    active = (pod for pod in siblings if not (pod.terminal or pod.terminating))
+    living = [p for p in active if p.status.start_time or not (p.pending and p.spec.node_name)]
     if wanted is None:
         return any(_creation_order(pod)[0] >= _creation_order(newest)[0] for pod in living)
     return len(living) >= wanted

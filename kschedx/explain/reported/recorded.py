@@ -65,9 +65,8 @@ class RecordedMessage(Record):
     def summary(self) -> str:
         """The first reason in the scheduler's message, and the number of further reasons."""
         first, *others = self.reasons
-        nodes = (
-            f" for {first.nodes} of {format_count(self.node_count, 'node')}" if first.nodes else ""
-        )
+        total = format_count(self.node_count, "node")
+        nodes = f" for {first.nodes} of {total}" if first.nodes else ""
         more = f", and {format_count(len(others), 'other reason')}" if others else ""
         return f"{quoted(first.text, _MAX_SUMMARY_LENGTH)}{nodes}{more}"
 
@@ -134,10 +133,9 @@ def without_names(message: str) -> str:
         return message if message == _NO_NODES else ""
     counts = Counter[str]()
     for text, nodes in (parsed.reasons or {parsed.prefilter: 0}).items():
-        counts[_ANY_TAINT if re.match(r"node\(s\) had (untolerated )?taint", text) else text] += (
-            nodes
-        )
-    if not all(map(_is_public, counts)):
+        is_taint = re.match(r"node\(s\) had (untolerated )?taint", text)
+        counts[_ANY_TAINT if is_taint else text] += nodes
+    if not all(any(re.fullmatch(own, text) for own in _PUBLIC) for text in counts):
         return ""
     reasons = ", ".join(
         sorted(f"{nodes} {text}" if nodes else text for text, nodes in counts.items())
@@ -147,15 +145,9 @@ def without_names(message: str) -> str:
     return f"0/{parsed.node_count} nodes are available: {reasons}.{f' preemption: {tail}' * bool(tail)}"
 
 
-def _is_public(text: str) -> bool:
-    """Return whether a reason fits a known pattern in which nothing stands for a name."""
-    return any(re.fullmatch(own, text) for own in _PUBLIC)
-
-
 def _reason(text: str, nodes: int) -> RecordedReason:
     for pattern, meaning, look_at in MEANINGS:
-        match = re.fullmatch(pattern, text)
-        if match is not None:
+        if match := re.fullmatch(pattern, text):
             return RecordedReason(text, match.expand(meaning), look_at, nodes)
     return RecordedReason(text, text, "", nodes)
 

@@ -133,8 +133,7 @@ def _during_init(containers: tuple[Container, ...], resource: str) -> Iterator[l
 
 
 def _part(kind: PartKind, container: Container, resource: str) -> RequestPart:
-    requested = amount(resource, container.resources.requests.get(resource, 0))
-    return RequestPart(kind, container.name, requested)
+    return RequestPart(kind, container.name, _request(container, resource))
 
 
 class Fragmentation(Record):
@@ -309,7 +308,6 @@ def _request(container: Container, resource: str) -> int:
 
 
 def _written_request(container: Container, resource: str) -> int:
-    """Return a template container's request."""
     resources = container.resources
     return amount(resource, resources.requests.get(resource, resources.limits.get(resource, 0)))
 

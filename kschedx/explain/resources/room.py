@@ -39,9 +39,8 @@ class NodeRoom(Record):
     @property
     def message(self) -> str:
         """The needed and the free amount as text, such as "needs 9 cpu, 3 of 12 free"."""
-        return InsufficientResource(
-            self.resource, self.need, self.used, self.allocatable
-        ).sentence()
+        cause = InsufficientResource(self.resource, self.need, self.used, self.allocatable)
+        return cause.sentence()
 
     @property
     def shares(self) -> dict[str, int]:
@@ -63,11 +62,7 @@ def node_usage(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[Node
             residents.append(other)
         elif other.namespace == pod.namespace and _same_workload(pod.pod, other.pod, cluster):
             siblings.append(other)
-    waiting = [
-        other
-        for other in cluster.nominated.get(node.name, ())
-        if other.key != pod.key and other.priority >= pod.priority
-    ]
+    waiting = reserving_pods(node.name, pod, cluster)
 
     def total(pods: list[PodView], resource: str) -> int:
         return sum(each.requests.get(resource, 0) for each in pods)
@@ -93,6 +88,12 @@ def node_usage(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[Node
     )
 
 
+def reserving_pods(node: str, pod: PodView, cluster: ClusterView) -> list[PodView]:
+    """Return the other pods that are nominated to the node, and have at least the pod's priority."""
+    nominated = cluster.nominated.get(node, ())
+    return [other for other in nominated if other.key != pod.key and other.priority >= pod.priority]
+
+
 def _same_workload(pod: Pod, other: Pod, cluster: ClusterView) -> bool:
     workload = _workload(pod, cluster)
     return workload is not None and workload == _workload(other, cluster)
@@ -104,7 +105,6 @@ def daemon_requests(node: NodeView, resource: str) -> int:
 
 
 def _workload(pod: Pod, cluster: ClusterView) -> Owner | None:
-    """Return the pod's workload, or None if the pod has no controller."""
     item = template_owner(pod, cluster.snapshot)
     return Owner.of(item) if item is not None else owner_of(pod.metadata)
 
@@ -114,16 +114,12 @@ def is_resized(pod: Pod) -> bool:
 
     During such a resize, the scheduler counts the larger of the old and the new requests.
     """
-    if pod.status.resize or any(
-        pod.condition(kind) is not None for kind in ("PodResizePending", "PodResizeInProgress")
-    ):
+    if pod.status.resize or any(map(pod.condition, ("PodResizePending", "PodResizeInProgress"))):
         return True
     wanted = {each.name: each.resources.requests for each in pod.spec.containers}
     return any(
-        status.allocated_resources
-        and any(
-            status.allocated_resources.get(name, amount) != amount
-            for name, amount in wanted.get(status.name, {}).items()
-        )
+        status.allocated_resources.get(name, amount) != amount
         for status in pod.status.container_statuses
+        if status.allocated_resources
+        for name, amount in wanted.get(status.name, {}).items()
     )

@@ -89,7 +89,6 @@ class Shortage(Record, dict=True):
 
     @cached_property
     def closest(self) -> str:
-        """The node that is closest to fitting."""
         causes = self.short[self.resource]
         small = self._smaller_than_the_pod
         nodes = [node for node in causes if node not in small] or causes
@@ -136,6 +135,9 @@ class Shortage(Record, dict=True):
         view = self.cluster.nodes[node]
         return max(0, view.allocatable.get(resource, 0) - daemon_requests(view, resource))
 
+    def most_usable(self, resource: str) -> int:
+        return self.usable(self.roomiest(resource), resource)
+
     def roomiest(self, resource: str) -> str:
         """Return the node on which one pod could get the most of the resource."""
         size = self.allocatable(resource)
@@ -146,15 +148,13 @@ class Shortage(Record, dict=True):
 
     @cached_property
     def _smaller_than_the_pod(self) -> set[str]:
-        """The nodes that have less of some resource in all than the pod requests."""
-        return set[str]().union(
-            *(
-                group.causes
-                for group in self.traces.alike
-                for cause in group.example.causes
-                if isinstance(cause, _SHORT) and exceeds_node(_as_resource(cause))
-            )
+        small = (
+            group.causes
+            for group in self.traces.alike
+            for cause in group.example.causes
+            if isinstance(cause, _SHORT) and exceeds_node(_as_resource(cause))
         )
+        return set[str]().union(*small)
 
     def _shares(self, node: str) -> float:
         """Return how much a node lacks, as the sum of the missing fractions of its resources."""

@@ -30,9 +30,9 @@ from kschedx.explain.forecasts.scale_up import KARPENTER, Obstacle, ScaleUp
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, amount_fact, remark
 from kschedx.explain.resources.shortage import Shortage
-from kschedx.fixes.commands import kubectl
+from kschedx.fixes.commands import describe_command, kubectl
 from kschedx.fixes.edits.edit import Approach
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 _MIN_PODS: Final = 10
 """A smaller group is no sign of a leak, even if it fills a small node."""
@@ -140,8 +140,7 @@ class NoPodSlot(LacksRoom):
                 return
 
     def lack(self, evidence: Evidence) -> str:
-        slots = "no free pod slot"
-        return about_nodes(shortage_of(evidence), evidence, f"has {slots}", f"have {slots}")
+        return about_nodes(evidence, "has no free pod slot", "have no free pod slot")
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         yield from tell_shortage(shortage, evidence)
@@ -162,15 +161,13 @@ class NoPodSlot(LacksRoom):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         held = None if wait_step(evidence) else slot_holders(shortage_of(evidence).nodes, evidence)
         # The pod's own replicas are no leak as long as they work.
-        if held and not all(pod.ready and _is_replica(pod, evidence) for pod in held.pods):
+        own = evidence.own_workload
+        if held and not all(pod.ready and evidence.workload_of(pod) == own for pod in held.pods):
             selector = ("-l", held.selector) if held.selector else ()
-            yield ManualStep(
+            yield reading_step(
                 f"Check whether the pods {held.words} are all needed.",
-                (
-                    "If they have leaked or keep failing, repair what creates them, then delete them.",
-                ),
-                confirm=kubectl("get", "pods", "-n", held.pods[0].namespace, *selector),
-                changes=False,
+                kubectl("get", "pods", "-n", held.pods[0].namespace, *selector),
+                "If they have leaked or keep failing, repair what creates them, then delete them.",
             )
         if self.by_addresses:
             yield more_addresses_step(evidence.cluster.nodes[shortage_of(evidence).closest])
@@ -183,11 +180,6 @@ def more_addresses_step(node: NodeView) -> ManualStep:
         way for marks, way in MORE_SLOTS.items() if any(k.startswith(marks) for k in node.labels)
     )
     return ManualStep(action, tuple(ways), approach=Approach.ADD_CAPACITY)
-
-
-def _is_replica(pod: Pod, evidence: Evidence) -> bool:
-    """Return whether a pod belongs to the same workload as the Pending pod."""
-    return evidence.workload_of(pod) == evidence.workload_of(evidence.pod)
 
 
 _STEPS: Final = {
@@ -222,18 +214,14 @@ class AutoscalerHeldBack(LacksRoom):
         scale_up = evidence.scale_up if shortage is not None else None
         if shortage is None or scale_up is None or scale_up.obstacle is None:
             return None
-        if (
-            scale_up.event is not None
-            and scale_up.obstacle is Obstacle.LIMIT
-            and shortage.too_small
-        ):
+        if scale_up.event and scale_up.obstacle is Obstacle.LIMIT and shortage.too_small:
             return None  # the event does not show that the group at its limit has larger nodes
         return cls(shortage.resource, scale_up.autoscaler, scale_up.obstacle.value)
 
     def lack(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
         state = "too small" if shortage.too_small else "too full"
-        nodes = about_nodes(shortage, evidence, f"is {state}", f"are {state}")
+        nodes = about_nodes(evidence, f"is {state}", f"are {state}")
         return f"{'no usable node has room' if shortage.others else nodes}, and {self._trouble}"
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -262,10 +250,10 @@ class AutoscalerHeldBack(LacksRoom):
             yield Need(NeedKind.NODE, self.autoscaler, certain=False)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        scale_up, pod = _scale_up(evidence), evidence.pod
+        scale_up = _scale_up(evidence)
         if any(answer.fix is not None for answer in scale_up.answers):
             return
-        confirm = kubectl("describe", "pod", pod.name, "-n", pod.namespace)
+        confirm = describe_command(evidence.pod)
         if scale_up.event is None and self.autoscaler == KARPENTER:
             confirm = kubectl("describe", "nodepools,nodeclaims")
         elif scale_up.event is None or self.obstacle == Obstacle.NOT_READY:

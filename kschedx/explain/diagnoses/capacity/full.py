@@ -11,7 +11,6 @@ from kschedx.api.words import MAX_NAMES_LISTED, agree, few_names, format_count, 
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.actors import known_actor
 from kschedx.engine.attempt import Attempt
@@ -37,6 +36,7 @@ from kschedx.explain.forecasts.what_if import PreemptionVerdict
 from kschedx.explain.needs import NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.resources.requests import Source, request_origins
+from kschedx.explain.resources.room import reserving_pods
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.explain.situation import Situation
 from kschedx.fixes.edits.edit import Approach
@@ -59,12 +59,12 @@ class RoomReserved(LacksRoom):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        shortage, pod = evidence.shortage, evidence.attempt.pod
-        for name, nominated in evidence.cluster.nominated.items() if shortage is not None else ():
-            assert shortage is not None
+        if (shortage := evidence.shortage) is None:
+            return None
+        for name in evidence.cluster.nominated:
             lacks = shortage.lacks(name)
             keys = tuple(
-                p.key for p in nominated if p.key != pod.key and p.priority >= pod.priority
+                p.key for p in reserving_pods(name, evidence.attempt.pod, evidence.cluster)
             )
             if keys and lacks and PODS not in lacks:
                 used = evidence.cluster.nodes[name].requested
@@ -74,9 +74,27 @@ class RoomReserved(LacksRoom):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        tried = evidence.replayed and evidence.placement is None and not evidence.pod.terminating
-        if tried:
-            yield from _nomination(evidence.attempt.pod, evidence.cluster)
+        """Yield a remark if a node is nominated for this pod, which reserves capacity there."""
+        pod, cluster = evidence.attempt.pod, evidence.cluster
+        node = cluster.nodes.get(pod.pod.status.nominated_node_name)
+        if node is None or not evidence.replayed or evidence.placement or pod.terminating:
+            return
+        others = [
+            other
+            for other in cluster.waiting.values()
+            if other.key != pod.key and other.priority <= pod.priority and not other.terminating
+        ]
+        if others:
+            room = ", ".join(f"{show(name, n)} {name}" for name, n in pod.spec_requests.items())
+            yield remark(
+                "room-held-by-nomination",
+                f"{room or 'a pod slot'} on {node.name} is reserved for this pod, and not available to "
+                f"{join_names([other.key for other in others])}",
+                node.node,
+                *(other.pod for other in others),
+                held={name: exact(name, value) for name, value in pod.spec_requests.items()},
+                waiting_pod_count=len(others),
+            )
 
     def lack(self, evidence: Evidence) -> str:
         return f"the free room on {self.node} is reserved for {name_pods(self.pods, evidence)}"
@@ -93,29 +111,6 @@ class RoomReserved(LacksRoom):
 
     def short_resource(self, evidence: Evidence) -> tuple[str, str]:
         return self.node, self.resource
-
-
-def _nomination(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark if a node is nominated for this pod, which reserves capacity there."""
-    node = cluster.nodes.get(pod.pod.status.nominated_node_name)
-    if node is None:
-        return
-    others = [
-        other
-        for other in cluster.waiting.values()
-        if other.key != pod.key and other.priority <= pod.priority and not other.terminating
-    ]
-    if others:
-        room = ", ".join(f"{show(name, value)} {name}" for name, value in pod.spec_requests.items())
-        yield remark(
-            "room-held-by-nomination",
-            f"{room or 'a pod slot'} on {node.name} is reserved for this pod, and not available to "
-            f"{join_names([other.key for other in others])}",
-            node.node,
-            *(other.pod for other in others),
-            held={name: exact(name, value) for name, value in pod.spec_requests.items()},
-            waiting_pod_count=len(others),
-        )
 
 
 class PreemptionRefused(LacksRoom):
@@ -189,8 +184,7 @@ class DaemonNodeFull(LacksRoom):
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         yield from tell_shortage(shortage, evidence)
-        workload = evidence.workload_of(evidence.pod)
-        yield f"{workload} needs a pod on this very node, so room on other nodes does not help."
+        yield f"{evidence.own_workload} needs a pod on this very node, so room on other nodes does not help."
         yield from tell_holder(shortage, evidence)
         yield from tell_request(self.resource, evidence)
 
@@ -218,7 +212,7 @@ class ResourceUsedUp(LacksRoom):
 
     def lack(self, evidence: Evidence) -> str:
         lack = self._free(evidence)
-        return about_nodes(shortage_of(evidence), evidence, f"has {lack}", f"have {lack}")
+        return about_nodes(evidence, f"has {lack}", f"have {lack}")
 
     def shared_reason(self, evidence: Evidence) -> str:
         return f"the nodes have {self._free(evidence)}"
@@ -237,7 +231,7 @@ class ResourceUsedUp(LacksRoom):
             yield from tell_request(self.resource, evidence)
         yield from tell_holder(shortage, evidence)
         holders = _holders(shortage, evidence)
-        if list(holders) == [own := evidence.workload_of(evidence.pod)]:
+        if list(holders) == [own := evidence.own_workload]:
             yield f"Only {own} itself uses them, so it asks for more than these nodes have."
         elif len(shortage.nodes) > 1 and holders:
             named = [f"{n} for {format_age(age)}" if age else n for n, age in holders.items()]
@@ -246,11 +240,10 @@ class ResourceUsedUp(LacksRoom):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         holders = _holders(shortage_of(evidence), evidence)
-        others = [name for name in holders if name != evidence.workload_of(evidence.pod)]
+        others = [name for name in holders if name != evidence.own_workload]
         if others and not wait_step(evidence):
-            action = (
-                f"Check whether {few_names(others)} can be stopped, to free enough for this pod."
-            )
+            names = few_names(others)
+            action = f"Check whether {names} can be stopped, to free enough for this pod."
             yield ManualStep(action, approach=Approach.DISTURB)
 
 
@@ -308,8 +301,7 @@ class NodesFull(LacksRoom):
         yield from _victims(attempt, cluster)
 
     def lack(self, evidence: Evidence) -> str:
-        shortage = shortage_of(evidence)
-        return about_nodes(shortage, evidence, too_full(shortage, evidence), "are too full")
+        return about_nodes(evidence, too_full(shortage_of(evidence), evidence), "are too full")
 
     def shared_reason(self, evidence: Evidence) -> str:
         shortage, preemption = shortage_of(evidence), evidence.preemption
@@ -322,9 +314,8 @@ class NodesFull(LacksRoom):
         if evidence.scale_up is not None and evidence.scale_up.adds:
             return f"waits for {evidence.scale_up.autoscaler} to add a node"
         # Without the amount, all workloads that wait in a full cluster share one row.
-        return (
-            f"the nodes that it may use have too little free {unit.noun}" if has_amount else needs
-        )
+        too_little = f"the nodes that it may use have too little free {unit.noun}"
+        return too_little if has_amount else needs
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         yield from tell_shortage(shortage, evidence)
@@ -333,10 +324,8 @@ class NodesFull(LacksRoom):
         yield from _tell_rivals(self.resource, evidence)
         if defaults := _deciding_defaults(shortage, evidence):
             unit, node = evidence.unit(self.resource), evidence.cluster.nodes[shortage.closest]
-            share = (
-                f"{unit.number(defaults[1])} of the {unit.number(node.requested[self.resource])}"
-            )
-            yield f"Defaults of {defaults[0]} make up {share} that pods request on {node.name}."
+            share, in_all = unit.number(defaults[1]), unit.number(node.requested[self.resource])
+            yield f"Defaults of {defaults[0]} make up {share} of the {in_all} that pods request on {node.name}."
         yield from tell_holder(shortage, evidence)
         if origin or wait_step(evidence) or not shortage.common:
             return

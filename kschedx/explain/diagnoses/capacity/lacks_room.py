@@ -5,13 +5,20 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
-from kschedx.api.words import MAX_NAMES_LISTED, agree, as_sentence, few_names, format_count
-from kschedx.cluster.ownership import is_one_per_node, template_owner
+from kschedx.api.words import (
+    MAX_NAMES_LISTED,
+    agree,
+    all_nodes,
+    as_sentence,
+    few_names,
+    format_count,
+)
+from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.units import Unit
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.rejections.funnel_rows import phrase
+from kschedx.explain.rejections.funnel_rows import name_or_count, phrase
 from kschedx.explain.resources.requests import (
     PartKind,
     RequestPart,
@@ -28,16 +35,15 @@ LARGE_SHARE: Final = 4
 """A request counts as large if it is at least 1/LARGE_SHARE of a node's allocatable amount."""
 
 
-def about_nodes(shortage: Shortage, evidence: Evidence, singular: str, plural: str) -> str:
+def about_nodes(evidence: Evidence, singular: str, plural: str) -> str:
     """Say which nodes lack room, such as "all 3 nodes are too full"."""
+    shortage = shortage_of(evidence)
     count, predicate = len(shortage.nodes), agree(len(shortage.nodes), singular, plural)
     if shortage.others:
-        nodes = shortage.nodes[0] if count == 1 else f"{count} nodes"
-        return f"{nodes} {predicate}{and_others(shortage, evidence)}"
+        return f"{name_or_count(shortage.nodes)} {predicate}{and_others(shortage, evidence)}"
     if evidence.funnel.excluded:
         return f"the {agree(count, 'only node', 'nodes')} that it may use {predicate}"
-    everyone = {1: "the only node", 2: "both nodes"}.get(count, f"all {count} nodes")
-    return f"{everyone} {predicate}"
+    return f"{all_nodes(count)} {predicate}"
 
 
 def too_full(shortage: Shortage, evidence: Evidence) -> str:
@@ -52,8 +58,6 @@ def too_full(shortage: Shortage, evidence: Evidence) -> str:
 
 def and_others(shortage: Shortage, evidence: Evidence) -> str:
     """Return a clause such as ", and n2 is cordoned", on the nodes that have another problem."""
-    if not shortage.others:
-        return ""
     group = shortage.others[0]
     nodes = group.nodes[0] if len(group.nodes) == 1 else str(len(group.nodes))
     clause = f", and {nodes} {phrase(group, evidence)}"
@@ -78,7 +82,7 @@ def tell_shortage(shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         return
     for resource, also in zip(shortage.common, ("", " also"), strict=False):
         if resource == PODS:
-            yield tell_slots(shortage, also)
+            yield _tell_slots(shortage, also)
             continue
         unit, free = evidence.unit(resource), shortage.most_free(resource)
         if len(shortage.nodes) == 1:
@@ -90,8 +94,7 @@ def tell_shortage(shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         yield f"It{also} requests {requested(shortage, evidence, resource)}, and {has}."
 
 
-def tell_slots(shortage: Shortage, also: str = "") -> str:
-    """Return a sentence on nodes that all run their maximum number of pods."""
+def _tell_slots(shortage: Shortage, also: str = "") -> str:
     limits = shortage.sizes(PODS)
     run = agree(len(shortage.nodes), "runs its", "run their")
     limit = format_count(max(limits), "pod")
@@ -123,9 +126,8 @@ def tell_request(resource: str, evidence: Evidence) -> Iterator[str]:
     elif request.init_container:
         after = "more than the containers that run after it"
         yield f"Init container {request.init_container} decides the {resource} request: it needs {after}."
-    if resource in KUBELET_RESOURCES and (
-        name := limit_as_request(pod, resource, evidence.snapshot)
-    ):
+    name = resource in KUBELET_RESOURCES and limit_as_request(pod, resource, evidence.snapshot)
+    if name:
         yield f"Container {name} sets only a limit, which then counts as its request."
 
 
@@ -172,13 +174,6 @@ def sole_holder(shortage: Shortage, evidence: Evidence) -> PodView | None:
     return holders[0] if len(holders) == 1 else None
 
 
-def tell_paused(evidence: Evidence) -> Iterator[str]:
-    """Yield a sentence if the pod's Deployment is paused, so template changes would not apply."""
-    workload = template_owner(evidence.pod, evidence.snapshot)
-    if workload is not None and workload.paused:
-        yield f"{workload.kind} {workload.name} is paused, so it rolls out no change until resumed."
-
-
 _MAX_SENTENCES: Final = 4
 _MAX_WORDS_BEFORE_SCALE_UP: Final = 14
 
@@ -217,7 +212,10 @@ class LacksRoom(Diagnosis):
         raise NotImplementedError
 
     def story(self, evidence: Evidence) -> Iterable[str]:
-        paused = list(tell_paused(evidence))
+        owner, paused = evidence.template_owner, []
+        if owner is not None and owner.paused:
+            name = f"{owner.kind} {owner.name}"
+            paused.append(f"{name} is paused, so it rolls out no change until resumed.")
         sentences = self.sentences(shortage_of(evidence), evidence)
         return [*islice(sentences, _MAX_SENTENCES - len(paused)), *paused]
 

@@ -12,10 +12,8 @@ from kschedx.cluster.ownership import (
     pods_of,
     replica_sets_of,
     rollable_owner,
-    template_owner,
 )
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.raised_requests import REQUEST_ANNOTATIONS, vpa_name_of
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.capacity.lacks_room import (
@@ -75,20 +73,26 @@ class PodTooLarge(LacksRoom):
 
     @classmethod
     def _of(cls, shortage: Shortage, resource: str) -> Self:
-        usable = shortage.usable(shortage.roomiest(resource), resource)
+        usable = shortage.most_usable(resource)
         return cls(resource, shortage.need(resource), shortage.allocatable(resource), usable)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        pod = evidence.attempt.pod
-        yield from _requests(pod, evidence.causes)
-        if evidence.causes.by_node:
-            yield from _paused_remark(pod, evidence.cluster)
+        yield from _requests(evidence.attempt.pod, evidence.causes)
+        workload = evidence.template_owner if evidence.causes.by_node else None
+        if workload is not None and workload.paused:
+            yield remark(
+                "deployment-paused",
+                f"{workload.kind} {workload.name} is paused: a change of its template reaches no "
+                "pod until its rollout is resumed",
+                workload,
+                deployment=f"{workload.namespace}/{workload.name}",
+            )
 
     def lack(self, evidence: Evidence) -> str:
         shortage = shortage_of(evidence)
         if shortage.others or not shortage.exceeds_all(self.resource):
-            return about_nodes(shortage, evidence, "is too small for it", "are too small for it")
+            return about_nodes(evidence, "is too small for it", "are too small for it")
         only = agree(len(shortage.nodes), "only", "largest")
         node = f"the {only} node{' that it may use' if evidence.funnel.excluded else ''}"
         return f"it {self._comparison(evidence, node)}"
@@ -154,13 +158,11 @@ class PodTooLarge(LacksRoom):
 
     def _mistake(self, evidence: Evidence) -> LowerRequest | None:
         """Return an edit that corrects a likely wrong unit, such as 500 to 500m or 512G to 512M."""
+        if self.resource not in (CPU, MEMORY):
+            return None
         for container in evidence.pod.spec.containers:
-            quantity = container.resources.requests.get(self.resource, 0)
-            before = amount(self.resource, quantity)
-            if (
-                self.resource not in (CPU, MEMORY)
-                or before < _MIN_FACTOR_FOR_MISTAKE * self.largest
-            ):
+            before = amount(self.resource, container.resources.requests.get(self.resource, 0))
+            if before < _MIN_FACTOR_FOR_MISTAKE * self.largest:
                 continue
             step = 1024 if self.resource == MEMORY and before % (1 << 30) == 0 else 1000
             number, rest = divmod(before, step if self.resource == CPU else step**3)
@@ -223,22 +225,20 @@ class PodTooLarge(LacksRoom):
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterator[ManualStep]:
         """Advise lowering the pod's requests, unless one of the offered fixes already does so."""
-        shortage, scale_up = shortage_of(evidence), evidence.scale_up
+        shortage = shortage_of(evidence)
         lowering = LowerRequest | LowerPodRequest | CapRequest | InitStepsFirst
         limits = [
             evidence.unit(name).amount(usable)
             for name in shortage.common
             if name != PODS and shortage.exceeds_all(name)
-            if (usable := shortage.usable(shortage.roomiest(name), name))
+            if (usable := shortage.most_usable(name))
         ]
-        needless = evidence.what_if.outdated or (scale_up and scale_up.adds)
+        needless = evidence.what_if.outdated or evidence.gets_new_node
         if needless or not limits or any(isinstance(edit, lowering) for edit in offered):
             yield from super().last_steps(evidence, offered)
             return
         notes = ["It may then run slowly or fail, and other pods may have to make room."]
-        memory = (
-            shortage.usable(shortage.roomiest(MEMORY), MEMORY) if MEMORY in shortage.common else 0
-        )
+        memory = shortage.most_usable(MEMORY) if MEMORY in shortage.common else 0
         if refusal := refusal_of_memory({MEMORY: memory}, evidence.pod, evidence.cluster):
             notes.append(f"As {refusal}, lower that too.")
         yield ManualStep(
@@ -246,19 +246,6 @@ class PodTooLarge(LacksRoom):
             tuple(notes),
             approach=Approach.CORRECT,
             in_template=True,
-        )
-
-
-def _paused_remark(pod: PodView, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark if the pod's Deployment is paused, so template changes would not apply."""
-    workload = template_owner(pod.pod, cluster.snapshot)
-    if workload is not None and workload.paused:
-        yield remark(
-            "deployment-paused",
-            f"{workload.kind} {workload.name} is paused: a change of its template reaches no pod until "
-            "its rollout is resumed",
-            workload,
-            deployment=f"{workload.namespace}/{workload.name}",
         )
 
 
@@ -344,9 +331,8 @@ class RequestRaised(LacksRoom):
         else:
             large = origin.added * LARGE_SHARE >= shortage.allocatable(resource)
             decides = large and need - origin.added <= shortage.most_free(resource)
-        return (
-            cls(resource, need, origin.source.value, origin.name, origin.added) if decides else None
-        )
+        found = cls(resource, need, origin.source.value, origin.name, origin.added)
+        return found if decides else None
 
     def _origin(self, evidence: Evidence) -> RequestOrigin:
         origin = request_origin(evidence.pod, self.resource, evidence.snapshot)
@@ -373,8 +359,8 @@ class RequestRaised(LacksRoom):
             before = f"only {unit.number(origin.before)}" if origin.before else "none"
             yield f"In the template, container {origin.container} requests {before}."
         if shortage.exceeds_all(self.resource):
-            usable = shortage.usable(shortage.roomiest(self.resource), self.resource)
-            yield f"The largest node has {unit.number(usable)} for such a pod."
+            usable = unit.number(shortage.most_usable(self.resource))
+            yield f"The largest node has {usable} for such a pod."
         else:
             free = unit.number(shortage.most_free(self.resource))
             yield f"The closest node, {shortage.closest}, has {free} free."
@@ -387,7 +373,5 @@ class RequestRaised(LacksRoom):
             action = f"Lower the request of {self.name} with the pod annotation {annotation}."
             yield ManualStep(action, in_template=True, approach=Approach.CORRECT)
         else:
-            yield ManualStep(
-                f"Lower the request of {self.name} in the webhook that injects it.",
-                approach=Approach.CORRECT,
-            )
+            action = f"Lower the request of {self.name} in the webhook that injects it."
+            yield ManualStep(action, approach=Approach.CORRECT)

@@ -29,7 +29,7 @@ from kschedx.explain.resources.shortage import Shortage
 from kschedx.fixes.commands import kubectl, log_command
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach, Edits
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.nodes import AddNode
 
 
@@ -82,14 +82,11 @@ class DevicesUnhealthy(Diagnosis):
         action = f"Read in the log of the device plugin on {self.node} why it holds devices back."
         actor = evidence.actor(*self.needs(evidence))
         if actor.pod is not None and actor.state is ActorState.READY:
-            yield ManualStep(action, command=log_command(actor.pod), changes=False)
+            yield reading_step(action, log_command(actor.pod))
         else:
-            find = kubectl(
-                "get", "pods", "--all-namespaces", f"--field-selector=spec.nodeName={self.node}"
-            )
-            yield ManualStep(
-                action, ("Its pod should be one of these.",), command=find, changes=False
-            )
+            on_node = f"--field-selector=spec.nodeName={self.node}"
+            find = kubectl("get", "pods", "--all-namespaces", on_node)
+            yield reading_step(action, find, "Its pod should be one of these.")
 
 
 _HUGE_PAGES: Final = "hugepages-"
@@ -163,9 +160,8 @@ class ResourceMissing(LacksRoom):
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
         silent: dict[str, list[NodeView]] = {}
-        for name, cause in evidence.causes.on_nodes_if(
-            InsufficientResource, lambda c: not c.allocatable
-        ):
+        absent = evidence.causes.on_nodes_if(InsufficientResource, lambda c: not c.allocatable)
+        for name, cause in absent:
             node, resource = evidence.cluster.nodes[name], cause.resource
             if resource in KUBELET_RESOURCES and resource not in node.node.status.allocatable:
                 silent.setdefault(resource, []).append(node)
@@ -181,14 +177,10 @@ class ResourceMissing(LacksRoom):
             )
 
     def lack(self, evidence: Evidence) -> str:
-        shortage = shortage_of(evidence)
-        if shortage.others:
-            return about_nodes(
-                shortage, evidence, *(f"{v} no {self.resource}" for v in ("has", "have"))
-            )
-        return (
-            f"no node{' that it may use' if evidence.funnel.excluded else ''} has {self.resource}"
-        )
+        if shortage_of(evidence).others:
+            return about_nodes(evidence, f"has no {self.resource}", f"have no {self.resource}")
+        allowed = " that it may use" if evidence.funnel.excluded else ""
+        return f"no node{allowed} has {self.resource}"
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         need = evidence.unit(self.resource).number(shortage.need(self.resource), needed=True)
@@ -228,11 +220,10 @@ class ResourceMissing(LacksRoom):
             )
         elif self.resource in KUBELET_RESOURCES:
             node = shortage_of(evidence).nodes[0]
-            yield ManualStep(
+            yield reading_step(
                 f"Find out why the kubelet does not report {self.resource}: read its log and its configuration on {node}.",
-                ("A new node that is set up in the same way would probably lack it too.",),
-                confirm=kubectl("describe", "node", node),
-                changes=False,
+                kubectl("describe", "node", node),
+                "A new node that is set up in the same way would probably lack it too.",
             )
         else:
             yield from self._plugin_steps(evidence)
@@ -244,10 +235,9 @@ class ResourceMissing(LacksRoom):
             yield ManualStep(actor.known.check)
         elif actor.state is ActorState.READY and actor.pod:
             action = f"If {actor.node} has the hardware, find out why the plugin misses it."
-            repair = f"Repair the device plugin on {actor.node}."
-            yield ManualStep(
-                repair if self.hardware else action, notes, confirm=log_command(actor.pod)
-            )
+            if self.hardware:
+                action = f"Repair the device plugin on {actor.node}."
+            yield ManualStep(action, notes, confirm=log_command(actor.pod))
         elif actor.program is None:
             where = few_names(self.hardware) or "the nodes that have the hardware, if there are any"
             verb = "Install" if actor.state is ActorState.ABSENT else "Install or repair"

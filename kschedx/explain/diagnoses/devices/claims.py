@@ -8,7 +8,7 @@ from kschedx.api.similar import closest_names
 from kschedx.api.words import agree, few_names
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.engine.causes import devices
-from kschedx.explain.diagnoses.common_steps import edit_step, events_step
+from kschedx.explain.diagnoses.common_steps import advise_waiting, edit_step, events_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import early_causes, if_tried, is_short, plain
 from kschedx.explain.evidence import Evidence
@@ -92,11 +92,10 @@ class DeviceClaimNotCreated(Diagnosis):
             template = evidence.snapshot.get(ResourceClaimTemplate, key) or evidence.pod
             yield controller_need(evidence, template, certain=evidence.has_no_events)
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def outlook(self, evidence: Evidence) -> Iterable[str]:
         if self.exists is False:
-            yield NOTHING_HELPS
-        else:
-            yield from controller_outlook(self.needs(evidence), "That normally takes seconds.")
+            return (NOTHING_HELPS,)
+        return controller_outlook(self.needs(evidence), "That normally takes seconds.")
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         pod = evidence.pod
@@ -221,10 +220,8 @@ class DevicesOutOfReach(Diagnosis):
         return None if cause is None else cls(cause.claim, cause.where, cause.pods)
 
     def reason(self, evidence: Evidence) -> str:
-        where = few_names(self.where, "or")
-        return (
-            f"its claim {evidence.name(self.claim)} has its devices on {where}, which it cannot use"
-        )
+        claim, where = evidence.name(self.claim), few_names(self.where, "or")
+        return f"its claim {claim} has its devices on {where}, which it cannot use"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield "No other node can reach these devices."
@@ -243,9 +240,7 @@ class DevicesOutOfReach(Diagnosis):
             action = "Give the pod a claim of its own, if it need not share these devices."
             yield ManualStep(action, approach=Approach.GIVE_UP)
         else:
-            yield ManualStep(
-                "Wait for the scheduler's next attempt.", changes=False, approach=Approach.WAIT
-            )
+            yield advise_waiting("Wait for the scheduler's next attempt.")
 
 
 _STEPS: Final = {

@@ -39,7 +39,7 @@ from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.snapshot.snapshot import key_of
 
 
@@ -125,8 +125,7 @@ def search_sentence(evidence: Evidence) -> Iterator[str]:
 _DRIVER: Final = lazy_compile(r"""device\.driver\s*==\s*['"]([^'"]+)['"]""")
 
 
-def drivers_of(device_class: str, cluster: ClusterView) -> tuple[str, ...]:
-    """Return the driver names that appear in the selectors of a DeviceClass."""
+def _drivers_of(device_class: str, cluster: ClusterView) -> tuple[str, ...]:
     item = cluster.snapshot.get(DeviceClass, device_class)
     selectors = item.spec.selectors if item is not None else ()
     texts = [selector.cel.expression for selector in selectors if selector.cel is not None]
@@ -151,20 +150,6 @@ def missing_plugin(need: Need, evidence: Evidence) -> Iterator[Remark]:
         reports=need.name,
         node_count=len(need.nodes),
     )
-
-
-def device_plugin_remarks(evidence: Evidence) -> Iterator[Remark]:
-    """Yield remarks on the extended resources that nodes do not report, or report as unhealthy."""
-    cluster = evidence.cluster
-    silent: dict[str, list[str]] = {}
-    lacking = evidence.causes.on_nodes_if(InsufficientResource, lambda c: is_extended(c.resource))
-    for name, short in lacking:
-        node = cluster.nodes[name]
-        yield from _unhealthy(node, short.resource)
-        if short.resource not in node.node.status.capacity:
-            silent.setdefault(short.resource, []).append(name)
-    for resource, nodes in silent.items():
-        yield from missing_plugin(Need(NeedKind.RESOURCE, resource, tuple(nodes)), evidence)
 
 
 def _unhealthy(node: NodeView, resource: str) -> Iterator[Remark]:
@@ -203,11 +188,20 @@ class NoDevicesPublished(Diagnosis):
         if shortage is None or shortage.most:
             return None
         device_class = shortage.request.device_class
-        return cls(device_class, drivers_of(device_class, evidence.cluster))
+        return cls(device_class, _drivers_of(device_class, evidence.cluster))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        yield from device_plugin_remarks(evidence)
+        """Yield remarks on the devices that nodes do not report, or report as unhealthy."""
+        silent: dict[str, list[str]] = {}
+        short = evidence.causes.on_nodes_if(InsufficientResource, lambda c: is_extended(c.resource))
+        for name, cause in short:
+            node = evidence.cluster.nodes[name]
+            yield from _unhealthy(node, cause.resource)
+            if cause.resource not in node.node.status.capacity:
+                silent.setdefault(cause.resource, []).append(name)
+        for resource, nodes in silent.items():
+            yield from missing_plugin(Need(NeedKind.RESOURCE, resource, tuple(nodes)), evidence)
         for need in _needed_drivers(evidence):
             yield from missing_plugin(need, evidence)
 
@@ -258,7 +252,7 @@ def _needed_drivers(evidence: Evidence) -> Iterator[Need]:
     silent: dict[str, list[str]] = {}
     for name, cause in evidence.causes.on_nodes(devices.TooFewDevices):
         for request in cause.lacking:
-            for driver in () if request.groups else drivers_of(request.device_class, cluster):
+            for driver in () if request.groups else _drivers_of(request.device_class, cluster):
                 silent.setdefault(driver, []).append(name)
     for driver, nodes in silent.items():
         yield Need(NeedKind.DEVICES, driver, tuple(nodes), certain=len(nodes) == len(cluster.nodes))
@@ -298,8 +292,7 @@ class DevicesInUse(Diagnosis):
         )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        shortage = DeviceShortage.of(evidence)
-        assert shortage is not None
+        shortage = _shortage(evidence)
         count = shortage.request.count
         wanted = (
             "all matching devices of a node" if count is None else format_count(count, "device")
@@ -409,20 +402,20 @@ class UnsuitableDevices(Diagnosis):
         return any(not isinstance(g.cause, devices.TooFewDevices) for g in evidence.funnel.groups)
 
     def outlook(self, evidence: Evidence) -> Iterable[str]:
-        if self.obstacle == Tainted.code:
-            return default_outlook(evidence, "It waits until the taint is removed.")
-        return default_outlook(evidence)
+        is_tainted = self.obstacle == Tainted.code
+        return default_outlook(
+            evidence, "It waits until the taint is removed." if is_tainted else ""
+        )
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         slices = kubectl("get", "resourceslices", "-o", "yaml")
         match _main_obstacle(_shortage(evidence)):
             case Tainted(rule=rule):
                 who = f"DeviceTaintRule {rule}" if rule else "the driver"
-                yield ManualStep(
+                yield reading_step(
                     f"Find out why {who} has tainted the devices on {self.node}.",
-                    ("They may be faulty.",),
-                    command=kubectl("describe", "devicetaintrule", rule) if rule else slices,
-                    changes=False,
+                    kubectl("describe", "devicetaintrule", rule) if rule else slices,
+                    "They may be faulty.",
                 )
             case FeatureOff(gate=gate):
                 yield ManualStep(
@@ -441,7 +434,6 @@ _COMBINED: Final = (ConstraintViolated, TakenByThisPod, type(None))
 
 
 def _claimed(shortage: DeviceShortage) -> str:
-    """Describe the devices that the pod's claims request."""
     others = len(best_alternatives(shortage.cause.requests)) - 1
     if others <= 1:
         return shortage.cause.describe_requests()

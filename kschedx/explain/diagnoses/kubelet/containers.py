@@ -27,10 +27,10 @@ from kschedx.explain.diagnoses.kubelet.placed import (
     report_sentence,
     since_placed,
     step_for,
+    symptom_of,
 )
 from kschedx.explain.diagnoses.nodes.labels import required_expressions
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.outlook import HAS_A_NODE
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.commands import log_command
@@ -40,8 +40,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import AddNodeSelector
 
 
-def pull_error(progress: StartProgress) -> Reported | None:
-    """Return why the pull of an image fails; None if no pull fails."""
+def _pull_error(progress: StartProgress) -> Reported | None:
     return progress.error if progress.error and progress.error.reason in IMAGE_ERRORS else None
 
 
@@ -67,21 +66,15 @@ class ImageNotPulled(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        error, container = pull_error(progress), progress.container
+        error, container = _pull_error(progress), progress.container
         if error is None or container is None:
             return None
         node = evidence.pod.spec.node_name
         return cls(node, container.name, container.image, error.reason, phrase_of(error))
 
-    def _report(self, evidence: Evidence) -> Reported:
-        error = pull_error(progress_of(evidence))
-        assert error is not None
-        return error
-
     def _case(self, evidence: Evidence) -> Failure:
-        return PULL_FAILURES.get(self.error) or PULL_FAILURES.get(
-            self._report(evidence).meaning, UNKNOWN_PULL_FAILURE
-        )
+        by_meaning = PULL_FAILURES.get(symptom_of(evidence).meaning, UNKNOWN_PULL_FAILURE)
+        return PULL_FAILURES.get(self.error, by_meaning)
 
     def _node_has_image(self, evidence: Evidence) -> bool:
         """Return whether the node's status lists the image, so that the pull may be needless."""
@@ -95,25 +88,22 @@ class ImageNotPulled(PlacedDiagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield f"Container {self.container} needs the image {self.image}."
-        yield report_sentence(self._report(evidence))
+        yield report_sentence(symptom_of(evidence))
         for need in self.needs(evidence):
             yield f"It also cannot find one of the pod's imagePullSecrets{need.name.partition(' ')[2] and f', {need.name}'}."
         if self._node_has_image(evidence):
             yield "The node's status already lists this image."
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        if event := latest_event(
-            evidence.snapshot, evidence.pod, "FailedToRetrieveImagePullSecret"
-        ):
+        reason = "FailedToRetrieveImagePullSecret"
+        if event := latest_event(evidence.snapshot, evidence.pod, reason):
             phrase = event.phrase(Meaning.MISSING_SECRET)
             yield Need(NeedKind.OBJECT, f"Secret {''.join(phrase.names) if phrase else ''}")
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
-        if self._report(evidence).meaning in (Meaning.RATE_LIMITED, Meaning.TIMED_OUT):
-            yield "Waiting may help, as the kubelet tries again at least every 5 minutes."
-        else:
-            yield "Waiting will not help." if self.error in PULL_FAILURES else RETRIES
-        yield HAS_A_NODE
+    def on_waiting(self, evidence: Evidence) -> str:
+        if symptom_of(evidence).meaning in (Meaning.RATE_LIMITED, Meaning.TIMED_OUT):
+            return "Waiting may help, as the kubelet tries again at least every 5 minutes."
+        return "Waiting will not help." if self.error in PULL_FAILURES else RETRIES
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield remedy_step(self._case(evidence), evidence)
@@ -137,7 +127,7 @@ class WrongPlatform(PlacedDiagnosis):
 
     code = "wrong-platform"
     helps = "Select nodes by kubernetes.io/os or kubernetes.io/arch, or build the image for the platform."
-    fixed_outlook = ("Waiting will not help, as a pod never moves to another node.", HAS_A_NODE)
+    waiting = "Waiting will not help, as a pod never moves to another node."
 
     image: str
     os: str
@@ -147,7 +137,7 @@ class WrongPlatform(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        error, pod = pull_error(progress), evidence.pod
+        error, pod = _pull_error(progress), evidence.pod
         if error is None or progress.container is None:
             return None
         node = evidence.snapshot.get(Node, pod.spec.node_name)
@@ -171,10 +161,8 @@ class WrongPlatform(PlacedDiagnosis):
         return f"its image {exists} for the node's platform {platform}".rstrip()
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        error = pull_error(progress_of(evidence))
-        assert error is not None
         yield f"The node cannot pull {self.image}."
-        yield report_sentence(error)
+        yield report_sentence(symptom_of(evidence))
         if not _selects(evidence.pod, self._key()):
             yield f"The scheduler does not look at images, and the pod does not select {self._key()}."
 
@@ -184,16 +172,12 @@ class WrongPlatform(PlacedDiagnosis):
         others = [value for value in values if value != own]
         if own and others and not _selects(evidence.pod, key):
             value = max(sorted(set(others)), key=others.count)
-            action = f"Add the nodeSelector {key}: {value} to {evidence.workload_of(evidence.pod)}."
+            action = f"Add the nodeSelector {key}: {value} to {evidence.own_workload}."
             edits = (AddNodeSelector(key, value),)
             yield ManualStep(action, edits=edits, in_template=True, approach=Approach.JOIN)
         else:
-            yield step_for(
-                evidence,
-                "Use an image that is built for this node's platform.",
-                in_template=True,
-                approach=Approach.CORRECT,
-            )
+            action = "Use an image that is built for this node's platform."
+            yield step_for(evidence, action, in_template=True, approach=Approach.CORRECT)
 
 
 def _selects(pod: Pod, key: str) -> bool:
@@ -202,6 +186,7 @@ def _selects(pod: Pod, key: str) -> bool:
     return not keys.isdisjoint((key, f"beta.{key}"))
 
 
+_REASONS: Final = ("CreateContainerConfigError", *VOLUME_EVENTS)
 _MEANINGS: Final = (Meaning.MISSING_KEY, Meaning.MISSING_SECRET, Meaning.MISSING_CONFIG_MAP)
 
 
@@ -210,7 +195,7 @@ class MissingConfiguration(PlacedDiagnosis):
 
     code = "missing-configuration"
     helps = "Create the object or key, or correct its name in the pod's template."
-    fixed_outlook = ("The kubelet keeps trying, and continues as soon as it exists.", HAS_A_NODE)
+    waiting = "The kubelet keeps trying, and continues as soon as it exists."
 
     kind: str
     name: str
@@ -224,11 +209,8 @@ class MissingConfiguration(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        reported = progress.error or progress.setback
-        if reported is None or reported.reason not in (
-            "CreateContainerConfigError",
-            *VOLUME_EVENTS,
-        ):
+        reported = progress.symptom
+        if reported is None or reported.reason not in _REASONS:
             return None
         phrase = reported.phrase(*_MEANINGS)
         if phrase is None or progress.normal:
@@ -268,7 +250,7 @@ class MissingConfiguration(PlacedDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         what = f"{self.kind} {self.name}" if self.name else f"the {self.kind}"
         create = f"Add the key to {what}" if self.lacks_key else f"Create {what}"
-        action = f"{create}, or correct the name in {evidence.workload_of(evidence.pod)}."
+        action = f"{create}, or correct the name in {evidence.own_workload}."
         note = f"The pod can only use a {self.kind} of namespace {evidence.pod.namespace}."
         if self.for_driver:
             action = f"{create}, or correct the reference to it in the volume."
@@ -298,7 +280,7 @@ class MemoryLimitTooLow(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        failure = progress.error or progress.setback
+        failure = progress.symptom
         if failure is None or failure.reason not in RUNTIME_FAILURES or progress.normal:
             return None
         meanings = {own.meaning for own in failure.phrases}
@@ -321,26 +303,19 @@ class MemoryLimitTooLow(PlacedDiagnosis):
             yield f"For memory, {meant.explanation}, so {meant.amount} was probably meant."
         else:
             yield "The container runtime needs memory for the start, and that counts against the limit."
-        yield report_sentence(_failure(evidence))
+        yield report_sentence(symptom_of(evidence))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if meant := meant_memory(self.limit):
             place = "resources/(limits|requests)/memory"  # the request defaults to the limit
             yield edit_step(CorrectValue("memory limit", self.limit, meant.amount, place), evidence)
             return
-        whose = evidence.workload_of(evidence.pod)
+        whose = evidence.own_workload
         if self.container:
             whose = f"container {self.container} in {whose}"
         to = ", for example to 64Mi" * (amount(MEMORY, self.limit) < TINY_MEMORY_LIMIT)
         action = f"Raise the memory limit of {whose}{to}."
         yield step_for(evidence, action, in_template=True, approach=Approach.CORRECT)
-
-
-def _failure(evidence: Evidence) -> Reported:
-    progress = progress_of(evidence)
-    failure = progress.error or progress.setback
-    assert failure is not None
-    return failure
 
 
 def _bytes(container: Container) -> int:
@@ -374,17 +349,13 @@ class InitContainerUnfinished(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        container, error = progress.container, progress.error
-        if (
-            progress.normal
-            or container is None
-            or container not in evidence.pod.spec.init_containers
-        ):
+        container, error, pod = progress.container, progress.error, evidence.pod
+        if progress.normal or container is None or container not in pod.spec.init_containers:
             return None
         if error is not None and error.reason != "CrashLoopBackOff":
             return None
         fails = error is not None or progress.restarts > 0
-        node = evidence.pod.spec.node_name
+        node = pod.spec.node_name
         actor = evidence.actor(Need(NeedKind.SERVICE, container.name, (node,)))
         waits_for = evidence.workload_of(actor.pod) if actor.is_broken and actor.pod else ""
         return cls(node, container.name, progress.restarts, fails, container.restartable, waits_for)
@@ -404,19 +375,14 @@ class InitContainerUnfinished(PlacedDiagnosis):
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield self.need(NeedKind.SERVICE, self.container)
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
-        yield RETRIES if self.fails else "Waiting helps only if the container is making progress."
-        yield HAS_A_NODE
+    def on_waiting(self, evidence: Evidence) -> str:
+        return RETRIES if self.fails else "Waiting helps only if the container is making progress."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        pod = evidence.pod
         question = "why it fails" if self.fails else "what it waits for"
-        yield ManualStep(
-            f"Read the log of {self.container} to see {question}.",
-            confirm=log_command(pod, self.container),
-            changes=False,
-            always=True,
-        )
+        action = f"Read the log of {self.container} to see {question}."
+        log = log_command(evidence.pod, self.container)
+        yield ManualStep(action, confirm=log, changes=False, always=True)
 
 
 class ContainerNotCreated(PlacedDiagnosis):
@@ -444,30 +410,24 @@ class ContainerNotCreated(PlacedDiagnosis):
     def reason(self, evidence: Evidence) -> str:
         if self.may_be_root:
             return f"it sets runAsNonRoot, but container {self.container} could run as root"
-        if _fails_at_sub_path(evidence):
+        if symptom_of(evidence).meaning is Meaning.BAD_SUB_PATH:
             return SUB_PATH.cause
         return f"the kubelet cannot start its container {self.container}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        error = progress_of(evidence).error
         if self.may_be_root:
             yield "The kubelet only accepts a user that is given as a number other than 0."
-        elif error is not None:
-            yield report_sentence(error)
+        else:
+            yield report_sentence(symptom_of(evidence))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        workload = evidence.workload_of(evidence.pod)
+        workload = evidence.own_workload
         action = f"Read the kubelet's whole message, and correct what it names in {workload}."
         if self.may_be_root:
             action = (
                 f"Set securityContext.runAsUser in {workload} to a user that the image supports."
             )
-        elif _fails_at_sub_path(evidence):
+        elif symptom_of(evidence).meaning is Meaning.BAD_SUB_PATH:
             yield remedy_step(SUB_PATH, evidence)
             return
         yield step_for(evidence, action, approach=Approach.CORRECT)
-
-
-def _fails_at_sub_path(evidence: Evidence) -> bool:
-    error = progress_of(evidence).error
-    return error is not None and error.meaning is Meaning.BAD_SUB_PATH

@@ -9,8 +9,9 @@ from kschedx.api.pod import MIRROR
 from kschedx.api.words import format_count
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.events import events_of, latest_event
-from kschedx.cluster.ownership import is_one_per_node, template_owner
-from kschedx.explain.diagnoses.common_steps import recreate_step
+from kschedx.cluster.ownership import is_one_per_node
+from kschedx.ecosystem.taints import NOT_READY, UNREACHABLE
+from kschedx.explain.diagnoses.common_steps import events_step, recreate_step
 from kschedx.explain.diagnoses.kubelet.placed import (
     PlacedDiagnosis,
     progress_of,
@@ -19,12 +20,11 @@ from kschedx.explain.diagnoses.kubelet.placed import (
 )
 from kschedx.explain.diagnoses.nodes.state import condition_of
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.outlook import HAS_A_NODE
 from kschedx.explain.needs import AGENT_SECONDS, Need, NeedKind
 from kschedx.explain.reported.placement import StartProgress
-from kschedx.fixes.commands import describe_command, kubectl
+from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach, Edits
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.placement import DropNodeName
 
 _REASONS: Final = {
@@ -32,10 +32,7 @@ _REASONS: Final = {
     "Unknown": "its node has stopped reporting",
     "False": "its node is not Ready",
 }
-_TAINTS: Final = {
-    "Unknown": "node.kubernetes.io/unreachable",
-    "False": "node.kubernetes.io/not-ready",
-}
+_TAINTS: Final = {"Unknown": UNREACHABLE, "False": NOT_READY}
 
 
 class OwnNodeDown(PlacedDiagnosis):
@@ -55,10 +52,7 @@ class OwnNodeDown(PlacedDiagnosis):
         explained = progress.container is not None or progress.setback is not None
         not_ready = progress.node_ready == "False" and not explained and not progress.normal
         if progress.node_down or not_ready:
-            node, owner = (
-                evidence.pod.spec.node_name,
-                template_owner(evidence.pod, evidence.snapshot),
-            )
+            node, owner = evidence.pod.spec.node_name, evidence.template_owner
             pinned = owner is not None and owner.template.spec.node_name == node
             return cls(node, progress.node_ready, pinned)
         return None
@@ -70,8 +64,7 @@ class OwnNodeDown(PlacedDiagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.pinned and self.ready == "Gone":
-            workload = evidence.workload_of(evidence.pod)
-            yield f"So the pods of {workload} bypass the scheduler, and no kubelet starts them."
+            yield f"So the pods of {evidence.own_workload} bypass the scheduler, and no kubelet starts them."
             return
         if self.ready == "Gone":
             yield "The node was deleted, or spec.nodeName names a node that never existed."
@@ -80,31 +73,31 @@ class OwnNodeDown(PlacedDiagnosis):
         else:
             yield "The node's kubelet reports a fault, and has not started the pod."
         if self.pinned:
-            yield f"{evidence.workload_of(evidence.pod)} ties its pods to that node with nodeName."
+            yield f"{evidence.own_workload} ties its pods to that node with nodeName."
         else:
             yield "A pod never moves to another node."
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         pod = evidence.pod
         replaced = pod.metadata.controller is not None and not is_one_per_node(pod)
         then = "its controller creates another" if replaced else "nothing replaces it"
         if self.pinned:
             until = "joins the cluster" if self.ready == "Gone" else "recovers"
-            yield f"Waiting helps only if {self.node} {until}, as each replacement gets that node too."
-        elif self.ready == "Gone":
-            yield f"Kubernetes normally deletes such a pod within minutes, and {then}."
-        elif any(
+            return f"Waiting helps only if {self.node} {until}, as each replacement gets that node too."
+        if self.ready == "Gone":
+            return f"Kubernetes normally deletes such a pod within minutes, and {then}."
+        if any(
             own.key in ("", _TAINTS[self.ready])
             and own.effect in ("", NO_EXECUTE)
             and own.toleration_seconds is None
             for own in pod.spec.tolerations
         ):
-            yield "It waits until the node recovers, because it tolerates this state without limit."
-        elif (down := self._down_seconds(evidence)) > AGENT_SECONDS:
-            yield f"Kubernetes has not evicted the pod in {format_age(down)}, so waiting may not help."
-        else:
-            yield "Unless the node recovers, Kubernetes normally evicts the pod after a few minutes."
-        yield HAS_A_NODE
+            return (
+                "It waits until the node recovers, because it tolerates this state without limit."
+            )
+        if (down := self._down_seconds(evidence)) > AGENT_SECONDS:
+            return f"Kubernetes has not evicted the pod in {format_age(down)}, so waiting may not help."
+        return "Unless the node recovers, Kubernetes normally evicts the pod after a few minutes."
 
     def _down_seconds(self, evidence: Evidence) -> int:
         ready = condition_of(evidence.cluster.nodes[self.node].node, "Ready")
@@ -196,12 +189,8 @@ class NotStarted(PlacedDiagnosis):
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self:
         sandbox = evidence.pod.condition("PodReadyToStartContainers")
         ready = None if sandbox is None else sandbox.status == "True"
-        return cls(
-            evidence.pod.spec.node_name,
-            progress.pulling,
-            ready,
-            was_interrupted(progress, evidence),
-        )
+        interrupted = _was_interrupted(progress, evidence)
+        return cls(evidence.pod.spec.node_name, progress.pulling, ready, interrupted)
 
     def reason(self, evidence: Evidence) -> str:
         if self.pulling:
@@ -223,10 +212,8 @@ class NotStarted(PlacedDiagnosis):
                 yield f"Since then {self.node} has become Ready again, as after a reboot."
             return
         # Many kubelets update the condition only after the first pull, so False does not exclude it.
-        steps = (
-            "an image" if self.sandbox_ready else "a volume, its sandbox and network, or an image"
-        )
-        yield f"It probably waits for {steps}."
+        earlier = "" if self.sandbox_ready else "a volume, its sandbox and network, or "
+        yield f"It probably waits for {earlier}an image."
         if Event.__name__ in evidence.snapshot.unread:
             yield "Only its events can tell more, and kschedx could not list them."
         elif evidence.has_no_events:
@@ -238,23 +225,20 @@ class NotStarted(PlacedDiagnosis):
         if not (self.pulling or self.sandbox_ready or evidence.pod.spec.host_network):
             yield self.need(NeedKind.NETWORK, "")
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         if progress_of(evidence).seconds is None:
-            yield "Waiting helps if the pod is only a few minutes old, which the input does not show."
-        elif self.pulling:
-            yield "Waiting helps if the pull is making progress."
-        else:
-            yield "After this long, waiting will probably not help."
-        yield HAS_A_NODE
+            return (
+                "Waiting helps if the pod is only a few minutes old, which the input does not show."
+            )
+        if self.pulling:
+            return "Waiting helps if the pull is making progress."
+        return "After this long, waiting will probably not help."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        read = ManualStep(
-            f"Read the pod's events, and then the kubelet's log on {self.node}.",
-            confirm=describe_command(evidence.pod),
-            changes=False,
-        )
+        log = f"the kubelet's log on {self.node}"
+        read = events_step(evidence, f"Read the pod's events, and then {log}.")
         if evidence.has_no_events:
-            read = ManualStep(f"Read the kubelet's log on {self.node}.", changes=False)
+            read = reading_step(f"Read {log}.")
         stuck = progress_of(evidence).seconds is not None and not self.pulling
         delete = deletion_steps(evidence) if stuck else ()
         # Without any event of the pod, an error that a new pod would meet too may be unseen.
@@ -262,8 +246,7 @@ class NotStarted(PlacedDiagnosis):
         yield from (*delete, read) if informed else (read, *delete)
 
 
-def was_interrupted(progress: StartProgress, evidence: Evidence) -> bool:
-    """Return whether the pod's sandbox or its node seems to have restarted."""
+def _was_interrupted(progress: StartProgress, evidence: Evidence) -> bool:
     if latest_event(evidence.snapshot, evidence.pod, "SandboxChanged"):
         return True
     view = evidence.cluster.nodes.get(evidence.pod.spec.node_name)
@@ -311,22 +294,20 @@ class KubeletSilent(PlacedDiagnosis):
         if sign := _sign_of_a_miss(evidence):
             yield f"{sign}, so the kubelet has probably missed this pod."
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         progress = progress_of(evidence)
         if progress.exact or progress.seconds:
-            yield "Waiting will probably not help."
-        else:
-            yield "Waiting will probably not help, unless the pod is only seconds old."
-        yield HAS_A_NODE
+            return "Waiting will probably not help."
+        return "Waiting will probably not help, unless the pod is only seconds old."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if _sign_of_a_miss(evidence):
             yield from deletion_steps(evidence)
-        action = f"Read the kubelet's log on {self.node}, for example with journalctl -u kubelet."
-        then = (
-            "If it does not mention the pod, restart the kubelet. Running containers keep running."
+        yield reading_step(
+            f"Read the kubelet's log on {self.node}, for example with journalctl -u kubelet.",
+            "",
+            "If it does not mention the pod, restart the kubelet. Running containers keep running.",
         )
-        yield ManualStep(action, (then,), changes=False)
 
 
 def _sign_of_a_miss(evidence: Evidence) -> str:
@@ -343,4 +324,4 @@ def _sign_of_a_miss(evidence: Evidence) -> str:
     )
     if any(age is not None and age < progress.seconds for age in ages):
         return "Newer pods have been picked up there"
-    return "The node seems to have restarted since" if was_interrupted(progress, evidence) else ""
+    return "The node seems to have restarted since" if _was_interrupted(progress, evidence) else ""

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.words import agree, as_sentence, few_names
+from kschedx.api.words import agree, as_sentence, noun_and_names
 from kschedx.cluster.clock import CONTROLLER_SECONDS
 from kschedx.cluster.events import Reported
 from kschedx.cluster.health import fault_of
@@ -21,7 +21,7 @@ from kschedx.explain.rejections.funnel_rows import ClosestNode
 from kschedx.explain.reported.placement import is_rejected, node_readiness, rejection_reason
 from kschedx.fixes.commands import describe_command, kubectl
 from kschedx.fixes.edits.edit import Approach
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 _SCHEDULER_CHECKS: Final = (OUT_OF, "NodeAffinity", "NodePorts", "TaintToleration")
 """Prefixes of those reasons of the kubelet to reject a pod that the scheduler checks too."""
@@ -105,16 +105,13 @@ class RejectedByKubelet(Diagnosis):
                 approach=Approach.CORRECT,
             )
         elif self.error.startswith(_SCHEDULER_CHECKS):
-            yield ManualStep(
-                f"If this happens again, look for a restart, a static pod or a second scheduler on {self.node}.",
-                confirm=kubectl("describe", "node", self.node),
-                changes=False,
-            )
+            action = f"If this happens again, look for a restart, a static pod or a second scheduler on {self.node}."
+            yield reading_step(action, kubectl("describe", "node", self.node))
         else:
-            yield ManualStep(
-                "Read the kubelet's whole message, and correct the pod or the node that it names.",
-                confirm=describe_command(evidence.pod),
+            action = (
+                "Read the kubelet's whole message, and correct the pod or the node that it names."
             )
+            yield ManualStep(action, confirm=describe_command(evidence.pod))
 
 
 class Finished(Diagnosis):
@@ -132,10 +129,8 @@ class Finished(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        pod = evidence.pod
-        return (
-            cls(pod.status.phase, pod.spec.node_name, pod.status.reason) if pod.terminal else None
-        )
+        pod, status = evidence.pod, evidence.pod.status
+        return cls(status.phase, pod.spec.node_name, status.reason) if pod.terminal else None
 
     def state(self, evidence: Evidence) -> str:
         return f"has {self.phase.lower()}"
@@ -182,10 +177,9 @@ class BeingDeleted(Diagnosis):
         return finalizer_needs(evidence.pod, evidence)
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
-        count = len(self.finalizers)
-        if count:
-            names = f"{agree(count, 'finalizer', 'finalizers')} {few_names(self.finalizers)}"
-            yield f"It stays at least until its {names} {agree(count, 'is', 'are')} removed."
+        if self.finalizers:
+            names = noun_and_names("finalizer", self.finalizers)
+            yield f"It stays at least until its {names} {agree(len(self.finalizers), 'is', 'are')} removed."
         elif self.node:
             yield "It stays until the kubelet has stopped it, or the node is deleted."
         elif (evidence.seconds_since(self.deadline) or 0) > CONTROLLER_SECONDS:
@@ -199,8 +193,7 @@ class BeingDeleted(Diagnosis):
             yield events_step(evidence, "Find out what holds the pod: a finalizer, or its node.")
 
 
-def placed_state(pod: Pod) -> str:
-    """Return the state of a pod that has a node and is not Pending, such as "is Running on n1"."""
+def _placed_state(pod: Pod) -> str:
     return f"is {'Running ' if pod.status.phase == 'Running' else ''}on {pod.spec.node_name}"
 
 
@@ -219,7 +212,7 @@ class HasANode(Diagnosis):
         return cls(pod.spec.node_name) if pod.spec.node_name and not pod.pending else None
 
     def state(self, evidence: Evidence) -> str:
-        return placed_state(evidence.pod)
+        return _placed_state(evidence.pod)
 
     def reason(self, evidence: Evidence) -> str:
         return ""
@@ -265,7 +258,7 @@ class NoLongerFits(Diagnosis):
         return cls(placement.node, tuple(dict.fromkeys(own.code for own in placement.drift)))
 
     def state(self, evidence: Evidence) -> str:
-        return placed_state(evidence.pod)
+        return _placed_state(evidence.pod)
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         drift = evidence.placement.drift if evidence.placement is not None else ()

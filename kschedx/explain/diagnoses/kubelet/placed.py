@@ -1,6 +1,7 @@
 """The base class and the shared sentences of the diagnoses for Pending pods that have a node."""
 
-from typing import Any, ClassVar, Final, Self
+from collections.abc import Iterable
+from typing import Any, Final, Self
 
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.events import Reported
@@ -20,7 +21,7 @@ RETRIES: Final = "The kubelet keeps trying, but waiting alone will probably not 
 class PlacedDiagnosis(Diagnosis):
     """A reason why a pod that has a node is still Pending."""
 
-    fixed_outlook: ClassVar[tuple[str, ...]] = (RETRIES, HAS_A_NODE)
+    waiting = RETRIES
     fixed_state = "is Pending on {node}"
 
     node: str
@@ -37,6 +38,13 @@ class PlacedDiagnosis(Diagnosis):
         """Return the diagnosis for a Pending pod that has a node, or None if it does not apply."""
         raise NotImplementedError
 
+    def on_waiting(self, evidence: Evidence) -> str:
+        """Return a sentence on whether waiting helps."""
+        return self.waiting
+
+    def outlook(self, evidence: Evidence) -> Iterable[str]:
+        return self.fixed_outlook or (self.on_waiting(evidence), HAS_A_NODE)
+
     def need(self, kind: NeedKind, name: str) -> Need:
         """Return something that the pod needs on its node."""
         return Need(kind, name, (self.node,))
@@ -44,9 +52,8 @@ class PlacedDiagnosis(Diagnosis):
 
 def progress_of(evidence: Evidence) -> StartProgress:
     """Return the pod's startup progress. Call it only for a Pending pod that has a node."""
-    assert evidence.placement is not None
-    assert evidence.placement.progress is not None
-    return evidence.placement.progress
+    assert evidence.progress is not None
+    return evidence.progress
 
 
 def phrase_of(reported: Reported | None) -> str:
@@ -57,9 +64,8 @@ def phrase_of(reported: Reported | None) -> str:
 def report_sentence(reported: Reported) -> str:
     """Return a sentence such as "The kubelet reports FailedMount", with a quote from the message."""
     who = "Kubernetes" if reported.reason == "FailedAttachVolume" else "The kubelet"
-    verb, times = (
-        ("has reported", f" {reported.times} times") if reported.times > 1 else ("reports", "")
-    )
+    verb = "has reported" if reported.times > 1 else "reports"
+    times = f" {reported.times} times" if reported.times > 1 else ""
     return f"{who} {verb} {reported.reason}{times}{reported.with_words}."
 
 
@@ -82,8 +88,8 @@ def remedy_step(failure: Failure, evidence: Evidence) -> ManualStep:
     return step_for(evidence, failure.remedy, changes=failure.changes, approach=approach)
 
 
-def setback_of(evidence: Evidence) -> Reported:
-    """Return the event on the pod's volumes or sandbox. Call it only for a pod that has one."""
-    setback = progress_of(evidence).setback
-    assert setback is not None
-    return setback
+def symptom_of(evidence: Evidence) -> Reported:
+    """Return the error of a container, or else the event on the volumes or the sandbox."""
+    symptom = progress_of(evidence).symptom
+    assert symptom is not None
+    return symptom

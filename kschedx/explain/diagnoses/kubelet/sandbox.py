@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final, Self
 
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.api.words import format_count, noun_and_names
 from kschedx.cluster.claims import bound_volumes, claim_name
 from kschedx.cluster.events import Reported
 from kschedx.cluster.ownership import is_one_per_node
@@ -22,11 +22,10 @@ from kschedx.explain.diagnoses.kubelet.placed import (
     progress_of,
     remedy_step,
     report_sentence,
-    setback_of,
     step_for,
+    symptom_of,
 )
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.outlook import HAS_A_NODE
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.edits.edit import Approach
@@ -52,17 +51,17 @@ class VolumeNotMounted(PlacedDiagnosis):
         return cls(evidence.pod.spec.node_name, event.reason, phrase_of(event))
 
     def reason(self, evidence: Evidence) -> str:
-        return _mount_failure(setback_of(evidence))[0]
+        return _mount_failure(symptom_of(evidence))[0]
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         pod = evidence.pod
-        yield report_sentence(setback_of(evidence))
+        yield report_sentence(symptom_of(evidence))
         if claims := [name for own in pod.spec.volumes if (name := claim_name(pod, own))]:
-            yield f"The pod uses {agree(len(claims), 'claim', 'claims')} {few_names(claims)}."
+            yield f"The pod uses {noun_and_names('claim', claims)}."
         yield "No container starts until all volumes are mounted."
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        event, volumes = setback_of(evidence), bound_volumes(evidence.pod, evidence.snapshot)
+        event, volumes = symptom_of(evidence), bound_volumes(evidence.pod, evidence.snapshot)
         drivers = [volume.spec.csi.driver for _, volume in volumes if volume.spec.csi is not None]
         drivers += [own.csi.driver for own in evidence.pod.spec.volumes if own.csi is not None]
         if phrase := event.phrase(Meaning.DRIVER_NOT_REGISTERED):
@@ -76,7 +75,7 @@ class VolumeNotMounted(PlacedDiagnosis):
             yield attachment if attaches else self.need(NeedKind.MOUNT, driver)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        yield remedy_step(_mount_failure(setback_of(evidence)), evidence)
+        yield remedy_step(_mount_failure(symptom_of(evidence)), evidence)
 
 
 def _mount_failure(event: Reported) -> Failure:
@@ -123,7 +122,7 @@ class NoIpAddress(PlacedDiagnosis):
         return cls(name, phrase, plugin is not None and (few or not plugin.per_node))
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        yield report_sentence(setback_of(evidence))
+        yield report_sentence(symptom_of(evidence))
         node = evidence.cluster.nodes.get(self.node)
         if self.may_be_stale:
             plugin = ADDRESS_PLUGINS[self.phrase]
@@ -139,18 +138,16 @@ class NoIpAddress(PlacedDiagnosis):
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield self.need(NeedKind.NETWORK, "")
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         where = "in that range" if self.may_be_stale else "for this node"
-        yield from (f"It waits until an address becomes free {where}.", HAS_A_NODE)
+        return f"It waits until an address becomes free {where}."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.may_be_stale:
             risk = "Releasing the address of a running pod lets two pods get the same one."
             yield step_for(evidence, ADDRESS_PLUGINS[self.phrase].release, risk)
-            yield ManualStep(
-                "If running pods hold all addresses, widen the range.",
-                approach=Approach.ADD_CAPACITY,
-            )
+            action = "If running pods hold all addresses, widen the range."
+            yield ManualStep(action, approach=Approach.ADD_CAPACITY)
             return
         yield step_for(
             evidence,
@@ -196,28 +193,27 @@ class SandboxNotCreated(PlacedDiagnosis):
         return cls(evidence.pod.spec.node_name, event.reason, phrase_of(event))
 
     def reason(self, evidence: Evidence) -> str:
-        return _case(setback_of(evidence))[0]
+        return _case(symptom_of(evidence))[0]
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        yield report_sentence(setback_of(evidence))
+        yield report_sentence(symptom_of(evidence))
         if _is_own_plugin(evidence):
             yield "This pod sets up that very plugin, so it waits for itself, and a restart does not help."
-        elif setback_of(evidence).phrase(Meaning.RUNTIME_STORAGE):
+        elif symptom_of(evidence).phrase(Meaning.RUNTIME_STORAGE):
             yield "No container starts until the pod has its sandbox."
         else:
             yield "No container starts until the pod has its sandbox and network."
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        event = setback_of(evidence)
+        event = symptom_of(evidence)
         meanings = {own.meaning for own in event.phrases}
-        unrelated = (
-            meanings & {*SANDBOX_FAILURES, Meaning.NO_ATTACHMENT} or _case(event) is _DEVICES
-        )
-        if not (unrelated or evidence.pod.spec.host_network or _is_own_plugin(evidence)):
+        if meanings & {*SANDBOX_FAILURES, Meaning.NO_ATTACHMENT} or _case(event) is _DEVICES:
+            return
+        if not (evidence.pod.spec.host_network or _is_own_plugin(evidence)):
             yield self.need(NeedKind.NETWORK, _plugin(event))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        event = setback_of(evidence)
+        event = symptom_of(evidence)
         if _is_own_plugin(evidence):
             yield step_for(
                 evidence,
@@ -237,7 +233,7 @@ def _plugin(event: Reported) -> str:
 
 def _is_own_plugin(evidence: Evidence) -> bool:
     """Return whether the pod itself belongs to the CNI plugin that fails to set up its network."""
-    pod, event = evidence.pod, setback_of(evidence)
+    pod, event = evidence.pod, symptom_of(evidence)
     is_agent = is_one_per_node(pod) and _plugin(event) and _plugin(event) in pod.name
     return bool(is_agent) and event.meaning is not Meaning.NO_ATTACHMENT
 

@@ -38,7 +38,7 @@ from kschedx.fixes.commands import kschedx
 from kschedx.fixes.edits.corrections import CorrectValue, LookInNamespace
 from kschedx.fixes.edits.deletions import DeletePods
 from kschedx.fixes.edits.edit import Approach, Edits
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.placement import DropPodAffinity, WidenPodAffinity
 
 
@@ -69,7 +69,7 @@ class PartnerPending(Diagnosis):
         return cls(cause.topology_key, cause.selector, partners, mutual)
 
     def reason(self, evidence: Evidence) -> str:
-        names = few_names([evidence.name(key) for key in self.partners], "or")
+        names = evidence.names(self.partners, "or")
         return f"it must run next to {names}, which {agree(len(self.partners), 'is', 'are')} Pending too"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
@@ -85,13 +85,11 @@ class PartnerPending(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         partner = self.partners[0]
         if self.mutual:
-            yield ManualStep(
-                "Remove the pod affinity from one of the two, so that it starts first.",
-                approach=Approach.GIVE_UP,
-            )
+            action = "Remove the pod affinity from one of the two, so that it starts first."
+            yield ManualStep(action, approach=Approach.GIVE_UP)
         else:
             action = f"Find out why {evidence.name(partner)} is Pending."
-            yield ManualStep(action, confirm=kschedx("why", partner), changes=False)
+            yield reading_step(action, kschedx("why", partner))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -163,10 +161,10 @@ class NoPartner(Diagnosis):
 
 def unmatched_affinity(evidence: Evidence) -> NoPodToBeNear | None:
     """Return why the pod is rejected, if its required pod affinity matches no pod in the cluster."""
-    if evidence.attempt.winners or not evidence.causes.examples(NoPodToBeNear):
+    left = evidence.left
+    if not left or left[0].stage.permanent or not evidence.causes.examples(NoPodToBeNear):
         return None
-    left = evidence.funnel.left
-    for group in () if not left or left[0].stage.permanent else left:
+    for group in left:
         for cause in evidence.causes.by_node[group.nodes[0]]:
             if isinstance(cause, NoPodToBeNear) and not cause.elsewhere:
                 return cause
@@ -187,9 +185,8 @@ def _misspelling(evidence: Evidence) -> CorrectValue | None:
     namespaces, pairs = {own.namespace for own in placed}, list[tuple[str, str, str]]()
     near = pod.spec.affinity and pod.spec.affinity.pod_affinity
     for term in near.required if near else ():
-        pairs += [
-            ("namespace", own, meant_name(own, namespaces - {own})) for own in term.namespaces
-        ]
+        for name in term.namespaces:
+            pairs.append(("namespace", name, meant_name(name, namespaces - {name})))
         there = [own for own in placed if own.namespace in (term.namespaces or [pod.namespace])]
         for unmet in unmet_labels(term.label_selector, {}):
             if meant := correction_of(unmet, there):
@@ -201,9 +198,8 @@ def _misspelling(evidence: Evidence) -> CorrectValue | None:
         for noun, wrong, right in pairs
         if wrong and right
     )
-    return next(
-        (own for own in edits if _partners(cluster.view(own.apply_to_pod(pod)), cluster)), None
-    )
+    finding = (own for own in edits if _partners(cluster.view(own.apply_to_pod(pod)), cluster))
+    return next(finding, None)
 
 
 _MAX_MOVES: Final = 3
@@ -240,18 +236,17 @@ class PartnerMisplaced(Diagnosis):
         if cause is None or not partners:
             return None
         key = cause.topology_key
-        domains = {cluster.nodes[pod.pod.spec.node_name].labels.get(key) for pod in partners} - {
-            None
-        }
+        hosts = (cluster.nodes[pod.pod.spec.node_name] for pod in partners)
+        domains = {node.labels[key] for node in hosts if key in node.labels}
         nodes = tuple(n.name for n in cluster.nodes.values() if n.labels.get(key) in domains)
+        if not nodes:
+            return None
         labels = partners[0].labels.items()
         remedy = next((steps for label, steps in PARTNER_REMEDIES.items() if label in labels), ())
         keys = tuple(pod.key for pod in partners)
         full = _without_slot(evidence)
         limited = next((n.name for n in full if not has_addresses_for(len(n.pods) + 1, n)), "")
-        return (
-            cls(key, cause.selector, keys, nodes, tuple(alone), remedy, limited) if nodes else None
-        )
+        return cls(key, cause.selector, keys, nodes, tuple(alone), remedy, limited)
 
     def reason(self, evidence: Evidence) -> str:
         why = obstacle(groups_of(self.nodes, evidence), evidence)

@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from typing import Self
 
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.api.words import agree, few_names, format_count, noun_and_names
 from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL
-from kschedx.cluster.ownership import is_one_per_node, template_owner
+from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.service_pods import BUNDLED_SERVICES, service_of
@@ -64,18 +64,17 @@ class MoreReplicasThanDomains(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         count, word = len(self.pods), domain_noun(self.topology_key)
-        owner = template_owner(evidence.pod, evidence.snapshot)
+        owner = evidence.template_owner
         if owner is not None and not owner.one_per_node and owner.replicas > count:
             domains = format_count(count, word)
-            yield f"{evidence.workload_of(evidence.pod)} wants {owner.replicas} replicas, and can use only {domains}."
+            yield f"{evidence.own_workload} wants {owner.replicas} replicas, and can use only {domains}."
             return
         pods = placed(pods_named(self.pods, evidence), evidence)
         yield f"The {agree(count, 'one', 'ones')} in its way {agree(count, 'is', 'are')} {pods}."
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterator[ManualStep]:
         """Advise a preferred rule. Its replay fails, because the running replicas repel new pods."""
-        scale_up = evidence.scale_up
-        if (scale_up and scale_up.adds) or any(isinstance(e, DropPodAffinity) for e in offered):
+        if evidence.gets_new_node or any(isinstance(e, DropPodAffinity) for e in offered):
             return
         word = domain_noun(self.topology_key)
         yield ManualStep(
@@ -289,7 +288,7 @@ class HostPortInUse(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         who = f"{self._holder(evidence)} holds" if len(self.workloads) == 1 else "other pods hold"
         if self.own_replicas:
-            who = f"{agree(len(self.holders), 'another replica holds', 'other replicas hold')}"
+            who = agree(len(self.holders), "another replica holds", "other replicas hold")
         nodes = list(evidence.funnel.causes(HostPortTaken))
         where = nodes[0] if is_one_per_node(evidence.pod) else every(evidence)
         return f"{who} its {self._port} on {where}"
@@ -326,30 +325,22 @@ class HostPortInUse(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         pods = pods_named(self.holders, evidence)
         own, other = service_of(evidence.pod), self._service(evidence)
-        if other in BUNDLED_SERVICES and not self.own_replicas:
+        approach = Approach.REPAIR if own else Approach.DISTURB
+        if self.own_replicas:
+            return
+        if other in BUNDLED_SERVICES:
             notes = ("Ingresses that it serves then stop working.",)
-            yield ManualStep(
-                BUNDLED_SERVICES[other],
-                notes,
-                approach=Approach.REPAIR if own else Approach.DISTURB,
-            )
-        if (own or other) and not self.own_replicas:
+            yield ManualStep(BUNDLED_SERVICES[other], notes, approach=approach)
+        if own or other:
             ports = sorted({cause.port for cause in evidence.causes.all(HostPortTaken)})
-            taken = (
-                f"{agree(len(ports), 'port', 'ports')} {few_names([str(port) for port in ports])}"
-            )
+            taken = noun_and_names("port", [str(port) for port in ports])
             yield ManualStep(
                 f"Change {taken} of Service {evidence.name(own or other)}, or give it another type than LoadBalancer.",
                 ("Its clients must then use the new address.",),
-                approach=Approach.REPAIR if own else Approach.DISTURB,
+                approach=approach,
             )
-        elif (
-            is_one_per_node(evidence.pod)
-            and not self.own_replicas
-            and all(map(is_one_per_node, pods))
-        ):
+        elif is_one_per_node(evidence.pod) and all(map(is_one_per_node, pods)):
             yield ManualStep(
-                f"If {self.workloads[0]} already does the same job, remove "
-                f"{evidence.workload_of(evidence.pod)}.",
+                f"If {self.workloads[0]} already does the same job, remove {evidence.own_workload}.",
                 approach=Approach.GIVE_UP,
             )

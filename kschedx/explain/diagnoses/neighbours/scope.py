@@ -35,8 +35,7 @@ def on_all_available(
     It is also empty if the pod would fit a cordoned or unhealthy node. That node's state is then
     the better explanation.
     """
-    left = () if evidence.attempt.winners else evidence.funnel.left
-    groups = [group for group in left if group.stage is not Stage.STATE]
+    groups = [group for group in evidence.left if group.stage is not Stage.STATE]
     if not groups or not all(isinstance(g.cause, (kind, also or kind)) for g in groups):
         return {}
     return {} if unavailable_nodes(evidence) else evidence.funnel.causes(kind, groups)

@@ -5,9 +5,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.api.node import UNSCHEDULABLE
+from kschedx.api.pod import Pod, TopologySpreadConstraint
 from kschedx.api.selectors import parse
 from kschedx.api.similar import meant_name
-from kschedx.api.words import agree, few_names, format_count, join_names
+from kschedx.api.words import agree, few_names, format_count, join_names, noun_and_names
 from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.ownership import revision_label_of
 from kschedx.cluster.placement import HOSTNAME
@@ -50,7 +51,7 @@ class TopologyLabelMissing(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        left = () if evidence.attempt.winners else evidence.funnel.left
+        left = evidence.left
         if not left:
             return None
         # Nodes that only this label excludes say more than tainted nodes that have it.
@@ -97,6 +98,10 @@ class TopologyLabelMissing(Diagnosis):
 _MAX_DOMAINS: Final = 12
 
 
+def _rules(pod: Pod, key: str) -> Iterator[TopologySpreadConstraint]:
+    return (own for own in pod.spec.topology_spread_constraints if own.topology_key == key)
+
+
 def emptiest_domain(
     pod: PodView, cluster: ClusterView, causes: Causes, skew: SkewTooLarge
 ) -> Iterator[Remark]:
@@ -113,11 +118,7 @@ def emptiest_domain(
     ]
     if not nodes or not all(others):
         return
-    policies = {
-        constraint.node_taints_policy or "Ignore"
-        for constraint in pod.pod.spec.topology_spread_constraints
-        if constraint.topology_key == skew.topology_key
-    }
+    policies = {own.node_taints_policy or "Ignore" for own in _rules(pod.pod, skew.topology_key)}
     cordoned = all(any(map(is_cordon, on_node)) for on_node in others)
     tainted = all(any(isinstance(c, UntoleratedTaint) for c in on_node) for on_node in others)
     maximum = skew.minimum + skew.max_skew
@@ -154,12 +155,7 @@ def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Rem
     broken down by the `pod-template-hash` label.
     """
     selector = next(
-        (
-            constraint.label_selector
-            for constraint in pod.pod.spec.topology_spread_constraints
-            if constraint.topology_key == key and constraint.label_selector is not None
-        ),
-        None,
+        (own.label_selector for own in _rules(pod.pod, key) if own.label_selector), None
     )
     values = [value for (value,) in cluster.index.by_labels((key,)) if value is not None]
     if selector is None or not 0 < len(values) <= _MAX_DOMAINS:
@@ -287,8 +283,7 @@ class SpreadBlocked(Diagnosis):
         """The allowed domains in words, such as "cp-1" or "zone b"."""
         if self._by_node:
             return few_names(self.nodes)
-        noun = domain_noun(self.topology_key)
-        return f"{agree(len(self.domains), noun, f'{noun}s')} {few_names(self.domains)}"
+        return noun_and_names(domain_noun(self.topology_key), self.domains)
 
     def reason(self, evidence: Evidence) -> str:
         state = _state(groups_of(self.nodes, evidence), len(self.nodes), evidence)
@@ -305,7 +300,7 @@ class SpreadBlocked(Diagnosis):
         word, groups = domain_noun(self.topology_key), groups_of(self.nodes, evidence)
         who = "Its pods must be spread"
         if evidence.pod.metadata.controller is not None:
-            who = f"{evidence.workload_of(evidence.pod)} must spread its pods"
+            who = f"{evidence.own_workload} must spread its pods"
         yield f"{who} evenly over all {word}s (maxSkew {self.max_skew})."
         control_plane = all(group.is_control_plane for group in groups)
         yield self._on_counts("worker" if control_plane and self._by_node else f"other {word}")
@@ -321,7 +316,9 @@ class SpreadBlocked(Diagnosis):
 
     def _on_counts(self, other: str) -> str:
         low = self.others[0]
-        pods = f"{'at least ' if len(self.others) > 1 else ''}{'one pod' if low == 1 else f'{low} pods'}"
+        pods = (
+            f"{'at least ' if len(self.others) > 1 else ''}{agree(low, 'one pod', f'{low} pods')}"
+        )
         fewer = str(self.minimum or "none")
         if self.max_skew > 1 and len(self.domains) > 1:
             fewer = "fewer"
@@ -349,14 +346,7 @@ def _allowed_nodes(skew: SkewTooLarge, refused: set[str], evidence: Evidence) ->
     Nodes that the constraint ignores, because of nodeAffinityPolicy or nodeTaintsPolicy, are left
     out.
     """
-    rule = next(
-        (
-            c
-            for c in evidence.pod.spec.topology_spread_constraints
-            if c.topology_key == skew.topology_key
-        ),
-        None,
-    )
+    rule = next(_rules(evidence.pod, skew.topology_key), None)
     uncounted: list[type] = []
     if rule is None or rule.node_affinity_policy != "Ignore":
         uncounted.append(NodeAffinityMismatch)

@@ -17,6 +17,7 @@ from kschedx.explain.diagnoses.foreign_rules import (
     clear_annotation_step,
     foreign_rules,
     gets_openshift_default,
+    webhook_step,
 )
 from kschedx.explain.diagnoses.nodes.labels import (
     in_selector,
@@ -31,7 +32,6 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS
 from kschedx.explain.rejections.funnel_rows import node_sentences, requirement_words
 from kschedx.explain.situation import Situation
-from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach, Edits, PodEdit
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import AddNode
@@ -77,10 +77,8 @@ class AddedNodeRule(Diagnosis):
                 or (bool(differences.added) and not differences.template_may_be_newer)
             )
             if requires(unmet, evidence.pod.spec) and (annotation or runtime_class or by_webhook):
-                unknown = in_selector(unmet, evidence.pod.spec) and not (
-                    annotation or runtime_class
-                )
-                default = unknown and gets_openshift_default(evidence)
+                is_open = in_selector(unmet, evidence.pod.spec) and not annotation
+                default = is_open and not runtime_class and gets_openshift_default(evidence)
                 return cls(requirement_words(unmet), unmet.key, annotation, runtime_class, default)
         return None
 
@@ -93,9 +91,8 @@ class AddedNodeRule(Diagnosis):
         return f"{self._source(evidence)} adds the rule {self.requirement}, {who_fails(evidence)}"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return (
-            f"{self._source(evidence)} adds the rule {self.requirement}, which excludes its nodes"
-        )
+        source = self._source(evidence)
+        return f"{source} adds the rule {self.requirement}, which excludes its nodes"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.annotation:
@@ -103,12 +100,10 @@ class AddedNodeRule(Diagnosis):
         elif self.runtime_class:
             yield "The nodeSelector of a RuntimeClass is added to each pod that uses the class."
         elif self.cluster_default:
-            workload = evidence.workload_of(evidence.pod)
-            yield f"The template of {workload} has no such rule, so it probably comes from {OPENSHIFT_DEFAULT}."
+            yield f"The template of {evidence.own_workload} has no such rule, so it probably comes from {OPENSHIFT_DEFAULT}."
             yield f"That applies to each namespace without the annotation {OPENSHIFT_SELECTOR}."
         else:
-            workload = evidence.workload_of(evidence.pod)
-            yield f"The template of {workload} has no such rule, so a webhook or policy probably added it."
+            yield f"The template of {evidence.own_workload} has no such rule, so a webhook or policy probably added it."
         yield what_nodes_have(self.key, evidence)
 
     def foreign_rule(self, evidence: Evidence) -> ForeignRule | None:
@@ -129,14 +124,10 @@ class AddedNodeRule(Diagnosis):
                 approach=Approach.JOIN,
             )
         else:
-            yield ManualStep(
-                f"Change the webhook or policy that adds the rule{then}.",
-                confirm=kubectl("get", "mutatingwebhookconfigurations"),
-            )
+            yield webhook_step(f"Change the webhook or policy that adds the rule{then}.")
         if is_one_per_node(evidence.pod):
-            workload = evidence.workload_of(evidence.pod)
             yield ManualStep(
-                f"Give the template of {workload} the rule {self.requirement} too.",
+                f"Give the template of {evidence.own_workload} the rule {self.requirement} too.",
                 ("It then has no pod for the nodes that fail the rule.",),
                 in_template=True,
                 approach=Approach.GIVE_UP,
@@ -195,7 +186,7 @@ class OutdatedNodeRule(Diagnosis):
         return f"it has the rule {self.requirement}, {who_fails(evidence)}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        owner = evidence.workload_of(evidence.pod)
+        owner = evidence.own_workload
         if self.by_template:
             yield f"The template of {owner} has no such rule, so it was probably corrected."
         else:
@@ -209,7 +200,7 @@ class OutdatedNodeRule(Diagnosis):
         return not (self.by_template and any(isinstance(edit, PodEdit) for edit in edits))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        owner = evidence.workload_of(evidence.pod)
+        owner = evidence.own_workload
         source = "a webhook adds it" if self.by_template else f"change it in {owner}"
         if not self.by_template and evidence.template_differences.not_in_resource:
             source = "a webhook or its operator adds it"
@@ -272,7 +263,7 @@ class OutdatedRevision(Diagnosis):
     def story(self, evidence: Evidence) -> Iterator[str]:
         for group in evidence.funnel.left[-1:]:
             yield node_sentences(group, evidence)[0]
-        owner = evidence.workload_of(evidence.pod)
+        owner = evidence.own_workload
         yield f"The current template of {owner} would fit {few_names(self.nodes, 'or')}."
         if self.partition:
             yield "But the rollout leaves out the pods below the partition, even if they are deleted."

@@ -14,7 +14,7 @@ from kschedx.api.storage import PersistentVolume
 from kschedx.api.words import agree, few_names, join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.ownership import is_one_per_node, template_owner
+from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import HOSTNAME, REGION, ZONE
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import GROUP_LABELS
@@ -83,11 +83,6 @@ def requires(requirement: FailedRequirement, spec: PodSpec) -> bool:
         == (requirement.key, requirement.operator, set(requirement.values))
         for each in required_expressions(spec)
     )
-
-
-def rule_name(requirement: FailedRequirement, spec: PodSpec) -> str:
-    """Return "nodeSelector" or "node affinity", whichever has the requirement."""
-    return "nodeSelector" if in_selector(requirement, spec) else "node affinity"
 
 
 def what_nodes_have(key: str, evidence: Evidence) -> str:
@@ -212,7 +207,6 @@ class InvalidComparison(Diagnosis):
 
 
 def _invalid_comparisons(pod: Pod) -> Iterator[tuple[str, str, str]]:
-    """Yield (key, operator, value) for each required comparison whose value is no integer."""
     for expression in required_expressions(pod.spec):
         for value in expression.values if expression.operator in _COMPARISONS else ():
             if parse_integer(value) is None:
@@ -262,12 +256,12 @@ class NoMatchingNode(Diagnosis):
     def story(self, evidence: Evidence) -> Iterator[str]:
         unmet = _unmet(evidence)
         if not unmet:
-            yield from (
-                [evidence.gap.consequence] if evidence.gap else self._on_combination(evidence)
-            )
+            gap = evidence.gap
+            yield from [gap.consequence] if gap else self._on_combination(evidence)
             return
         first = unmet[0]
-        yield f"The rule is in its {rule_name(first, evidence.pod.spec)}."
+        field = "nodeSelector" if in_selector(first, evidence.pod.spec) else "node affinity"
+        yield f"The rule is in its {field}."
         meant = correction_of(first, evidence.cluster.nodes.values())
         if meant is None or meant.value is not None:
             yield what_nodes_have(first.key, evidence)
@@ -400,10 +394,9 @@ class NoNodes(Diagnosis):
         yield "Otherwise no machine runs, or no kubelet can register with the API server."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        if evidence.scale_up is None or not evidence.scale_up.adds:
-            yield ManualStep(
-                "Add a node pool, or scale one up from zero.", approach=Approach.ADD_CAPACITY
-            )
+        if not evidence.gets_new_node:
+            action = "Add a node pool, or scale one up from zero."
+            yield ManualStep(action, approach=Approach.ADD_CAPACITY)
             marks = (evidence.snapshot.version or "", *evidence.pod.labels)
             if any("-eks-" in mark or mark.startswith("eks.amazonaws.com/") for mark in marks):
                 yield from fargate_steps(evidence)
@@ -421,6 +414,7 @@ class NamedNodeMissing(Diagnosis):
     code = "named-node-missing"
     helps = "Remove the workload if its node is gone for good. Otherwise bring the node back, or change the rule."
     fixed_shared_reason = "is tied to a node that does not exist"
+    useless = (AddNode, LabelNode)
     shows_funnel = False
 
     names: tuple[str, ...]
@@ -433,11 +427,10 @@ class NamedNodeMissing(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         nodes, allowed = evidence.cluster.nodes, evidence.attempt.narrowed_to
         if allowed and "NodeAffinity" in evidence.attempt.narrowed_by:
-            exists = any(name in nodes for name in allowed)
+            if any(name in nodes for name in allowed):
+                return None
             left_over = len(allowed) == 1 and _pins_its_pods(evidence.pod)
-            return (
-                None if exists else cls(tuple(sorted(allowed)), by_label=False, left_over=left_over)
-            )
+            return cls(tuple(sorted(allowed)), by_label=False, left_over=left_over)
         causes = {} if evidence.funnel.excluded else mismatches(evidence)
         if not causes or next(iter(causes.values())).alternatives > 1:
             return None
@@ -453,7 +446,7 @@ class NamedNodeMissing(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.left_over:
-            kind, _, name = evidence.workload_of(evidence.pod).partition(" ")
+            kind, _, name = evidence.own_workload.partition(" ")
             yield f"{kind.partition('.')[0]} {name} made the pod for that node, which is gone."
             return
         how = f"by the label {HOSTNAME}" if self.by_label else "in its node affinity"
@@ -465,9 +458,7 @@ class NamedNodeMissing(Diagnosis):
         return default_outlook(evidence, waiting)
 
     def allows(self, edits: Edits) -> bool:
-        return not self.left_over and not any(
-            isinstance(edit, AddNode | LabelNode) for edit in edits
-        )
+        return not self.left_over and super().allows(edits)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.left_over:
@@ -483,11 +474,9 @@ class NamedNodeMissing(Diagnosis):
 
     def _removal(self, evidence: Evidence) -> list[ManualStep]:
         """Return the step that removes a Deployment or an operator's pod that is tied to one node."""
-        pod, snapshot = evidence.pod, evidence.snapshot
-        owner, operated = template_owner(pod, snapshot), operator_of_pod(pod, snapshot)
-        if len(self.names) > 1 or not (
-            isinstance(owner, Deployment) or (operated and owner is None)
-        ):
+        owner, operated = evidence.template_owner, operator_of_pod(evidence.pod, evidence.snapshot)
+        is_removable = isinstance(owner, Deployment) or (operated and owner is None)
+        if len(self.names) > 1 or not is_removable:
             return []
         what = "the pod" if owner is None else f"Deployment {owner.name}"
         gone = f"If {self.names[0]} is gone for good"

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from kschedx.api.node import NO_NETWORK_PLUGIN, Node, NodeCondition
-from kschedx.api.words import agree, few_names
+from kschedx.api.words import agree, all_nodes, few_names
 from kschedx.ecosystem.taints import LEAVING, NOT_READY, TROUBLES, UNREACHABLE, is_startup_taint
 from kschedx.engine.causes.placement import UntoleratedTaint
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -15,7 +15,6 @@ from kschedx.explain.rejections.funnel import NodeGroup, Stage, stage_of, withou
 from kschedx.explain.rejections.funnel_rows import node_sentences, phrase
 from kschedx.explain.situation import Situation
 
-_PAIR = 2
 _MAX_NAMES = 2
 """The maximum number of node names in a headline. For more nodes, it gives their number."""
 
@@ -29,9 +28,8 @@ def all_left(evidence: Evidence) -> str:
     """Describe the nodes that the pod may use, as in "all 3 nodes" or "both nodes that it may use"."""
     nodes = evidence.funnel.left_nodes
     allowed = " that it may use" if evidence.funnel.excluded else ""
-    if len(nodes) == 1:
-        return f"the only node{allowed}, {nodes[0]},"
-    return f"{'both' if len(nodes) == _PAIR else f'all {len(nodes)}'} nodes{allowed}"
+    name = f", {nodes[0]}," if len(nodes) == 1 else ""
+    return f"{all_nodes(len(nodes))}{allowed}{name}"
 
 
 def headline_about(nodes: Sequence[str], state: str, evidence: Evidence) -> str:
@@ -77,7 +75,7 @@ def unavailable_nodes(evidence: Evidence) -> list[str]:
     A node counts if the pod would fit there once the node is available. If every node that the pod
     may use is unavailable, they all count, even those that the pod would not fit.
     """
-    left = () if evidence.attempt.winners else evidence.funnel.left
+    left = evidence.left
     nodes = [node for group in left if group.stage is Stage.STATE for node in group.nodes]
     if all(group.stage is Stage.STATE for group in left):
         return nodes

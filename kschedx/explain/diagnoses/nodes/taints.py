@@ -55,10 +55,9 @@ def left_by_taint(evidence: Evidence) -> list[tuple[Taint, NodeGroup]]:
     The list is empty unless every such node has a permanent taint. Taints that reserve nodes, such
     as the control-plane taint, come last.
     """
-    left = () if evidence.attempt.winners else evidence.funnel.left
     pairs = [
         (Taint(group.cause.key, group.cause.value, group.cause.effect), group)
-        for group in left
+        for group in evidence.left
         if group.stage is Stage.TAINTS and isinstance(group.cause, UntoleratedTaint)
     ]
     return sorted(pairs, key=lambda pair: bool(_reserved_for(pair[0])))
@@ -181,9 +180,8 @@ def fargate_steps(evidence: Evidence) -> Iterator[ManualStep]:
     elif not evidence.exists:
         yield ManualStep(profile)
     elif owner is not None and owner.replaces_waiting_pods and not is_custom_workload(owner.kind):
-        restart = (
-            f"Then recreate the pods of {owner.kind} {owner.name}, which restarts all of them."
-        )
+        name = f"{owner.kind} {owner.name}"
+        restart = f"Then recreate the pods of {name}, which restarts all of them."
         item = f"{owner.kind.lower()}/{owner.name}"
         command = kubectl("rollout", "restart", item, "-n", pod.namespace)
         yield ManualStep(profile, (restart,), command)
@@ -257,15 +255,14 @@ class SelectedNodesTainted(Diagnosis):
         pairs = left_by_taint(evidence)
         taints = tuple(str(taint) for taint, _ in pairs)
         excluded = evidence.funnel.excluded if pairs else ()
+        only_control_plane = all(taint.key in CONTROL_PLANE for taint, _ in pairs)
         for group in reversed(excluded):
             match group.cause:
                 case InsufficientResource(resource=resource):
-                    if resource in (CPU, MEMORY, EPHEMERAL_STORAGE) or all(
-                        taint.key in CONTROL_PLANE for taint, _ in pairs
-                    ):
+                    if resource in (CPU, MEMORY, EPHEMERAL_STORAGE) or only_control_plane:
                         return None  # then the other nodes should have the resource
                     return cls(resource, by_label=False, taints=taints)
-                case TooFewDevices() if not all(taint.key in CONTROL_PLANE for taint, _ in pairs):
+                case TooFewDevices() if not only_control_plane:
                     return cls(_DEVICES, by_label=False, taints=taints)
                 case NodeAffinityMismatch(failed=(first, *_), alternatives=0 | 1):
                     return cls(requirement_words(first), by_label=True, taints=taints)
@@ -283,12 +280,10 @@ class SelectedNodesTainted(Diagnosis):
         wanted = "devices through a claim" if self.wanted == _DEVICES else self.wanted
         yield f"It {verb} {wanted}, which leaves only {few_names(nodes)}."
         yield from islice(taint_sentences(pairs, named=True), _MAX_TAINTS)
-        miss = list((near_miss(evidence) or ())[1:])
-        if not miss and self._each_is_harmless(evidence):
-            miss = [
-                "Each of the two rules alone would leave it a node, but together they leave none."
-            ]
-        yield from miss
+        if miss := near_miss(evidence):
+            yield miss[1]
+        elif self._each_is_harmless(evidence):
+            yield "Each of the two rules alone would leave it a node, but together they leave none."
         yield from _further_cause(evidence)
 
     def _each_is_harmless(self, evidence: Evidence) -> bool:
@@ -318,7 +313,7 @@ def _further_cause(evidence: Evidence) -> Iterator[str]:
     if all(further.values()):
         node, (cause, *_) = next(iter(further.items()))
         why = phrase(NodeGroup(stage_of(cause), {node: cause}), evidence)
-        example = "" if len(further) == 1 else "for example, "
+        example = agree(len(further), "", "for example, ")
         yield f"A toleration alone would not be enough: {example}{node} {why}."
 
 
@@ -357,8 +352,7 @@ class AllTainted(Diagnosis):
         return f"does not tolerate the taint {few_names(list(keys), 'or')}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        pairs = left_by_taint(evidence)
-        yield from taint_sentences(pairs)
+        yield from taint_sentences(left_by_taint(evidence))
         yield from (near_miss(evidence) or ())[1:]
 
     def needs_funnel(self, evidence: Evidence) -> bool:

@@ -41,6 +41,7 @@ from kschedx.explain.forecasts.outlook import NOTHING_HELPS, default_outlook, na
 from kschedx.explain.leads.actors import Actor, ActorState
 from kschedx.explain.leads.blame import check_step
 from kschedx.explain.needs import AGENT_SECONDS, Need, NeedKind
+from kschedx.explain.rejections.funnel_rows import name_or_count
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kschedx, kubectl
 from kschedx.fixes.edits.edit import Approach, Edits
@@ -102,9 +103,9 @@ class DrainHeldUp(NodeStateDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         waiting = f"It waits until the drain ends and {self.names} is uncordoned or replaced."
-        return default_outlook(
-            evidence, "Waiting will not help." if self.waits_for_pod else waiting
-        )
+        if self.waits_for_pod:
+            waiting = "Waiting will not help."
+        return default_outlook(evidence, waiting)
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         """Propose adding a node. Unlike uncordoning the old node, this lets its drain continue."""
@@ -237,15 +238,11 @@ class CordonedNodes(NodeStateDiagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         pods = (pod.pod for node in self.nodes for pod in evidence.cluster.nodes[node].pods)
-        snapshot = evidence.snapshot
+        all_read = evidence.snapshot.complete and evidence.snapshot.only_namespace is None
         if all(is_dedicated_control_plane(node, evidence.cluster) for node in self.nodes):
             are = self.agree("is a control-plane node", "are control-plane nodes")
             yield f"{self.names} {are}, so the cordon may be meant to keep workloads away."
-        elif (
-            snapshot.complete
-            and snapshot.only_namespace is None
-            and all(map(is_one_per_node, pods))
-        ):
+        elif all_read and all(map(is_one_per_node, pods)):
             runs = self.agree("runs no workload, and takes", "run no workloads, and take")
             yield f"{self.names} {runs} no new pods while cordoned."
         else:
@@ -278,10 +275,8 @@ class LeavingNodes(NodeStateDiagnosis):
     def story(self, evidence: Evidence) -> Iterator[str]:
         for key in self.keys[:2]:
             nodes = [node for node in self.nodes if key in taint_keys(node, evidence)]
-            which = nodes[0] if len(nodes) == 1 else f"{len(nodes)} nodes"
-            yield as_sentence(
-                f"{LEAVING[key].replace('the node', which)}, as the taint {key} shows"
-            )
+            what = LEAVING[key].replace("the node", name_or_count(nodes))
+            yield as_sentence(f"{what}, as the taint {key} shows")
         yield from self.on_other_nodes(evidence)
 
     def allows(self, edits: Edits) -> bool:
@@ -348,10 +343,8 @@ class NoNetworkPlugin(NodeStateDiagnosis):
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         if self._actor(evidence).is_asker:
             return iter((NOTHING_HELPS,))
-        if self._may_install(evidence):
-            waiting = "It waits until a network plugin works, so forever if it is the installer."
-            return default_outlook(evidence, waiting)
-        return default_outlook(evidence, "It waits until a network plugin works.")
+        forever = ", so forever if it is the installer" if self._may_install(evidence) else ""
+        return default_outlook(evidence, f"It waits until a network plugin works{forever}.")
 
     def allows(self, edits: Edits) -> bool:
         """Veto a new node, unless the plugin works on some node."""
@@ -360,14 +353,16 @@ class NoNetworkPlugin(NodeStateDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         tolerate = partial(ManualStep, edits=(AddToleration(NOT_READY, "", ""),), in_template=True)
         if self._actor(evidence).is_asker:
-            action = f"Let {evidence.workload_of(evidence.pod)} tolerate the taint {NOT_READY} with every effect."
+            action = (
+                f"Let {evidence.own_workload} tolerate the taint {NOT_READY} with every effect."
+            )
             needs = () if evidence.pod.spec.host_network else ("It also needs hostNetwork.",)
             yield tolerate(action, needs, approach=Approach.CORRECT)
             return
         if self._needs_no_plugin(evidence):
             installs = self._may_install(evidence)
             when = "installs the plugin" if installs else "must run before the plugin works"
-            action = f"If {evidence.workload_of(evidence.pod)} {when}, give it a toleration of {NOT_READY} with every effect."
+            action = f"If {evidence.own_workload} {when}, give it a toleration of {NOT_READY} with every effect."
             yield tolerate(action, approach=Approach.REPAIR if installs else Approach.JOIN)
         if self._actor(evidence).program is None:
             yield ManualStep(
@@ -446,9 +441,8 @@ class StartupTaint(NodeStateDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         new = f"If {self.agree('the node is', 'the nodes are')} new, this ends in a few minutes."
-        return default_outlook(
-            evidence, "Waiting will probably not help." if self._need.overdue else new
-        )
+        waiting = "Waiting will probably not help." if self._need.overdue else new
+        return default_outlook(evidence, waiting)
 
     def allows(self, edits: Edits) -> bool:
         """Veto adding a node if the new node would be stuck with the same startup taint."""

@@ -155,7 +155,12 @@ class SchedulerDisagrees(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if _failed(evidence.pod):
-            yield from _error_steps(evidence)
+            yield _check_scheduler(evidence)
+            if _lost_api_server(evidence.pod):
+                yield ManualStep(
+                    "Check that the API server is healthy. If it is and the pod stays Pending, restart the scheduler.",
+                    ("No pod is scheduled until one leads again.",),
+                )
             return
         if _misses_pods(evidence):
             yield save_step(evidence.snapshot, "pods")
@@ -218,16 +223,6 @@ def _quote(pod: Pod) -> str:
     return '"{}"'.format(quoted_reason(pod)[1:-1].replace('"', "'"))
 
 
-def _error_steps(evidence: Evidence) -> Iterator[ManualStep]:
-    """Yield the advice to read the scheduler's log, and to check its connection if that failed."""
-    yield _check_scheduler(evidence)
-    if _lost_api_server(evidence.pod):
-        yield ManualStep(
-            "Check that the API server is healthy. If it is and the pod stays Pending, restart the scheduler.",
-            ("No pod is scheduled until one leads again.",),
-        )
-
-
 _CONDITIONS: Final = {
     "node.kubernetes.io/unreachable": "Ready",
     "node.kubernetes.io/not-ready": "Ready",
@@ -274,9 +269,8 @@ class SchedulerOutdated(Diagnosis):
             present = {own.key for node in nodes for own in node.spec.taints}
             gone = (key for key in _CONDITIONS if key in recorded.text and key not in present)
             taint = next(gone, "")
-            own = [
-                c for n in nodes for c in n.status.conditions if c.type == _CONDITIONS.get(taint)
-            ]
+            kind = _CONDITIONS.get(taint)
+            own = [c for node in nodes for c in node.status.conditions if c.type == kind]
             if not own or any((c.status == "True") != (c.type == "Ready") for c in own):
                 return None
             changes += [each.last_transition_time for each in own]
@@ -333,13 +327,10 @@ class SchedulerSilent(Diagnosis):
             return None
         if not decision(evidence).overdue or _is_binding_volumes(evidence):
             return None
-        scheduler = scheduler_pod(evidence)
-        return cls(
-            evidence.waited or 0, scheduler.key if scheduler else "", _handles_newer_pods(evidence)
-        )
+        key = scheduler.key if (scheduler := scheduler_pod(evidence)) else ""
+        return cls(evidence.waited or 0, key, _handles_newer_pods(evidence))
 
     def _is_overlooked(self, evidence: Evidence) -> bool:
-        """Return whether the scheduler seems to have missed this pod."""
         name = evidence.pod.spec.scheduler_name or DEFAULT_NAME
         tried = any(own.component == name for own in events_of(evidence.snapshot, evidence.pod))
         return self.handles_newer_pods and self.age_seconds > GIVE_UP_SECONDS and not tried

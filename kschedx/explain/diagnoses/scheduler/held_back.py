@@ -5,7 +5,14 @@ from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup
-from kschedx.api.words import agree, as_sentence, few_names, format_count, join_names
+from kschedx.api.words import (
+    agree,
+    as_sentence,
+    few_names,
+    format_count,
+    join_names,
+    noun_and_names,
+)
 from kschedx.cluster.kube_gangs import count_members, gang_of
 from kschedx.cluster.ownership import workload_kind
 from kschedx.ecosystem.gates import Gate, known_gate
@@ -23,7 +30,7 @@ from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import kschedx, kubectl
 from kschedx.fixes.edits.edit import Approach, Edit
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 
 class Gated(Diagnosis):
@@ -82,7 +89,7 @@ class Gated(Diagnosis):
 
     @property
     def _named(self) -> str:
-        return f"scheduling {agree(len(self.gates), 'gate', 'gates')} {few_names(self.gates)}"
+        return f"scheduling {noun_and_names('gate', self.gates)}"
 
     def reason(self, evidence: Evidence) -> str:
         return f"it {self.shared_reason(evidence)}"
@@ -136,14 +143,11 @@ class Gated(Diagnosis):
                 approach=Approach.JOIN,
             )
         elif gate is not None and gate.objects:
-            yield ManualStep(
-                f"Read what {gate.holder} waits for.",
-                command=kubectl("describe", gate.objects, "-n", pod.namespace),
-                changes=False,
-            )
+            command = kubectl("describe", gate.objects, "-n", pod.namespace)
+            yield reading_step(f"Read what {gate.holder} waits for.", command)
         else:
             who = gate.holder if gate else f"the controller of {few_names(self.holders)}"
-            yield ManualStep(f"Check that {who} runs, and read its log.", changes=False)
+            yield reading_step(f"Check that {who} runs, and read its log.")
 
 
 def _gates(evidence: Evidence) -> tuple[str, ...]:
@@ -204,10 +208,8 @@ class GangIncomplete(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not self.min_count:
-            yield ManualStep(
-                f"Create {self.group} in namespace {evidence.pod.namespace}.",
-                approach=Approach.JOIN,
-            )
+            action = f"Create {self.group} in namespace {evidence.pod.namespace}."
+            yield ManualStep(action, approach=Approach.JOIN)
             return
         missing = format_count(self.min_count - self.pod_count, "more pod")
         yield ManualStep(
@@ -215,10 +217,8 @@ class GangIncomplete(Diagnosis):
             confirm=kubectl("get", "events", "-n", evidence.pod.namespace),
             approach=Approach.JOIN,
         )
-        yield ManualStep(
-            f"Create the group anew with minCount {self.pod_count}, if that is enough.",
-            approach=Approach.GIVE_UP,
-        )
+        action = f"Create the group anew with minCount {self.pod_count}, if that is enough."
+        yield ManualStep(action, approach=Approach.GIVE_UP)
 
 
 _NO_NODE: Final = "a pod of its gang fits no node"
@@ -259,11 +259,9 @@ class GangWaits(Diagnosis):
             return Wording(_NO_NODE, (as_sentence(own.reason), *own.story), own.waiting)
         cause = _deciding_cause(evidence, self.group)
         if isinstance(cause, queues.OtherMemberFailed):
-            story = (
-                f"Volcano starts the pods together, and {few_names(cause.members)} has no place."
-            )
-            waiting = "It waits until the whole gang fits."
-            return Wording(_NO_NODE, (story,), waiting)
+            names = few_names(cause.members)
+            story = f"Volcano starts the pods together, and {names} has no place."
+            return Wording(_NO_NODE, (story,), "It waits until the whole gang fits.")
         return wording_of(cause, "a pod of its gang")
 
     def reason(self, evidence: Evidence) -> str:
@@ -280,15 +278,12 @@ class GangWaits(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if evidence.snapshot.get(PodGroup, self.group) is not None:
-            command = kschedx("why", f"pg/{self.group}")
-            yield ManualStep("Ask about the whole gang.", command=command, changes=False)
+            yield reading_step("Ask about the whole gang.", kschedx("why", f"pg/{self.group}"))
         elif self.group:
-            yield ManualStep(
-                f"Create PodGroup {self.group}, or correct its name in the pod.",
-                approach=Approach.JOIN,
-            )
+            action = f"Create PodGroup {self.group}, or correct its name in the pod."
+            yield ManualStep(action, approach=Approach.JOIN)
         else:
-            yield ManualStep("Check that Volcano's controller runs.", changes=False)
+            yield reading_step("Check that Volcano's controller runs.")
 
 
 def _deciding_cause(evidence: Evidence, key: str) -> Cause:
@@ -344,10 +339,8 @@ class GangNotChecked(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         gang = gang_of(evidence.pod, evidence.snapshot)
         if gang is not None and self.min_count and (gang.condition or quoted_reason(evidence.pod)):
-            yield ManualStep(
-                f"Make room for {self.min_count} such pods at the same time.",
-                approach=Approach.ADD_CAPACITY,
-            )
+            action = f"Make room for {self.min_count} such pods at the same time."
+            yield ManualStep(action, approach=Approach.ADD_CAPACITY)
         elif gang is not None and evidence.pod.metadata.uid:
             command = kubectl("describe", gang.resource, "-n", evidence.pod.namespace)
-            yield ManualStep("Look at the group.", command=command, changes=False)
+            yield reading_step("Look at the group.", command)

@@ -44,7 +44,7 @@ from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import describe_command, kubectl
 from kschedx.fixes.edits.corrections import CorrectValue, UseDefaultScheduler
 from kschedx.fixes.edits.edit import Approach, Edits
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 
 class FargateRefuses(Diagnosis):
@@ -145,11 +145,9 @@ def _ec2_step(evidence: Evidence) -> ManualStep:
     notes = [f"No Fargate profile may match its labels in namespace {evidence.pod.namespace}."]
     if SCHEDULER not in (rule.value for rule in evidence.template_differences.added):
         notes.append(f"Its manifest must not name {SCHEDULER}.")
-    return ManualStep(
-        action,
-        (*notes, *["Then recreate the pod."] * evidence.exists),
-        approach=Approach.ADD_CAPACITY,
-    )
+    if evidence.exists:
+        notes.append("Then recreate the pod.")
+    return ManualStep(action, tuple(notes), approach=Approach.ADD_CAPACITY)
 
 
 _MAX_SENTENCES: Final = 4
@@ -236,21 +234,17 @@ class OtherScheduler(Diagnosis):
         if not pod.metadata.uid:
             return
         if ahead := self._ahead(evidence):
-            yield ManualStep(
-                f"Find out whether {ahead[0]} can ever start.",
-                ("If not, ask its owner to shrink or remove it.",),
-                changes=False,
-            )
+            note = "If not, ask its owner to shrink or remove it."
+            yield reading_step(f"Find out whether {ahead[0]} can ever start.", "", note)
         if group := _named_by(pod, *POD_GROUP_KEYS):
             command = kubectl("describe", "podgroup", group, "-n", pod.namespace)
-            yield ManualStep("Read the status of its PodGroup.", command=command, changes=False)
+            yield reading_step("Read the status of its PodGroup.", command)
         quotable = any(event.is_verbatim for event in events_of(evidence.snapshot, pod))
         logs = list(log_steps(evidence))
         if not quotable and not evidence.has_no_events:
-            action = "Read the pod's events, where its scheduler may say more."
-            yield events_step(evidence, action)
+            yield events_step(evidence, "Read the pod's events, where its scheduler may say more.")
         elif not logs:
-            yield ManualStep(f"Read the log of {self.scheduler_name}.", changes=False)
+            yield reading_step(f"Read the log of {self.scheduler_name}.")
         yield from logs
 
 
@@ -306,9 +300,8 @@ class UnknownScheduler(Diagnosis):
             return cls(name, "", in_use=True)
         others = {*(pod.spec.scheduler_name for pod in pods), *cause.served} - {name, ""}
         similar = _meant(name, others) or _meant(name, WELL_KNOWN)
-        is_installed = similar and any(
-            own.name.startswith(name) for own in programs_of(evidence.snapshot)
-        )
+        programs = programs_of(evidence.snapshot) if similar else ()
+        is_installed = any(own.name.startswith(name) for own in programs)
         return cls(name, "" if is_installed else similar, in_use=False)
 
     @classmethod
@@ -379,7 +372,7 @@ class UnknownScheduler(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not self.similar:
             action = f"Check that the scheduler {self.scheduler_name} is installed and runs."
-            yield from tuple(log_steps(evidence)) or (ManualStep(action, changes=False),)
+            yield from tuple(log_steps(evidence)) or (reading_step(action),)
         elif self.similar != DEFAULT_NAME:
             pods = evidence.snapshot.all(Pod).values()
             is_unused = all(own.spec.scheduler_name != self.similar for own in pods)

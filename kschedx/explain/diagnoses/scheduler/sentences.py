@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.words import as_sentence, few_names, quoted
+from kschedx.api.words import all_nodes, as_sentence, few_names, quoted
 from kschedx.cluster.events import events_of
 from kschedx.ecosystem.event_phrases import KARPENTER_COMPONENTS
 from kschedx.ecosystem.node_kinds import MANAGED_LABELS
@@ -15,7 +15,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.needs import RETRY_SECONDS, Need, NeedKind
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import log_command
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 _MAX_REASON_WORDS: Final = 20
 _NODE_COUNTS: Final = lazy_compile(r"0/\d+ nodes are ")
@@ -43,7 +43,7 @@ def fitting_nodes(evidence: Evidence) -> str:
     nodes = attempt.feasible or attempt.winners
     if not 1 < len(nodes) == attempt.node_count:
         return few_names(nodes)
-    return f"all {len(nodes)} nodes" if len(nodes) > 2 else "both nodes"  # noqa: PLR2004
+    return all_nodes(len(nodes))
 
 
 def if_tried(evidence: Evidence, condition: str) -> Iterator[str]:
@@ -72,8 +72,7 @@ def scheduler_pod(evidence: Evidence) -> Pod | None:
 def log_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the step to read the scheduler's log, if the snapshot has the scheduler's pod."""
     if (scheduler := scheduler_pod(evidence)) is not None:
-        command = log_command(scheduler)
-        yield ManualStep("Read the scheduler's log.", command=command, changes=False)
+        yield reading_step("Read the scheduler's log.", log_command(scheduler))
 
 
 def restart_step(evidence: Evidence, missed: str) -> ManualStep:
@@ -84,10 +83,10 @@ def restart_step(evidence: Evidence, missed: str) -> ManualStep:
     elif scheduler is None and evidence.pod.spec.scheduler_name in ("", DEFAULT_NAME):
         nodes = evidence.cluster.nodes.values()
         if any(key in node.labels for node in nodes for key in MANAGED_LABELS):
-            action = (
-                f"Tell your provider that the scheduler has probably missed a change of {missed}."
+            return ManualStep(
+                f"Tell your provider that the scheduler has probably missed a change of {missed}.",
+                ("Only the provider can restart it.",),
             )
-            return ManualStep(action, ("Only the provider can restart it.",))
         notes.append("On a managed cluster, only the provider can.")
     action = f"Restart the leading scheduler, which then reads all {missed}."
     return ManualStep(action, tuple(notes))

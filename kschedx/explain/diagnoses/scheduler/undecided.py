@@ -8,7 +8,7 @@ from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplat
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.volcano import PodGroup, Queue
-from kschedx.api.words import agree, few_names, join_names, quoted
+from kschedx.api.words import agree, few_names, join_names, noun_and_names, quoted
 from kschedx.cluster.daemon_pods import target_node_of
 from kschedx.cluster.events import Reported, events_of
 from kschedx.cluster.host_ports import ports_overlap
@@ -118,18 +118,15 @@ class NotReplayed(Diagnosis):
             yield f"Its nodeSelector is {labels}." if labels else "It has no nodeSelector."
         mounted = (volume.persistent_volume_claim for volume in pod.spec.volumes)
         if (claims := [own.claim_name for own in mounted if own]) and self.has_reason(_CLAIMS):
-            yield f"It mounts the {agree(len(claims), 'claim', 'claims')} {few_names(claims)}."
+            yield f"It mounts the {noun_and_names('claim', claims)}."
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
-        recorded, nominated = (
-            recorded_message(evidence.pod),
-            evidence.pod.status.nominated_node_name,
-        )
+        recorded = recorded_message(evidence.pod)
         if recorded is None or not recorded.preemption:
             yield "Whether waiting or preemption helps was not checked."
             return
         yield "Whether waiting helps was not checked."
-        if nominated:
+        if nominated := evidence.pod.status.nominated_node_name:
             yield f"Preemption is making room on {nominated}."
         else:
             yield "The scheduler reports that preemption cannot help."
@@ -243,9 +240,8 @@ def _best_warning(evidence: Evidence) -> Reported | None:
     """Return the latest Warning of a pod on a node, in the wording that names a known error."""
     events = events_of(evidence.snapshot, evidence.pod) if evidence.pod.spec.node_name else ()
     warnings = [own for own in events if own.warning and own.reason != "FailedScheduling"]
-    same = (
-        own for own in warnings if own.meaning and warnings[0].reason in (own.reason, "BackOff")
-    )
+    named = (own for own in warnings if own.meaning)
+    same = (own for own in named if warnings[0].reason in (own.reason, "BackOff"))
     return next(same, next(iter(warnings), None))
 
 
@@ -319,9 +315,8 @@ class KindsNotRead(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        if evidence.situation is not Situation.NOT_CHECKED and not (
-            evidence.attempt.held is not None and evidence.attempt.outcome is NOT_CHECKED
-        ):
+        is_held = evidence.attempt.held is not None and evidence.attempt.outcome is NOT_CHECKED
+        if evidence.situation is not Situation.NOT_CHECKED and not is_held:
             return None
         kinds = sorted({cause.kind for cause in _lacks(evidence)})
         if not kinds or evidence.attempt.winners:
@@ -360,15 +355,12 @@ class KindsNotRead(Diagnosis):
             if kind.name in kinds
         )
         if self.forbidden:
-            yield ManualStep(
-                f"Ask for the right to list {few_names(self.kinds)} objects.", changes=False
-            )
+            yield reading_step(f"Ask for the right to list {few_names(self.kinds)} objects.")
         elif resources:
-            yield ManualStep(
+            yield reading_step(
                 "Save the missing objects, and read them with another -f more.json.",
-                ("If the cluster has none, add --complete.",),
-                command=f"{kubectl('get', resources, '-o', 'json')} -A > more.json",
-                changes=False,
+                f"{kubectl('get', resources, '-o', 'json')} -A > more.json",
+                "If the cluster has none, add --complete.",
             )
 
 
@@ -420,9 +412,8 @@ class SchedulerError(Diagnosis):
         yield "After such an error the scheduler gives up, even if other nodes fit."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        yield ManualStep(
-            "Correct the field or the object that the error names.", approach=Approach.CORRECT
-        )
+        action = "Correct the field or the object that the error names."
+        yield ManualStep(action, approach=Approach.CORRECT)
 
 
 def quoted_error(error: str) -> str:
@@ -456,9 +447,8 @@ class RuleNotReplayed(Diagnosis):
             return cls(evidence.attempt.may_reject)
         causes = (*early_causes(evidence), *evidence.causes.all(Cause))
         unchecked = (cause.sentence() for cause in causes if cause.outcome is NOT_CHECKED)
-        return cls(
-            tuple(dict.fromkeys(text.removesuffix(" is not modelled") for text in unchecked))
-        )
+        rules = (text.removesuffix(" is not modelled") for text in unchecked)
+        return cls(tuple(dict.fromkeys(rules)))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:

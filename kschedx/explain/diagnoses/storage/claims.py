@@ -1,25 +1,34 @@
-"""The claims of a pod, and the sentences and steps that several storage diagnoses share."""
+"""What the storage diagnoses share: a pod's claims, the places of their volumes, and sentences."""
 
-from collections.abc import Iterator
-from typing import ClassVar, Final, TypeVar
+from collections.abc import Iterator, Mapping, Sequence
+from typing import ClassVar, Final, Self, TypeVar
 
+from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import show_bytes
-from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import format_count
-from kschedx.cluster.claims import claim_name, storage_bytes
+from kschedx.api.record import Record
+from kschedx.api.selectors import IN
+from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
+from kschedx.api.words import few_names, format_count
+from kschedx.cluster.claims import affinity_of, claim_name, reaches, storage_bytes
+from kschedx.cluster.names import domain_word
 from kschedx.cluster.ownership import workload_kind
+from kschedx.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.claims import (
     ClaimNotBound,
     ClaimWithoutClass,
     ClaimWithoutVolume,
     StorageClassNotFound,
+    VolumeInOtherZone,
+    VolumeOutOfReach,
 )
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import is_short
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS
+from kschedx.explain.rejections.funnel import NodeGroup, Stage, without_nodes
+from kschedx.explain.rejections.funnel_rows import node_sentences
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.claims import ProvideClaim, is_own_claim
 from kschedx.fixes.edits.edit import Approach, Edit
@@ -138,15 +147,127 @@ def start_empty(claim: str, evidence: Evidence, *notes: str) -> ManualStep:
 
 def _ready_replicas(evidence: Evidence) -> str:
     pod = evidence.pod
-    owner = pod.metadata.controller
-    others = [
-        view.pod
+    if (owner := pod.metadata.controller) is None:
+        return "The pod has no replicas."
+    ready = sum(
+        bool(view.pod.reports_ready)
         for views in evidence.cluster.pods_in_namespace(pod.namespace).values()
         for view in views
-        if owner is not None and view.pod.metadata.controller == owner and not view.terminating
-    ]
-    ready = sum(1 for other in others if other.reports_ready)
-    if owner is None:
-        return "The pod has no replicas."
+        if view.pod.metadata.controller == owner and not view.terminating
+    )
     count = format_count(ready, "other pod") if ready else "No other pod"
     return f"{count} of {evidence.workload_of(pod)} {'are' if ready > 1 else 'is'} Ready."
+
+
+def decisive(evidence: Evidence, *kinds: type[C]) -> dict[str, C]:
+    """Return each node's volume problem, if such problems are why the pod is Pending; otherwise {}.
+
+    Only problems of the types `kinds` count, such as a missing CSI driver. They are to blame if
+    they occur on every node, or if some node would take the pod without them.
+    """
+    if not evidence.pod.spec.volumes or evidence.attempt.winners:
+        return {}
+    causes = evidence.causes
+    if evidence.attempt.feasible:
+        return {}  # a batch scheduler may refuse a pod that fits a node
+    found = {node: cause for kind in kinds for node, cause in reversed(causes.on_nodes(kind))}
+    if not found:
+        return {}
+    alone = any(all(isinstance(c, kinds) for c in causes.by_node[node]) for node in found)
+    if not alone and len(found) < len(causes.by_node):
+        return {}
+    return {node: found[node] for node in causes.by_node if node in found}
+
+
+def on_usable_nodes(evidence: Evidence, kind: type[C]) -> dict[str, C]:
+    """Return each node's volume problem, if the same `kind` blocks all usable nodes; otherwise {}.
+
+    An example is the limit of attached volumes. A node is usable if the pod may run on it, and it
+    is neither cordoned nor unhealthy.
+    """
+    left = evidence.left if evidence.pod.spec.volumes else ()
+    groups = [group for group in left if group.stage is not Stage.STATE]
+    alike = all(isinstance(group.cause, kind) for group in groups)
+    return evidence.funnel.causes(kind, groups) if groups and alike else {}
+
+
+def other_groups(evidence: Evidence, excluded: Mapping[str, Cause]) -> list[NodeGroup]:
+    """Return the nodes that reject the pod, except those in `excluded`, grouped by main cause."""
+    return without_nodes(evidence.funnel.groups, excluded)
+
+
+def tell_groups(groups: Sequence[NodeGroup], evidence: Evidence, limit: int) -> list[str]:
+    """Return at most `limit` sentences on why these groups of nodes reject the pod."""
+    told = [node_sentences(group, evidence) for group in groups]
+    if sum(map(len, told)) > limit:
+        return [sentences[0] for sentences in told[-limit:]]
+    return [sentence for sentences in told for sentence in sentences]
+
+
+class Place(Record):
+    """The location of a volume, such as a zone: the most specific rule of its node affinity."""
+
+    key: str = ""
+    """The node label that defines the location; empty if the affinity names no label values."""
+    values: tuple[str, ...] = ()
+    is_local: bool = False
+    """Whether the volume is on the disks of certain nodes, so that no new node can reach it."""
+
+    @classmethod
+    def of(cls, cause: VolumeOutOfReach | VolumeInOtherZone, snapshot: Snapshot) -> Self:
+        """Return the location of the volume that `cause` reports as unreachable."""
+        if isinstance(cause, VolumeInOtherZone):
+            return cls(cause.label, cause.wanted)
+        volume = snapshot.get(PersistentVolume, cause.volume)
+        values: dict[str, dict[str, None]] = {}
+        for term in (affinity_of(volume) if volume is not None else None) or ():
+            for rule in term.term.match_expressions:
+                if rule.operator == IN and any(rule.values):
+                    values.setdefault(rule.key, {}).update(dict.fromkeys(filter(None, rule.values)))
+        places = (
+            cls(key, tuple(named), _names_a_node(key, snapshot)) for key, named in values.items()
+        )
+        return min(places, key=lambda p: (not p.is_local, not p.is_zone), default=cls())
+
+    @property
+    def is_zone(self) -> bool:
+        return domain_word(self.key) in ("zone", "region") and "/" in self.key
+
+    def __str__(self) -> str:
+        names = few_names(self.values, "or")
+        if self.is_local:
+            return f"on {names}"
+        if self.is_zone:
+            return f"in {domain_word(self.key)} {names}"
+        return f"on nodes with {self.key}={names}" if self.key else "on certain nodes"
+
+
+def _names_a_node(key: str, snapshot: Snapshot) -> bool:
+    nodes = snapshot.all(Node).values()
+    return key.endswith(PER_NODE_SUFFIXES) or any(n.labels.get(key) == n.name for n in nodes)
+
+
+def out_of_reach(evidence: Evidence) -> dict[str, VolumeOutOfReach | VolumeInOtherZone]:
+    """Map each node that cannot reach a bound volume of the pod to the reason, such as another zone."""
+    found = decisive(evidence, VolumeOutOfReach, VolumeInOtherZone)
+    return {n: c for n, c in found.items() if isinstance(c, VolumeOutOfReach | VolumeInOtherZone)}
+
+
+def unreachable_volume(evidence: Evidence) -> VolumeOutOfReach | VolumeInOtherZone | None:
+    """Return details on a volume of the pod that no node can reach; None if there is no such volume."""
+    if not evidence.pod.spec.volumes or evidence.attempt.winners:
+        return None
+    causes, nodes = evidence.causes, evidence.cluster.nodes
+    for cause in {cause.volume: cause for cause in causes.all(VolumeOutOfReach)}.values():
+        volume = evidence.snapshot.get(PersistentVolume, cause.volume)
+        terms = affinity_of(volume) if volume is not None else None
+        rejecting = {n for n, c in causes.on_nodes(VolumeOutOfReach) if c.volume == cause.volume}
+        untried = (node for name, node in nodes.items() if name not in causes.by_node)
+        reaching = (reaches(terms, node.labels) for node in untried)
+        if len(rejecting) == len(causes.by_node) and not any(reaching):
+            return cause
+    zoned = causes.on_nodes(VolumeInOtherZone)
+    for _, first in zoned[:1]:
+        if len({node for node, c in zoned if c.volume == first.volume}) == len(nodes):
+            return first
+    return None

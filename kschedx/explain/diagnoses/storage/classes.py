@@ -1,6 +1,6 @@
 """The diagnoses for a claim whose StorageClass is missing, creates no volume, or excludes the nodes."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
 from kschedx.api.pod import Pod
@@ -12,7 +12,7 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.api.words import agree, few_names, join_names, noun_and_names
 from kschedx.cluster.claims import class_of, volume_class
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
@@ -22,8 +22,11 @@ from kschedx.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
     claims_of,
     class_step,
+    decisive,
     further_obstacle,
+    other_groups,
     size_of,
+    tell_groups,
     unbound_claims,
 )
 from kschedx.explain.diagnoses.storage.matching import (
@@ -36,7 +39,6 @@ from kschedx.explain.diagnoses.storage.matching import (
     nodes_lacking_only_a_volume,
     use_existing_volume,
 )
-from kschedx.explain.diagnoses.storage.places import decisive, other_groups, tell_groups
 from kschedx.explain.diagnoses.storage.provisioners import (
     driver_of,
     free_volume,
@@ -57,7 +59,7 @@ from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.claims import ProvideClaim
 from kschedx.fixes.edits.edit import Approach, Edits, Wording
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.recreation import copy_class_command
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -73,8 +75,7 @@ class ClassDiagnosis(ClaimDiagnosis):
         return super().allows(edits) and all(name in self.usable_classes for name in classes)
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
-        claim = self.item(evidence)
-        return label_existing_volume(claim, evidence)
+        return label_existing_volume(self.item(evidence), evidence)
 
     def unreplayed_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         """Yield the edits as steps, if the pod only stands in for a claim that no pod uses."""
@@ -86,31 +87,28 @@ class ClassDiagnosis(ClaimDiagnosis):
 
     def tell_classes(self, snapshot: Snapshot) -> Iterator[str]:
         """Yield a sentence that lists the StorageClasses, or says why none of them works."""
-        classes = sorted(snapshot.all(StorageClass).values(), key=lambda item: item.name)
-        absent = [item for item in classes if is_absent(item, snapshot)]
-        if not classes:
+        names = sorted(snapshot.all(StorageClass))
+        if not names:
             yield "The cluster has no StorageClass at all, so nothing creates volumes."
-        elif absent and not self.usable_classes:
-            driver = driver_of(absent[0], snapshot)
-            yield f"StorageClass {absent[0].name} would not help yet: no node has registered its driver {driver}."
+        elif absent := self._without_driver(snapshot):
+            driver = driver_of(absent, snapshot)
+            yield f"StorageClass {absent.name} would not help yet: no node has registered its driver {driver}."
         else:
-            noun = agree(len(classes), "only the class", "the classes")
-            yield f"The cluster has {noun} {few_names([item.name for item in classes])}."
+            yield f"The cluster has {agree(len(names), 'only the class', 'the classes')} {few_names(names)}."
 
     def provide_storage(self, evidence: Evidence) -> Iterator[ManualStep]:
         """Yield advice to install the CSI driver of an existing class, if no class is usable."""
-        snapshot = evidence.snapshot
-        classes = sorted(snapshot.all(StorageClass).values(), key=lambda item: item.name)
-        absent = next((item for item in classes if is_absent(item, snapshot)), None)
-        if absent is not None and not self.usable_classes:
-            yield install_driver(driver_of(absent, snapshot), evidence)
+        if absent := self._without_driver(evidence.snapshot):
+            yield install_driver(driver_of(absent, evidence.snapshot), evidence)
+
+    def _without_driver(self, snapshot: Snapshot) -> StorageClass | None:
+        classes = () if self.usable_classes else sorted(snapshot.all(StorageClass).items())
+        return next((item for _, item in classes if is_absent(item, snapshot)), None)
 
     def is_replayable(self, snapshot: Snapshot) -> bool:
         """Return whether kschedx can simulate the fix of giving the claim an existing StorageClass."""
-        modes = (
-            snapshot.all(StorageClass)[name].volume_binding_mode for name in self.usable_classes
-        )
-        return WAIT_FOR_FIRST_CONSUMER in modes
+        classes = (snapshot.all(StorageClass)[name] for name in self.usable_classes)
+        return any(own.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER for own in classes)
 
 
 def list_classes(snapshot: Snapshot) -> str:
@@ -137,15 +135,10 @@ class NoDefaultClass(ClassDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         snapshot = evidence.snapshot
         for claim in unbound_claims(evidence):
-            if (
-                claim.takes_default
-                and not claim.spec.volume_name
-                and not free_volume(claim, snapshot)
-            ):
-                defaults = sorted(
-                    c.name for c in snapshot.all(StorageClass).values() if c.is_default
-                )
-                return cls(key_of(claim), usable_classes(snapshot), "".join(defaults[:1]))
+            is_open = claim.takes_default and not claim.spec.volume_name
+            if is_open and not free_volume(claim, snapshot):
+                defaults = (c.name for c in snapshot.all(StorageClass).values() if c.is_default)
+                return cls(key_of(claim), usable_classes(snapshot), min(defaults, default=""))
         return None
 
     @classmethod
@@ -155,9 +148,8 @@ class NoDefaultClass(ClassDiagnosis):
         for cause in dict.fromkeys(evidence.causes.all(ClaimNotBound)):
             if not cause.storage_class and not cause.volume:
                 defaults = sorted(item.name for item in classes if item.is_default)
-                default = (
-                    f"the default is {join_names(defaults)}" if defaults else "none is the default"
-                )
+                names = join_names(defaults)
+                default = f"the default is {names}" if defaults else "none is the default"
                 yield remark(
                     "default-class",
                     f"{list_classes(snapshot)}; {default}",
@@ -184,8 +176,7 @@ class NoDefaultClass(ClassDiagnosis):
             yield f"The claim names no class, and is probably older than the default class {self.default_class}."
         else:
             yield from self.tell_classes(snapshot)
-        claim = self.item(evidence)
-        if nearest := next(nearest_sentences(claim, evidence), ""):
+        if nearest := next(nearest_sentences(self.item(evidence), evidence), ""):
             yield nearest
         elif snapshot.read(PersistentVolume):
             yield "No existing PersistentVolume matches the claim either."
@@ -193,15 +184,13 @@ class NoDefaultClass(ClassDiagnosis):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if default := evidence.snapshot.get(StorageClass, self.default_class):
-            claim = self.item(evidence)
-            yield controller_need(evidence, claim, default)
+            yield controller_need(evidence, self.item(evidence), default)
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
-        if self.default_class:
-            normally = "Kubernetes normally assigns the class within seconds."
-            yield from controller_outlook(self.needs(evidence), normally)
-        else:
-            yield NOTHING_HELPS
+    def outlook(self, evidence: Evidence) -> Iterable[str]:
+        if not self.default_class:
+            return (NOTHING_HELPS,)
+        normally = "Kubernetes normally assigns the class within seconds."
+        return controller_outlook(self.needs(evidence), normally)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         snapshot = evidence.snapshot
@@ -221,10 +210,8 @@ class NoDefaultClass(ClassDiagnosis):
             command = kubectl("annotate", "sc", names[0], f"{_DEFAULT}=true", "--overwrite")
             yield ManualStep(action, notes, command, approach=Approach.JOIN)
             return
-        yield ManualStep(
-            "Install a storage provisioner, and mark its StorageClass as the default.",
-            approach=Approach.JOIN,
-        )
+        action = "Install a storage provisioner, and mark its StorageClass as the default."
+        yield ManualStep(action, approach=Approach.JOIN)
         yield create_volume(self.item(evidence))
 
 
@@ -392,12 +379,8 @@ class NoMatchingVolume(ClassDiagnosis):
                 return cls(key_of(claim), usable_classes(snapshot), class_of(claim))
         if causes := decisive(evidence, NoVolumeToBind):
             cause = next(iter(causes.values()))
-            return cls(
-                cause.claim,
-                usable_classes(snapshot),
-                cause.storage_class,
-                len(evidence.causes.by_node) - len(causes),
-            )
+            others = len(evidence.causes.by_node) - len(causes)
+            return cls(cause.claim, usable_classes(snapshot), cause.storage_class, others)
         return None
 
     @classmethod
@@ -457,20 +440,15 @@ class NoMatchingVolume(ClassDiagnosis):
             free = (volume for volume in volumes if volume.status.phase != "Bound")
             yield controller_need(evidence, self.item(evidence), *free)
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def outlook(self, evidence: Evidence) -> Iterable[str]:
         if needs := list(self.needs(evidence)):
-            yield from controller_outlook(
-                needs, "Kubernetes normally binds the two within seconds."
-            )
-        else:
-            yield from default_outlook(evidence) if self.nodes_with_volume else (NOTHING_HELPS,)
+            return controller_outlook(needs, "Kubernetes normally binds the two within seconds.")
+        return default_outlook(evidence) if self.nodes_with_volume else (NOTHING_HELPS,)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         claim, snapshot = self.item(evidence), evidence.snapshot
         if self._binds_soon(evidence) or not snapshot.read(PersistentVolume):
-            yield ManualStep(
-                "If it lasts, read the claim's events.", confirm=self.describe, changes=False
-            )
+            yield reading_step("If it lasts, read the claim's events.", self.describe)
             return
         yield from (*self.unreplayed_steps(evidence), *use_existing_volume(claim, evidence))
         if named := claim.spec.volume_name:
@@ -484,9 +462,7 @@ class NoMatchingVolume(ClassDiagnosis):
         alone = nodes_lacking_only_a_volume(evidence) if evidence.attempt.traces else []
         create = create_volume(claim, f" on {few_names(alone, 'or')}" if alone else "")
         if others := self._other_claims(evidence):
-            also = (
-                f"Do the same for its {agree(len(others), 'claim', 'claims')} {few_names(others)}."
-            )
+            also = f"Do the same for its {noun_and_names('claim', others)}."
             create = replace(create, notes=(also, *create.notes))
         yield replace(create, approach=Approach.ADD_CAPACITY) if self.nodes_with_volume else create
         has_class = snapshot.get(StorageClass, self.storage_class) is not None
@@ -521,11 +497,8 @@ class NoMatchingVolume(ClassDiagnosis):
         claim = self.item(evidence)
         volume = evidence.snapshot.get(PersistentVolume, claim.spec.volume_name)
         if volume is None:
-            return (
-                "which does not exist"
-                if evidence.snapshot.read(PersistentVolume)
-                else "which was not checked"
-            )
+            was_read = evidence.snapshot.read(PersistentVolume)
+            return "which does not exist" if was_read else "which was not checked"
         return f"which {mismatch(claim, volume) or 'matches it'}"
 
     def _existing_volumes(self, evidence: Evidence) -> Iterator[str]:

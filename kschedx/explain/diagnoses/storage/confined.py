@@ -11,15 +11,21 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.api.words import agree, all_nodes, few_names, join_names
 from kschedx.cluster.claims import class_of
+from kschedx.ecosystem.taints import NOT_READY, UNREACHABLE
 from kschedx.engine.causes.claims import VolumeOutOfReach
 from kschedx.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
 from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.storage.claims import start_empty
-from kschedx.explain.diagnoses.storage.places import Place, other_groups, out_of_reach, tell_groups
+from kschedx.explain.diagnoses.storage.claims import (
+    Place,
+    other_groups,
+    out_of_reach,
+    start_empty,
+    tell_groups,
+)
 from kschedx.explain.diagnoses.storage.provisioners import is_static
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.blockers import is_cordon_taint
@@ -120,8 +126,7 @@ class VolumeInZone(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         groups, count = evidence.funnel.left, self.node_count
         if (why := obstacle(groups, evidence)) and len(groups[0].nodes) == count:
-            nodes = {1: "the only node", 2: "both nodes"}.get(count, f"all {count} nodes")
-            return f"its volume is {self.place}, and {nodes} there {why}"
+            return f"its volume is {self.place}, and {all_nodes(count)} there {why}"
         nodes = {1: "the only node there cannot", 2: "neither node there can"}.get(
             self.node_count, f"none of the {self.node_count} nodes there can"
         )
@@ -163,11 +168,7 @@ def _immediate_class(key: str, snapshot: Snapshot) -> Iterator[Remark]:
         )
 
 
-_DOWN: Final = (
-    "node.kubernetes.io/not-ready",
-    "node.kubernetes.io/unreachable",
-    "node.cloudprovider.kubernetes.io/shutdown",
-)
+_DOWN: Final = (NOT_READY, UNREACHABLE, "node.cloudprovider.kubernetes.io/shutdown")
 
 
 class VolumeOnNode(VolumeInZone):
@@ -192,9 +193,8 @@ class VolumeOnNode(VolumeInZone):
         lasting = all(
             _is_down(g) or isinstance(g.cause, PodToBeApartFrom | RepelledByPod) for g in groups
         )
-        return replace(
-            found, last_resort=lasting and evidence.situation is Situation.PLACEMENT_EXCLUDES_ALL
-        )
+        is_excluded = evidence.situation is Situation.PLACEMENT_EXCLUDES_ALL
+        return replace(found, last_resort=lasting and is_excluded)
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
@@ -237,10 +237,8 @@ class VolumeOnNode(VolumeInZone):
                 yield ManualStep(f"Repair {node}.", confirm=kubectl("describe", "node", node))
             elif isinstance(cause, InsufficientResource) and group.stage is Stage.CAPACITY:
                 missing = evidence.unit(cause.resource).amount(cause.short_by(), needed=True)
-                yield ManualStep(
-                    f"Enlarge {node} by {missing}, and keep its disk.",
-                    approach=Approach.ADD_CAPACITY,
-                )
+                action = f"Enlarge {node} by {missing}, and keep its disk."
+                yield ManualStep(action, approach=Approach.ADD_CAPACITY)
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterator[ManualStep]:
         if not self.last_resort or any(isinstance(edit, RecreateClaim) for edit in offered):
@@ -256,20 +254,13 @@ class VolumeOnNode(VolumeInZone):
 
     def _immediate_class(self, evidence: Evidence) -> str:
         """Return the claim's StorageClass if its Immediate binding put the volume on the wrong node."""
-        snapshot = evidence.snapshot
-        found = snapshot.get(
-            StorageClass, class_of(snapshot.all(PersistentVolumeClaim)[self.claim])
-        )
-        if (
-            found is None
-            or is_static(found)
-            or found.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
-        ):
+        claim = evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
+        found = evidence.snapshot.get(StorageClass, class_of(claim))
+        if not found or is_static(found) or found.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
             return ""
         stages = {group.stage for group in other_groups(evidence, out_of_reach(evidence))}
         return "" if stages & {Stage.STATE, Stage.CAPACITY} else found.name
 
 
 def _is_down(group: NodeGroup) -> bool:
-    cause = group.cause
-    return isinstance(cause, UntoleratedTaint) and cause.key in _DOWN
+    return isinstance(group.cause, UntoleratedTaint) and group.cause.key in _DOWN

@@ -5,15 +5,22 @@ from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import agree, best_names, few_names
+from kschedx.api.words import agree, best_names, noun_and_names
 from kschedx.cluster.attachments import AttachedElsewhere, unattachable_nodes
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.ownership import rollable_owner, template_owner
 from kschedx.cluster.placement import untolerated_taints
 from kschedx.engine.causes.room import ClaimInUse, DiskInUse
+from kschedx.explain.diagnoses.common_steps import advise_waiting
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.storage.claims import ClaimDiagnosis, first_cause
-from kschedx.explain.diagnoses.storage.places import on_usable_nodes, other_groups, tell_groups
+from kschedx.explain.diagnoses.neighbours.scope import pods_named
+from kschedx.explain.diagnoses.storage.claims import (
+    ClaimDiagnosis,
+    first_cause,
+    on_usable_nodes,
+    other_groups,
+    tell_groups,
+)
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS, default_outlook
 from kschedx.explain.remark import Remark, remark
@@ -82,7 +89,7 @@ class VolumeElsewhere(ClaimDiagnosis):
             yield f"Claim {self.name} is for one node at a time, but the snapshot does not show whether {self.unchecked_driver} allows two nodes."
         else:
             yield f"Only one node can use the volume of claim {self.name} at a time (Multi-Attach error)."
-        users, workload = self._users(evidence), evidence.workload_of(evidence.pod)
+        users, workload = self._users(evidence), evidence.own_workload
         use = agree(len(self.users), "uses", "use")
         if self._leaving(evidence):
             yield f"It stays attached until {agree(len(self.users), 'pod', 'pods')} {users} {agree(len(self.users), 'has', 'have')} terminated."
@@ -106,10 +113,8 @@ class VolumeElsewhere(ClaimDiagnosis):
         elif self._leaving(evidence) or self._relation(evidence):
             yield NOTHING_HELPS
         else:
-            yield from (
-                f"It waits until no pod on {self.node} uses the volume.",
-                "Preemption cannot help.",
-            )
+            yield f"It waits until no pod on {self.node} uses the volume."
+            yield "Preemption cannot help."
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         """Propose to run the pod beside the other workload, with the tolerations for its node."""
@@ -131,29 +136,22 @@ class VolumeElsewhere(ClaimDiagnosis):
                 ("Its volumes are then detached.", "If it still runs, that can corrupt the data."),
             )
         elif self._leaving(evidence):
-            yield ManualStep(
-                "Wait until the volume is detached.", changes=False, approach=Approach.WAIT
-            )
+            yield advise_waiting("Wait until the volume is detached.")
         elif self._relation(evidence) == "replica":
             yield _ONE_REPLICA
         elif not self._relation(evidence) or not self._rollout_is_simulated(evidence):
-            yield ManualStep(
-                f"Stop {self._users(evidence)} first.",
-                ("That interrupts its work.",),
-                approach=Approach.DISTURB,
-            )
+            action = f"Stop {self._users(evidence)} first."
+            yield ManualStep(action, ("That interrupts its work.",), approach=Approach.DISTURB)
         if not self._leaving(evidence) and self._relation(evidence) != "rollout":
-            yield ManualStep(
-                "To share the data between nodes, copy it to a ReadWriteMany volume.",
-                approach=Approach.DISTURB,
-            )
+            action = "To share the data between nodes, copy it to a ReadWriteMany volume."
+            yield ManualStep(action, approach=Approach.DISTURB)
 
     def _rollout_is_simulated(self, evidence: Evidence) -> bool:
         pod = evidence.pod
         return bool(pod.spec.node_name) and rollable_owner(pod, evidence.snapshot) is not None
 
     def _users(self, evidence: Evidence) -> str:
-        return few_names([evidence.name(key) for key in self.users]) or "another pod"
+        return evidence.names(self.users) or "another pod"
 
     def _pods(self, evidence: Evidence) -> list[Pod]:
         return [pod for key in self.users if (pod := evidence.snapshot.get(Pod, key)) is not None]
@@ -166,7 +164,6 @@ class VolumeElsewhere(ClaimDiagnosis):
         return node is not None and node.node.readiness == "Unknown"
 
     def _relation(self, evidence: Evidence) -> str:
-        """Return how the pods that use the volume are related to this pod."""
         pod, users = evidence.pod, self._pods(evidence)
         if pod.metadata.controller is None:
             return ""
@@ -205,9 +202,8 @@ class VolumeInUse(Diagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         if (claim := first_cause(evidence, ClaimInUse)) is not None:
-            return cls(
-                f"claim {evidence.name(claim.claim)}", exclusive_claim=True, users=claim.pods
-            )
+            volume = f"claim {evidence.name(claim.claim)}"
+            return cls(volume, exclusive_claim=True, users=claim.pods)
         disks = list(on_usable_nodes(evidence, DiskInUse).values())
         users = tuple(sorted({cause.pod for cause in disks}))
         return cls(disks[0].disk, exclusive_claim=False, users=users) if disks else None
@@ -224,10 +220,7 @@ class VolumeInUse(Diagnosis):
             yield f"{deadlock.workload.kind} {deadlock.workload.name} keeps the old pod until the new one is Ready (maxUnavailable {deadlock.max_unavailable})."
             yield "Each waits for the other."
         elif self._has_twin(evidence):
-            yield f"All replicas of {evidence.workload_of(evidence.pod)} mount the same one."
-
-    def needs_funnel(self, evidence: Evidence) -> bool:
-        return len(evidence.funnel.groups) > 1
+            yield f"All replicas of {evidence.own_workload} mount the same one."
 
     def outlook(self, evidence: Evidence) -> Iterable[str]:
         if evidence.situation is Situation.PREEMPTION_WILL_HELP:
@@ -250,16 +243,13 @@ class VolumeInUse(Diagnosis):
 
     def _users(self, evidence: Evidence) -> str:
         names = [evidence.name(key) for key in self.users]
-        return f"{agree(len(names), 'pod', 'pods')} {few_names(names)}" if names else "another pod"
-
-    def _pods(self, evidence: Evidence) -> list[Pod]:
-        return [view.pod for key in self.users if (view := evidence.cluster.find(key)) is not None]
+        return noun_and_names("pod", names) if names else "another pod"
 
     def _leaving(self, evidence: Evidence) -> bool:
-        pods = self._pods(evidence)
+        pods = pods_named(self.users, evidence)
         return bool(pods) and all(pod.terminating for pod in pods)
 
     def _has_twin(self, evidence: Evidence) -> bool:
         owner = evidence.pod.metadata.controller
-        twins = (pod for pod in self._pods(evidence) if not pod.terminating)
+        twins = (pod for pod in pods_named(self.users, evidence) if not pod.terminating)
         return owner is not None and any(pod.metadata.controller == owner for pod in twins)

@@ -7,25 +7,25 @@ from kschedx.api.quantity import STORAGE, show_bytes, show_each
 from kschedx.api.storage import CSINode, PersistentVolumeClaim, StorageClass
 from kschedx.api.words import agree, few_names, format_count, join_names
 from kschedx.cluster.claims import bound_volumes
-from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.claims import StorageExhausted
 from kschedx.engine.causes.room import DriverNotInstalled, VolumeLimitReached
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.storage.claims import ClaimDiagnosis, size_of
-from kschedx.explain.diagnoses.storage.places import (
+from kschedx.explain.diagnoses.storage.claims import (
+    ClaimDiagnosis,
     decisive,
     on_usable_nodes,
     other_groups,
+    size_of,
     tell_groups,
 )
+from kschedx.explain.diagnoses.storage.provisioners import is_registered
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS, default_outlook
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 
 class CapacityNotPublished(ClaimDiagnosis):
@@ -46,9 +46,8 @@ class CapacityNotPublished(ClaimDiagnosis):
         causes = list(decisive(evidence, StorageExhausted).values())
         if not causes or any(cause.capacities for cause in causes):
             return None
-        if len(causes) < len(evidence.causes.by_node) and not on_usable_nodes(
-            evidence, StorageExhausted
-        ):
+        is_everywhere = len(causes) >= len(evidence.causes.by_node)
+        if not (is_everywhere or on_usable_nodes(evidence, StorageExhausted)):
             return None
         storage_class = evidence.snapshot.all(StorageClass)[causes[0].storage_class]
         return cls(causes[0].claim, storage_class.name, storage_class.provisioner)
@@ -70,10 +69,9 @@ class CapacityNotPublished(ClaimDiagnosis):
         return len(decisive(evidence, StorageExhausted)) < len(evidence.cluster.nodes)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        yield ManualStep(
+        yield reading_step(
             f"Check that the provisioner of {self.driver} runs with --enable-capacity, and read its log.",
-            confirm=kubectl("describe", "csidriver", self.driver),
-            changes=False,
+            kubectl("describe", "csidriver", self.driver),
         )
         yield ManualStep(
             f"Set storageCapacity to false in CSIDriver {self.driver}.",
@@ -197,9 +195,8 @@ class StorageFull(Diagnosis):
             approach=Approach.ADD_CAPACITY,
         )
         if self.largest_bytes:
-            action = (
-                f"If {show_bytes(self.largest_bytes)} is enough, recreate the claim with that size."
-            )
+            size = show_bytes(self.largest_bytes)
+            action = f"If {size} is enough, recreate the claim with that size."
             yield ManualStep(action, ("It has no data yet.",), approach=Approach.GIVE_UP)
 
 
@@ -233,8 +230,26 @@ class VolumeLimit(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        if evidence.attempt.winners:
-            yield from _unregistered_drivers(evidence.attempt, evidence.cluster)
+        """Yield a remark if a chosen node lacks the pod's CSI driver, and so has no volume limit."""
+        snapshot, winners = evidence.snapshot, evidence.attempt.winners
+        registered = {
+            (driver.name, entry.name)
+            for entry in (snapshot.all(CSINode).values() if winners else ())
+            for driver in entry.spec.drivers
+        }
+        sources = (volume.spec.csi for _, volume in bound_volumes(evidence.pod, snapshot))
+        for driver in dict.fromkeys(csi.driver for csi in sources if csi is not None):
+            nodes = [name for name in winners if (driver, name) not in registered]
+            if nodes and is_registered(driver, snapshot):
+                yield remark(
+                    "driver-not-registered",
+                    f"driver {driver} is not registered on {join_names(nodes)} (CSINode), so the scheduler "
+                    "knows no volume limit there; above the real limit the pod would hang in "
+                    "ContainerCreating",
+                    *(evidence.cluster.nodes[name].node for name in nodes),
+                    driver=driver,
+                    node_count=len(nodes),
+                )
 
     def reason(self, evidence: Evidence) -> str:
         if self.needed > self.limit:
@@ -263,31 +278,4 @@ class VolumeLimit(Diagnosis):
             )
         elif self.unused:
             action = f"Find out why unused volumes stay attached to {self.node}."
-            yield ManualStep(action, confirm=kubectl("get", "volumeattachments"), changes=False)
-
-
-def _unregistered_drivers(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
-    """Yield a remark if a chosen node lacks the pod's CSI driver, and so has no volume limit."""
-    snapshot = cluster.snapshot
-    registered = {
-        (driver.name, entry.name)
-        for entry in snapshot.all(CSINode).values()
-        for driver in entry.spec.drivers
-    }
-    drivers = {
-        volume.spec.csi.driver: None
-        for _, volume in bound_volumes(attempt.pod.pod, snapshot)
-        if volume.spec.csi is not None
-    }
-    for driver in drivers:
-        nodes = [name for name in attempt.winners if (driver, name) not in registered]
-        if nodes and any(driver == registered_driver for registered_driver, _ in registered):
-            yield remark(
-                "driver-not-registered",
-                f"driver {driver} is not registered on {join_names(nodes)} (CSINode), so the scheduler "
-                "knows no volume limit there; above the real limit the pod would hang in "
-                "ContainerCreating",
-                *(cluster.nodes[name].node for name in nodes),
-                driver=driver,
-                node_count=len(nodes),
-            )
+            yield reading_step(action, kubectl("get", "volumeattachments"))

@@ -9,7 +9,7 @@ from kschedx.api.record import replace
 from kschedx.api.selectors import IN, parse
 from kschedx.api.similar import meant_name
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.api.words import few_names, join_names, noun_and_names
 from kschedx.cluster.claims import affinity_of, class_of, reaches, storage_bytes, volume_class
 from kschedx.cluster.names import relative_name
 from kschedx.engine.causes.claims import NoVolumeToBind
@@ -88,9 +88,8 @@ def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> Persist
         terms = affinity_of(volume)
         if len(found) != 1 or not any(reaches(terms, node.labels) for node in usable):
             continue
-        if any(
-            c.spec.volume_name in ("", volume.name) and not mismatch(c, volume) for c in waiting
-        ):
+        rivals = (own for own in waiting if own.spec.volume_name in ("", volume.name))
+        if any(not mismatch(own, volume) for own in rivals):
             continue
         is_of_other_class = volume_class(volume) != class_of(claim)
         if labels_to_add(claim, volume) or volume.status.phase == "Released" or is_of_other_class:
@@ -122,14 +121,10 @@ def use_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> Ite
     """Yield advice on how to bind the claim to a volume that is Released or of another class."""
     volume = almost_matching(claim, evidence)
     if volume is not None and volume.status.phase == "Released":
-        action = (
-            f"Remove the claimRef of PersistentVolume {volume.name}, so that it can be bound again."
-        )
-        command = kubectl("patch", "pv", volume.name, "-p", '{"spec":{"claimRef":null}}')
         yield ManualStep(
-            action,
+            f"Remove the claimRef of PersistentVolume {volume.name}, so that it can be bound again.",
             ("The pod then sees the data of the former claim.",),
-            command,
+            kubectl("patch", "pv", volume.name, "-p", '{"spec":{"claimRef":null}}'),
             approach=Approach.JOIN,
         )
     elif volume is not None and (name := volume_class(volume)) != class_of(claim):
@@ -158,11 +153,9 @@ def create_volume(claim: PersistentVolumeClaim, where: str = "") -> ManualStep:
     if claim.spec.volume_mode == "Block":
         needs.append("volumeMode Block")
     if labels := [requirement_words(own) for own in unmet_labels(claim.spec.selector, {})]:
-        needs.append(f"the {agree(len(labels), 'label', 'labels')} {few_names(labels)}")
-    return ManualStep(
-        f"Create a PersistentVolume {of_class}{where}, with {join_names(needs)}.",
-        approach=Approach.JOIN,
-    )
+        needs.append(f"the {noun_and_names('label', labels)}")
+    action = f"Create a PersistentVolume {of_class}{where}, with {join_names(needs)}."
+    return ManualStep(action, approach=Approach.JOIN)
 
 
 def differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Iterator[Difference]:
@@ -185,10 +178,8 @@ def differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Itera
     size, need = storage_bytes(volume.spec.capacity), storage_bytes(claim.spec.resources.requests)
     if size < need:
         has, needs = show_each(STORAGE, size, need)
-        yield (
-            f"has {has}, but the claim needs {needs}",
-            {"capacity_bytes": size, "wanted_bytes": need},
-        )
+        sizes = {"capacity_bytes": size, "wanted_bytes": need}
+        yield f"has {has}, but the claim needs {needs}", sizes
     if holder is None and phase not in ("", "Available"):
         yield f"is {phase}", {"phase": phase}
     if unmet := unmet_labels(claim.spec.selector, volume.labels):

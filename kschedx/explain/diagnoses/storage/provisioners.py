@@ -36,7 +36,7 @@ from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.situation import Situation
 from kschedx.fixes.edits.edit import Approach
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 PRE_BIND: Final = 'running PreBind plugin "VolumeBinding"'
@@ -67,9 +67,8 @@ def is_absent(storage_class: StorageClass, snapshot: Snapshot) -> bool:
     read.
     """
     driver = driver_of(storage_class, snapshot)
-    return (
-        is_csi_name(driver) and bool(snapshot.all(CSINode)) and not is_registered(driver, snapshot)
-    )
+    has_nodes = bool(snapshot.all(CSINode))
+    return is_csi_name(driver) and has_nodes and not is_registered(driver, snapshot)
 
 
 def usable_classes(snapshot: Snapshot) -> tuple[str, ...]:
@@ -130,8 +129,7 @@ def awaited_claims(evidence: Evidence) -> Iterator[AwaitedClaim]:
             yield AwaitedClaim(claim, storage_class, driver, attempt.winners[0], requested)
 
 
-def awaited_claim(key: str, evidence: Evidence) -> AwaitedClaim:
-    """Return the pod's claim with this "namespace/name". It must be waiting for a provisioner."""
+def _awaited_claim(key: str, evidence: Evidence) -> AwaitedClaim:
     return next(each for each in awaited_claims(evidence) if key_of(each.claim) == key)
 
 
@@ -163,18 +161,10 @@ def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> Manual
     successor = BUILT_IN_SUCCESSORS.get(driver, "")
     if successor and (snapshot.get(CSIDriver, successor) or is_registered(successor, snapshot)):
         action = f"Create a StorageClass with the provisioner {successor}, and recreate the claim with it."
-        return ManualStep(
-            action,
-            ("This cluster has that driver instead.",),
-            confirm=confirm,
-            approach=Approach.CORRECT,
-        )
+        notes = ("This cluster has that driver instead.",)
+        return ManualStep(action, notes, confirm=confirm, approach=Approach.CORRECT)
     if is_installed(driver, evidence):
-        return ManualStep(
-            f"Find out why the pods of the driver {driver} do not run.",
-            confirm=confirm,
-            changes=False,
-        )
+        return reading_step(f"Find out why the pods of the driver {driver} do not run.", confirm)
     hints = tuple(filter(None, [known_actor(NeedKind.VOLUME, driver).check]))
     return ManualStep(f"Install the driver {driver}.", hints, confirm=confirm)
 
@@ -203,15 +193,13 @@ class ProvisioningFailed(ClaimDiagnosis):
             claims = [claim for _, claim in claims_of(evidence.pod, snapshot)]
         else:
             claims = [awaited.claim for awaited in awaited_claims(evidence)]
+        recorded = recorded_timeout(evidence.pod)
         for claim in claims:
-            gave_up = f'provisioning failed for PVC "{claim.name}"' in recorded_timeout(
-                evidence.pod
-            )
+            gave_up = f'provisioning failed for PVC "{claim.name}"' in recorded
             if not claim.spec.volume_name and (gave_up or _failure(claim, evidence)):
                 storage_class = snapshot.get(StorageClass, class_of(claim))
-                return cls(
-                    key_of(claim), driver_of(storage_class, snapshot) if storage_class else ""
-                )
+                driver = driver_of(storage_class, snapshot) if storage_class else ""
+                return cls(key_of(claim), driver)
         return None
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -219,7 +207,7 @@ class ProvisioningFailed(ClaimDiagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         who = f"The provisioner {self.driver}" if self.driver else "An event of the claim"
-        failure = self._failure(evidence)
+        failure = _failure(self.item(evidence), evidence)
         if failure is None:
             yield f"{who} has given up on the node that the scheduler chose."
         elif failure.quote:
@@ -234,22 +222,19 @@ class ProvisioningFailed(ClaimDiagnosis):
         return [Need(NeedKind.VOLUME, self.driver)] if self.driver else []
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
-        failure = self._failure(evidence)
+        failure = _failure(self.item(evidence), evidence)
         if failure is None or failure.meaning in _PASSING:
             yield from ("Waiting may help, as it is tried again.", "Preemption cannot help.")
         else:
             yield "It is tried again, but waiting will probably not help. Neither will preemption."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        failure = self._failure(evidence)
+        failure = _failure(self.item(evidence), evidence)
         if failure is not None and failure.meaning in PROVISIONING_REMEDIES:
             yield ManualStep(PROVISIONING_REMEDIES[failure.meaning], confirm=self.describe)
         else:
             action = "Read the whole error in the claim's events, and in the provisioner's log."
-            yield ManualStep(action, confirm=self.describe, changes=False)
-
-    def _failure(self, evidence: Evidence) -> Reported | None:
-        return _failure(self.item(evidence), evidence)
+            yield reading_step(action, self.describe)
 
 
 def _failure(claim: PersistentVolumeClaim, evidence: Evidence) -> Reported | None:
@@ -305,7 +290,7 @@ class ProvisionerAbsent(ClaimDiagnosis):
                 )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        awaited = awaited_claim(self.claim, evidence)
+        awaited = _awaited_claim(self.claim, evidence)
         yield f"Claim {self.name} {'waits for' if awaited.requested else 'needs'} the provisioner {self.driver}."
         installed = is_installed(self.driver, evidence)
         guess = "its pods probably do not run" if installed else "it is probably not installed"
@@ -353,24 +338,22 @@ class VolumeNotCreated(ClaimDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         for awaited in awaited_claims(evidence):
             if awaited.requested and awaited.node in ("", *evidence.attempt.feasible):
-                overdue = _need(awaited, evidence).overdue
-                return cls(
-                    key_of(awaited.claim), awaited.storage_class.name, awaited.driver, overdue
-                )
+                key, overdue = key_of(awaited.claim), _need(awaited, evidence).overdue
+                return cls(key, awaited.storage_class.name, awaited.driver, overdue)
         return None
 
     def reason(self, evidence: Evidence) -> str:
         return f"the volume for its claim has not been created{'' if self.overdue else ' yet'}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        awaited = awaited_claim(self.claim, evidence)
+        awaited = _awaited_claim(self.claim, evidence)
         yield f"Claim {self.name} waits for the provisioner {self.driver}."
         if latest_event(evidence.snapshot, awaited.claim, "Provisioning"):
             yield "The provisioner has started on it, and has reported no error."
         yield from awaited.waiting(evidence)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        yield _need(awaited_claim(self.claim, evidence), evidence)
+        yield _need(_awaited_claim(self.claim, evidence), evidence)
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         late = ", so waiting will probably not help" * self.overdue
@@ -379,7 +362,7 @@ class VolumeNotCreated(ClaimDiagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         action = f"If it lasts, check that the controller of {self.driver} runs, and read its log and the claim's events."
-        yield ManualStep(action, confirm=self.describe, changes=False)
+        yield reading_step(action, self.describe)
 
 
 def _need(awaited: AwaitedClaim, evidence: Evidence) -> Need:

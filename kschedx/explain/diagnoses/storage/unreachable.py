@@ -12,17 +12,18 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.api.words import agree, few_names, join_names, noun_and_names
 from kschedx.cluster.claims import volume_class
 from kschedx.cluster.placement import HOSTNAME, ZONE
 from kschedx.engine.causes.claims import ProvisionedElsewhere, VolumeInOtherZone, VolumeOutOfReach
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.storage.claims import ClaimDiagnosis, start_empty
-from kschedx.explain.diagnoses.storage.places import (
+from kschedx.explain.diagnoses.storage.claims import (
+    ClaimDiagnosis,
     Place,
     decisive,
     other_groups,
     out_of_reach,
+    start_empty,
     tell_groups,
     unreachable_volume,
 )
@@ -34,7 +35,7 @@ from kschedx.explain.rejections.funnel_rows import obstacle
 from kschedx.explain.remark import NAMED_OBJECTS, Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach, Edit, Edits
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.nodes import AddNode
 
 
@@ -65,9 +66,8 @@ class ClaimTiedToNode(ClaimDiagnosis):
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield "The scheduler chose that node earlier, but the volume has not been created."
         yield "While the claim's annotation selected-node names it, all other nodes are ruled out."
-        yield from tell_groups(
-            other_groups(evidence, decisive(evidence, ProvisionedElsewhere)), evidence, 2
-        )
+        groups = other_groups(evidence, decisive(evidence, ProvisionedElsewhere))
+        yield from tell_groups(groups, evidence, 2)
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         yield from default_outlook(evidence) if self.node_exists else (NOTHING_HELPS,)
@@ -154,10 +154,8 @@ class VolumeNodeGone(ClaimDiagnosis):
                 confirm=kubectl("get", "nodes"),
                 approach=Approach.CORRECT,
             )
-            yield ManualStep(
-                f"If {names} is a real machine, join it to the cluster under that name.",
-                approach=Approach.ADD_CAPACITY,
-            )
+            action = f"If {names} is a real machine, join it to the cluster under that name."
+            yield ManualStep(action, approach=Approach.ADD_CAPACITY)
             return
         yield ManualStep(f"If its disk still exists, bring {names} back under the same name.")
         yield start_empty(self.claim, evidence)
@@ -169,10 +167,8 @@ class VolumeNodeGone(ClaimDiagnosis):
         claim = snapshot.get(PersistentVolumeClaim, self.claim)
         if volume is None or claim is None or volume.spec.csi is not None:
             return False
-        if (
-            PROVISIONED_BY in volume.metadata.annotations
-            or SELECTED_NODE in claim.metadata.annotations
-        ):
+        is_provisioned = PROVISIONED_BY in volume.metadata.annotations
+        if is_provisioned or SELECTED_NODE in claim.metadata.annotations:
             return False
         storage_class = snapshot.get(StorageClass, volume_class(volume))
         if storage_class is not None and not is_static(storage_class):
@@ -228,13 +224,8 @@ class VolumeUnreachable(ClaimDiagnosis):
             if node.labels.get(place.key) not in place.values
             and (node.name if place.is_local else node.labels.get(ZONE)) in place.values
         )
-        return cls(
-            cause.claim,
-            cause.volume,
-            place.key,
-            place.values,
-            tuple(islice(unlabelled, NAMED_OBJECTS)),
-        )
+        first = tuple(islice(unlabelled, NAMED_OBJECTS))
+        return cls(cause.claim, cause.volume, place.key, place.values, first)
 
     @property
     def _place(self) -> Place:
@@ -250,38 +241,30 @@ class VolumeUnreachable(ClaimDiagnosis):
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self._is_empty_zone(evidence):
             yield f"Claim {self.name} is bound to that volume, and a volume cannot move."
-            others = sorted(
-                {n.labels.get(self.label, "") for n in evidence.cluster.nodes.values()} - {""}
-            )
-            if others:
+            zones = {node.labels.get(self.label, "") for node in evidence.cluster.nodes.values()}
+            if others := sorted(zones - {""}):
                 yield f"The nodes are in {few_names(others)}."
             return
         cause = unreachable_volume(evidence)
         wanted = few_names(cause.wanted, "or") if cause is not None else ""
         yield f"The volume of claim {self.name} is only accessible from {wanted or 'no node'}."
         if self.unlabelled:
-            lack = agree(
-                len(self.unlabelled),
-                "is in the right place, but lacks",
-                "are in the right place, but lack",
-            )
-            yield f"{few_names(self.unlabelled)} {lack} that label."
+            count = len(self.unlabelled)
+            are, lack = agree(count, "is", "are"), agree(count, "lacks", "lack")
+            yield f"{few_names(self.unlabelled)} {are} in the right place, but {lack} that label."
 
     def allows(self, edits: Edits) -> bool:
         return (self._place.is_zone and not self.unlabelled) or super().allows(edits)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        confirm = kubectl("describe", "pv", self.volume)
         if self.unlabelled and self.label != HOSTNAME:
             action = f"Check the storage driver's pod on {few_names(self.unlabelled)}. It sets the label when it registers."
-            yield ManualStep(
-                action, confirm=kubectl("describe", "csinode", self.unlabelled[0]), changes=False
-            )
+            yield reading_step(action, kubectl("describe", "csinode", self.unlabelled[0]))
         elif not self._is_empty_zone(evidence):
             yield ManualStep(
                 f"If its node affinity is wrong, create PersistentVolume {self.volume} again for the same disk.",
                 ("Set its reclaim policy to Retain first, or the data is lost.",),
-                confirm=confirm,
+                confirm=kubectl("describe", "pv", self.volume),
                 approach=Approach.GIVE_UP,
             )
 
@@ -377,10 +360,9 @@ class VolumesApart(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         place = max(self.places, key=self.places.count)
-        others = [
-            evidence.name(c) for c, p in zip(self.claims, self.places, strict=True) if p != place
-        ]
-        claims = f"{agree(len(others), 'claim', 'claims')} {few_names(others)}"
+        pairs = zip(self.claims, self.places, strict=True)
+        others = [evidence.name(claim) for claim, own in pairs if own != place]
+        claims = noun_and_names("claim", others)
         yield ManualStep(
             f"Copy the data of {claims} to {agree(len(others), 'a new volume', 'new volumes')} {place}.",
             ("A StorageClass with WaitForFirstConsumer keeps the new volumes of a pod together.",),

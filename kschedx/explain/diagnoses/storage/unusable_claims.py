@@ -33,7 +33,7 @@ from kschedx.engine.causes.claims import (
     VolumeNotFound,
 )
 from kschedx.engine.causes.room import UncountableClaim
-from kschedx.explain.diagnoses.common_steps import edit_step, recreate_step
+from kschedx.explain.diagnoses.common_steps import edit_step, events_step, recreate_step
 from kschedx.explain.diagnoses.storage.claims import (
     ClaimDiagnosis,
     claims_of,
@@ -54,7 +54,7 @@ from kschedx.fixes.commands import delete_command, kubectl
 from kschedx.fixes.edits.claims import ProvideClaim
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach, Edits
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.placement import AddNodeSelector
 from kschedx.snapshot.snapshot import key_of
 
@@ -92,16 +92,14 @@ class ClaimMissing(ClassDiagnosis):
         if isinstance(cause, EphemeralClaimPending):
             creator = CONTROLLER_MANAGER
         elif is_from_template(cause.claim, evidence):
-            creator = evidence.workload_of(evidence.pod)
+            creator = evidence.own_workload
         quota, _ = next(_full_quotas(cause.claim, evidence), ("", ""))
         return cls(cause.claim, usable_classes(evidence.snapshot), creator, quota)
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return (
-            "its claim has not been created"
-            if self.creator
-            else f"claim {self.name} does not exist"
-        )
+        if self.creator:
+            return "its claim has not been created"
+        return f"claim {self.name} does not exist"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         namespace = evidence.pod.namespace
@@ -130,12 +128,11 @@ class ClaimMissing(ClassDiagnosis):
         elif not self._similar(evidence):
             yield Need(NeedKind.OBJECT, f"claim {self.name}")
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
-        if self.creator and not self.quota:
-            normally = "This normally solves itself within seconds."
-            yield from controller_outlook(self.needs(evidence), normally)
-        else:
-            yield NOTHING_HELPS
+    def outlook(self, evidence: Evidence) -> Iterable[str]:
+        if self.quota or not self.creator:
+            return (NOTHING_HELPS,)
+        normally = "This normally solves itself within seconds."
+        return controller_outlook(self.needs(evidence), normally)
 
     def allows(self, edits: Edits) -> bool:
         is_refused = self.quota and any(isinstance(edit, ProvideClaim) for edit in edits)
@@ -150,11 +147,8 @@ class ClaimMissing(ClassDiagnosis):
                 confirm=kubectl("describe", "resourcequota", self.quota, "-n", pod.namespace),
             )
         elif self._is_ephemeral:
-            yield ManualStep(
-                f"{'Read' if lasted else 'If it lasts, read'} the pod's events. A ResourceQuota may forbid the claim.",
-                confirm=kubectl("describe", "pod", pod.name, "-n", pod.namespace),
-                changes=False,
-            )
+            action = f"{'Read' if lasted else 'If it lasts, read'} the pod's events. A ResourceQuota may forbid the claim."
+            yield events_step(evidence, action)
         elif self.creator:
             step = recreate_step(evidence, "The claim is then created again, with an empty volume.")
             yield step if lasted else replace(step, action=f"If it lasts, d{step.action[1:]}")
@@ -173,12 +167,11 @@ class ClaimMissing(ClassDiagnosis):
     def _similar(self, evidence: Evidence) -> str:
         """Return the name of a claim that the pod may have misspelled, or "" if there is none."""
         own = dict(claims_of(evidence.pod, evidence.snapshot))
+        claims = evidence.snapshot.all(PersistentVolumeClaim).items()
         others = (
-            c for key, c in evidence.snapshot.all(PersistentVolumeClaim).items() if key not in own
+            c for key, c in claims if key not in own and c.namespace == evidence.pod.namespace
         )
-        return meant_name(
-            self.name, (c.name for c in others if c.namespace == evidence.pod.namespace)
-        )
+        return meant_name(self.name, (claim.name for claim in others))
 
 
 def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
@@ -233,16 +226,14 @@ class ClaimTerminating(ClaimDiagnosis):
                 )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
+        count = len(self.users)
         if self._all_finished(evidence):
-            has, it = (
-                agree(len(self.users), "has", "have"),
-                agree(len(self.users), "it exists", "they exist"),
-            )
-            yield f"{agree(len(self.users), 'Pod', 'Pods')} {self._users(evidence)} {has} finished, but the claim stays while {it}."
+            has, it = agree(count, "has", "have"), agree(count, "it exists", "they exist")
+            yield f"{agree(count, 'Pod', 'Pods')} {evidence.names(self.users)} {has} finished, but the claim stays while {it}."
             yield "No new pod may mount the claim."
         elif self.users:
-            use = agree(len(self.users), "uses", "use")
-            yield f"The claim only stays while {self._users(evidence)} {use} it, and no new pod may mount it."
+            use = agree(count, "uses", "use")
+            yield f"The claim only stays while {evidence.names(self.users)} {use} it, and no new pod may mount it."
         else:
             finalizers = self.item(evidence).metadata.finalizers
             held = f" It has the finalizer {few_names(finalizers)}." if finalizers else ""
@@ -256,7 +247,7 @@ class ClaimTerminating(ClaimDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         if is_from_template(self.claim, evidence):
-            yield f"Once the claim is gone, {evidence.workload_of(evidence.pod)} creates one with an empty volume."
+            yield f"Once the claim is gone, {evidence.own_workload} creates one with an empty volume."
             yield "Preemption cannot help."
         else:
             yield NOTHING_HELPS
@@ -267,13 +258,13 @@ class ClaimTerminating(ClaimDiagnosis):
             keep = f"To keep the data, set the reclaim policy of volume {volume.name} to Retain."
             end = agree(len(self.users), "ends", "end")
             runs = self.users and not self._all_finished(evidence)
-            copy = (f"Or copy the data before {self._users(evidence)} {end}.",) if runs else ()
+            copy = (f"Or copy the data before {evidence.names(self.users)} {end}.",) if runs else ()
             patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
             yield ManualStep(keep, copy, kubectl("patch", "pv", volume.name, "-p", patch))
         approach = Approach.LOSE_DATA if self.data_lost else Approach.GIVE_UP
         again = "" if is_from_template(self.claim, evidence) else " Then create the claim again."
         if self._all_finished(evidence):
-            pods = f"{agree(len(self.users), 'pod', 'pods')} {self._users(evidence)}"
+            pods = f"{agree(len(self.users), 'pod', 'pods')} {evidence.names(self.users)}"
             yield ManualStep(
                 f"Delete the finished {pods}, so that the claim goes.{again}",
                 ("The new claim starts with an empty volume.",),
@@ -284,31 +275,25 @@ class ClaimTerminating(ClaimDiagnosis):
             price = "That interrupts the workload, and the new claim starts with an empty volume."
             some = any(evidence.snapshot.all(Pod)[key].terminal for key in self.users)
             verb = "Delete" if some else "Stop"
-            yield ManualStep(
-                f"{verb} {self._users(evidence)}, so that the deletion finishes.{again}",
-                (price,),
-                approach=approach,
-            )
+            action = f"{verb} {evidence.names(self.users)}, so that the deletion finishes.{again}"
+            yield ManualStep(action, (price,), approach=approach)
         else:
             action = f"If the claim stays, find out what holds up its deletion.{again}"
-            yield ManualStep(action, confirm=self.describe, changes=False)
+            yield reading_step(action, self.describe)
 
     def _all_finished(self, evidence: Evidence) -> bool:
         pods = evidence.snapshot.all(Pod)
         return bool(self.users) and all(pods[key].terminal for key in self.users)
 
-    def _users(self, evidence: Evidence) -> str:
-        return few_names([evidence.name(key) for key in self.users])
-
 
 def _users(claim: str, evidence: Evidence) -> list[Pod]:
     """Return the pods that block the claim's deletion: scheduled pods that use it, even if finished."""
-    pods = (
+    return [
         pod
         for pod in evidence.snapshot.all(Pod).values()
         if pod.namespace == evidence.pod.namespace and pod.spec.node_name
-    )
-    return [pod for pod in pods if claim in dict(claims_of(pod, evidence.snapshot))]
+        if claim in dict(claims_of(pod, evidence.snapshot))
+    ]
 
 
 def _loses_data(claim: str, evidence: Evidence) -> bool:
@@ -345,10 +330,8 @@ class ForeignClaim(ClaimDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         if self._of_predecessor(evidence):
-            yield from (
-                "It waits until Kubernetes has removed the old claim.",
-                "Preemption cannot help.",
-            )
+            yield "It waits until Kubernetes has removed the old claim."
+            yield "Preemption cannot help."
         else:
             yield NOTHING_HELPS
 
@@ -460,7 +443,7 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         node = evidence.cluster.nodes.get(name := evidence.pod.spec.node_name)
         host = node.labels.get(HOSTNAME, name) if node is not None else name
-        give = f"Give {evidence.workload_of(evidence.pod)}"
+        give = f"Give {evidence.own_workload}"
         action = f"{give} the nodeSelector {HOSTNAME}={host} instead of nodeName."
         yield replace(edit_step(AddNodeSelector(HOSTNAME, host), evidence), action=action)
 
@@ -472,9 +455,6 @@ def _unbound(evidence: Evidence) -> Iterator[tuple[PersistentVolumeClaim, Storag
         return
     for _, claim in claims_of(pod, snapshot):
         found = snapshot.get(StorageClass, class_of(claim))
-        if (
-            found
-            and found.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
-            and not claim.spec.volume_name
-        ):
+        is_late = found and found.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
+        if found and is_late and not claim.spec.volume_name:
             yield claim, found

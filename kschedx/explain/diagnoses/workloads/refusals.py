@@ -292,9 +292,8 @@ class RefusalNotRead(WorkloadDiagnosis):
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
         recorded, item = _recorded(evidence), subject_of(evidence).item
-        return (
-            cls() if recorded and not recorded.text and evidence.snapshot.unknown_of(item) else None
-        )
+        is_unread = recorded and not recorded.text and evidence.snapshot.unknown_of(item)
+        return cls() if is_unread else None
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if recorded := _recorded(evidence):

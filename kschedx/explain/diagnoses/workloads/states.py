@@ -1,7 +1,6 @@
 """The diagnoses for a workload or another object whose pods are not refused."""
 
 from collections.abc import Iterable, Iterator
-from functools import partial
 from itertools import islice
 from typing import Final, Self
 
@@ -33,10 +32,9 @@ from kschedx.explain.leads.waits import is_set_by_a_product
 from kschedx.explain.leads.warnings import lacks_network
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.reported.placement import is_rejected, rejected_pods
-from kschedx.fixes import commands
-from kschedx.fixes.commands import kubectl
+from kschedx.fixes.commands import describe_command, kschedx, kubectl, log_command
 from kschedx.fixes.edits.creation import Resume
-from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 _PROGRESS_SECONDS: Final = 600
 """The default of progressDeadlineSeconds: a pod has that long to become Ready."""
@@ -67,10 +65,9 @@ def _unseen(evidence: Evidence) -> int:
 def _read_more(evidence: Evidence) -> ManualStep:
     item = subject_of(evidence).item
     if _unseen(evidence) >= subject_of(evidence).state.missing > 0:
-        command = commands.kubectl("get", "pods", "-n", item.namespace, "-o", "json")
-        return ManualStep("Add its pods to the input.", command=command, changes=False)
-    command = commands.describe_command(item)
-    return ManualStep("Read its status and its events.", command=command, changes=False)
+        command = kubectl("get", "pods", "-n", item.namespace, "-o", "json")
+        return reading_step("Add its pods to the input.", command)
+    return reading_step("Read its status and its events.", describe_command(item))
 
 
 def _is_old(pod: Pod, evidence: Evidence) -> bool:
@@ -98,7 +95,7 @@ class WorkloadDiagnosis(Diagnosis):
             return "is stuck in its rollout"
         if (missing := state.missing - _unseen(evidence)) > 0:
             lacks = f"{missing} of its {state.wanted} pods"
-            return f"lacks {'its only pod' if state.wanted == 1 else lacks}"
+            return f"lacks {agree(state.wanted, 'its only pod', lacks)}"
         if state.missing:
             return f"has {format_count(_unseen(evidence), 'unchecked pod')}"
         if state.pending:
@@ -266,7 +263,7 @@ class JobsPileUp(WorkloadDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if subject_of(evidence).state.pending:
             jobs = agree(len(self.jobs), "the Job that waits", "the Jobs that wait")
-            command = commands.kubectl("delete", "job", *self.jobs, "-n", evidence.pod.namespace)
+            command = kubectl("delete", "job", *self.jobs, "-n", evidence.pod.namespace)
             yield ManualStep(f"If you change the template, delete {jobs}.", command=command)
 
 
@@ -322,7 +319,7 @@ class PodsNotReady(WorkloadDiagnosis):
         start = "Find" if self._lasts(evidence) else "If it lasts, find"
         for pod, fault in islice(self._faults(evidence), 1):
             action = f"{start} out why pod {pod.name} {fault.state}."
-            command = commands.log_command(pod, fault.container)
+            command = log_command(pod, fault.container)
             yield ManualStep(action, command=command, changes=False, always=True)
 
 
@@ -376,8 +373,7 @@ class PodNameTaken(WorkloadDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         other = evidence.snapshot.all(Pod)[self.pod]
         action = "does not go away" if other.terminating else "is there, and delete it if you can"
-        command = commands.describe_command(other)
-        yield ManualStep(f"Find out why pod {other.name} {action}.", command=command, changes=False)
+        yield reading_step(f"Find out why pod {other.name} {action}.", describe_command(other))
 
 
 class RolloutHeld(WorkloadDiagnosis):
@@ -516,10 +512,9 @@ class NoPendingPod(WorkloadDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         item, pods = subject_of(evidence).item, progress.living(subject_of(evidence).pods)
         node = item.name if isinstance(item, Node) else next((p.spec.node_name for p in pods), "")
-        look = partial(ManualStep, changes=False)
         if isinstance(item, Node) and (key := min(evidence.cluster.waiting, default="")):
-            command = commands.kschedx("why", key, options=[f"--node={node}"])
-            yield look(f"See why {key} does not get this node.", command=command)
+            command = kschedx("why", key, options=[f"--node={node}"])
+            yield reading_step(f"See why {key} does not get this node.", command)
         if node and isinstance(item, Node | PodDisruptionBudget):
-            command = commands.kschedx("simulate-drain", node, options=["--ignore-daemonsets"])
-            yield look(f"See what a drain of {node} would do.", command=command)
+            command = kschedx("simulate-drain", node, options=["--ignore-daemonsets"])
+            yield reading_step(f"See what a drain of {node} would do.", command)
