@@ -1,5 +1,7 @@
-"""The number of Ready pods of a workload before, during and after a disruption."""
+"""Whether nodes and pods are Ready, and how many pods of a workload are during a disruption."""
 
+from kschedx.api.node import NO_NETWORK_PLUGIN, Node
+from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden
 from kschedx.api.record import Record
 
@@ -33,3 +35,30 @@ class WorkloadReadiness(Record):
     """Whether the API server refuses its new pods."""
     kind: Hidden[str] = ""
     """The workload's kind; "Pod" for a pod without a controller."""
+
+
+def why_not_ready(node: Node) -> str | None:
+    """Return the known phrase of a node that reports Ready=False; None for any other node."""
+    ready = (own for own in node.status.conditions if own.type == "Ready")
+    return next((own.message for own in ready if own.status == "False"), None)
+
+
+def is_dead(node: Node) -> bool:
+    """Return whether the kubelet starts and stops no pod. Only a living one reports Ready=False."""
+    return (
+        any(t.key == "node.kubernetes.io/unreachable" for t in node.spec.taints)
+        or node.readiness == "Unknown"
+        or why_not_ready(node) not in (None, "", NO_NETWORK_PLUGIN)
+    )
+
+
+def ready_since(pod: Pod) -> str | None:
+    """Return the time at which a pod became Ready; "" if that is unknown, and None if it is not Ready.
+
+    A running pod without any condition, as in a hand-written file, counts as Ready.
+    """
+    if not pod.spec.node_name or pod.terminal:
+        return None
+    if (ready := pod.condition("Ready")) is not None:
+        return (ready.last_transition_time or "") if ready.status == "True" else None
+    return "" if not pod.status.conditions and pod.status.phase in ("", "Running") else None

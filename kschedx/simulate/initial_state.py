@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import cache, cached_property
 from typing import Final
 
-from kschedx.api.node import NO_EXECUTE, NO_NETWORK_PLUGIN, Node
+from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
@@ -17,11 +17,12 @@ from kschedx.cluster.clock import Calendar, Seconds, timestamps_of
 from kschedx.cluster.ownership import Owner, labelled_owner, labelled_owners, owner_of
 from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.readiness import is_dead, ready_since, why_not_ready
 from kschedx.cluster.views import ClusterView
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.named_pods import may_own_named_pods, named_pods
 from kschedx.simulate.store import ObjectStore
-from kschedx.simulate.unready_pods import UnreadyPods, why_not_ready
+from kschedx.simulate.unready_pods import UnreadyPods
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -162,16 +163,7 @@ def _hosts(pods: Mapping[str, Pod]) -> set[str]:
 
 def _dead_nodes(names: set[str], cluster: ClusterView) -> frozenset[str]:
     nodes = cluster.nodes
-    return frozenset(name for name in names if name not in nodes or _is_dead(nodes[name].node))
-
-
-def _is_dead(node: Node) -> bool:
-    """Return whether the kubelet starts and stops no pod. Only a living one reports Ready=False."""
-    return (
-        any(t.key == "node.kubernetes.io/unreachable" for t in node.spec.taints)
-        or node.readiness == "Unknown"
-        or why_not_ready(node) not in (None, "", NO_NETWORK_PLUGIN)
-    )
+    return frozenset(name for name in names if name not in nodes or is_dead(nodes[name].node))
 
 
 def _live_pods(
@@ -198,11 +190,9 @@ def _live_pod(
     Its times are in seconds, counted from the moment at which the snapshot was taken.
     """
     pod = view.pod
-    condition, ready = pod.condition("Ready"), bool(pod.reports_ready)
-    unreported = not pod.status.conditions and pod.status.phase in ("", "Running")
     since: Seconds | None = None
-    if pod.spec.node_name and not pod.terminal and (ready or unreported) and not stuck:
-        stated = seconds(condition.last_transition_time) if condition else None
+    if not stuck and (timestamp := ready_since(pod)) is not None:
+        stated = seconds(timestamp)
         since = min(stated, 0) if stated is not None else _LONG_AGO
     created = seconds(pod.metadata.creation_timestamp) or 0
     return LivePod(view, owner, min(created, 0), since, stuck)

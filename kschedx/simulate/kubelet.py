@@ -9,11 +9,11 @@ from kschedx.api.quantity import show_each
 from kschedx.cluster.host_ports import ports_overlap
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.cluster.readiness import why_not_ready
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.simulate.controllers.persistent_volumes import provisioners_of
 from kschedx.simulate.events import ATTACHED, GONE, STARTED, STOPPED
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.unready_pods import why_not_ready
 from kschedx.simulate.world import World
 
 

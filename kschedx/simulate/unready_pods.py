@@ -3,10 +3,10 @@
 import enum
 from collections.abc import Callable, Iterable, Mapping
 
-from kschedx.api.node import Node
 from kschedx.api.pod import PodSpec
 from kschedx.cluster.attachments import Attached, attached_elsewhere
 from kschedx.cluster.ownership import Owner, is_one_per_node
+from kschedx.cluster.readiness import why_not_ready
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS
 from kschedx.explain.needs import RETRY_SECONDS
@@ -27,12 +27,6 @@ class Recovery(enum.Enum):
     """They stay so, but the pods that replace them become Ready."""
     FULL = "full"
     """Those pods become Ready, and so do the pods that have only just started."""
-
-
-def why_not_ready(node: Node) -> str | None:
-    """Return the known phrase of a node that reports Ready=False; None for any other node."""
-    ready = (own for own in node.status.conditions if own.type == "Ready")
-    return next((own.message for own in ready if own.status == "False"), None)
 
 
 class UnreadyPods:
