@@ -55,9 +55,8 @@ class SimulatedAdmission:
         """
         stored = admit_pod(pod, self._admission, f"{SIMULATED_UID_PREFIX}{self.next_serial()}")
         name = stored.spec.priority_class_name
-        if not name or name in SYSTEM_PRIORITIES or name in self._snapshot.all(PriorityClass):
-            return stored
-        if self._snapshot.read(PriorityClass):
+        is_known = name in SYSTEM_PRIORITIES or name in self._snapshot.all(PriorityClass)
+        if not name or is_known or self._snapshot.read(PriorityClass):
             return stored
         for live in self._store.pods.values():
             spec = live.pod.spec

@@ -54,12 +54,11 @@ class Attachments:
         """
         served: dict[str, None] = {}
         for disk in disks_of(pod, snapshot):
-            attachment = self._writable(disk.volume)
-            users_on_node = (
-                attachment.users.get(pod.spec.node_name, {}) if attachment is not None else {}
-            )
+            if (attachment := self._writable(disk.volume)) is None:
+                continue
+            users_on_node = attachment.users.get(pod.spec.node_name, {})
             users_on_node.pop(pod.key, None)
-            if attachment is None or users_on_node:
+            if users_on_node:
                 continue
             attachment.users.pop(pod.spec.node_name, None)
             waiting = sorted(attachment.users)

@@ -8,7 +8,7 @@ each change; their number is estimated from recorded rollouts.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from fractions import Fraction
 from typing import Final
 
@@ -63,24 +63,20 @@ class BlockedControllers:
     """The controllers whose last sync ended in a refusal, and their backoff."""
 
     def __init__(self) -> None:
-        self._reasons: dict[Owner, CreationRefusal] = {}
+        self.reasons: dict[Owner, CreationRefusal] = {}
         self._refused: set[Owner] = set()
         """The controllers that were refused in their current sync."""
         self._backoffs: dict[Owner, _Backoff] = {}
         self._planned: set[Owner] = set()
         """The controllers whose next retry has already been planned."""
 
-    @property
-    def reasons(self) -> Mapping[Owner, CreationRefusal]:
-        return self._reasons
-
     def record_refusal(self, owner: Owner, refusal: CreationRefusal) -> bool:
         """Record a refusal for a controller.
 
         Returns whether the error differs from that controller's previous one.
         """
-        previous = self._reasons.get(owner)
-        self._reasons[owner] = refusal
+        previous = self.reasons.get(owner)
+        self.reasons[owner] = refusal
         self._refused.add(owner)
         return previous is None or previous.message != refusal.message
 
@@ -94,8 +90,8 @@ class BlockedControllers:
             for _ in range(_SYNCS_PER_CHANGE):
                 backoff = backoff.after_failure(now)
             self._backoffs[owner] = backoff
-        elif owner in self._reasons:
-            del self._reasons[owner], self._backoffs[owner]
+        elif owner in self.reasons:
+            del self.reasons[owner], self._backoffs[owner]
 
     def plan_retries(
         self, namespace: str, now: Seconds, choose: Callable[[int], int]

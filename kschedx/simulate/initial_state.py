@@ -101,6 +101,9 @@ class InitialState(Record, dict=True):
     def budgets(self) -> BudgetIndex:
         return BudgetIndex(self.snapshot.all(PodDisruptionBudget), self.snapshot.all(Pod).values())
 
+    def covered_pods(self, budget: str) -> list[LivePod]:
+        return [self.store.pods[key] for key in self.budgets.pods.get(budget, ())]
+
     @classmethod
     def of(cls, cluster: ClusterView) -> InitialState:
         """Build the initial state of a cluster in O(pods + nodes)."""

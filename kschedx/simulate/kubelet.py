@@ -42,8 +42,7 @@ def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
         for taken in pod.host_ports
     ):
         return "NodePorts", "its host port is in use"
-    effects = (NO_EXECUTE,)
-    if untolerated_taints(node.node.spec.taints, live.pod.spec.tolerations, effects):
+    if untolerated_taints(node.node.spec.taints, live.pod.spec.tolerations, (NO_EXECUTE,)):
         return "TaintToleration", "it does not tolerate a NoExecute taint"
     return None
 
@@ -53,8 +52,8 @@ def admit(world: World, live: LivePod) -> None:
     refused = admission_failure(live, world.cluster.nodes[live.node])
     if refused is not None:
         world.reject_on_kubelet(live, *refused)
-        return
-    start(world, live)
+    else:
+        start(world, live)
 
 
 def start(world: World, live: LivePod) -> None:

@@ -1,4 +1,4 @@
-"""The simulated scheduling loop, which takes pods from the queue until none is left to try.
+"""The simulated scheduling loops: the queue of kube-scheduler, and the sessions of batch schedulers.
 
 Upstream: pkg/scheduler/schedule_one.go (v1.35.4), ScheduleOne, handleSchedulingFailure;
 framework/preemption/preemption.go prepareCandidate.
@@ -8,20 +8,28 @@ Differences: an attempt takes no time; binding never fails.
 from collections import Counter
 from collections.abc import Mapping
 from functools import partial
+from typing import Final
 
 from kschedx.api.record import replace
-from kschedx.api.words import format_count
+from kschedx.api.volcano import PodGroup
+from kschedx.api.words import format_count, join_names
 from kschedx.api.workloads.leaderworkerset import GROUP_INDEX_LABEL
+from kschedx.cluster.clock import Seconds
+from kschedx.cluster.pod_groups import group_name, new_group, unread_kinds, with_group
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.attempt import Preemption
+from kschedx.engine.batch import Batch, Group
 from kschedx.engine.candidates import displaced_nominees
-from kschedx.engine.decision import Decision
+from kschedx.engine.decision import Decision, decision_of
 from kschedx.engine.queue import QueuedPod
+from kschedx.engine.scheduler import Scheduler
 from kschedx.simulate import kubelet
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 _ERROR = frozenset({"error"})
+_BINDING: Final = "Binding"
+_STARTED: Final = (_BINDING, "Bound", "Running", "Succeeded")
 
 
 def run(world: World) -> bool:
@@ -81,9 +89,7 @@ def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
     one, another = world.store.pods.get(entry.key), world.store.pods.get(other.key)
     if one is None or another is None or one.owner == another.owner:
         return entry
-    if world.store.workload_of(one) not in world.watched and (
-        world.store.workload_of(another) not in world.watched
-    ):
+    if world.watched.isdisjoint(map(world.store.workload_of, (one, another))):
         return entry
     decisions = world.decisions.session((one.view, another.view), world.cluster)
     # If both fail, they come in any order again next time.
@@ -123,16 +129,23 @@ def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: Li
         if rival is not live and (own := world.decisions.decide(rival.view, world.cluster)).winners:
             world.queue.put_back(entry)
             live, decision = rival, own
-        node = _pick_node(world, live, decision.winners)
-        world.bind_claims(live.view, node)
-        kubelet.admit(world, world.bind(live, node))
+        _bind(world, live, _pick_node(world, live, decision.winners))
         return
     if decision.unknown_reason:
         world.not_checked[live.key] = decision.unknown_reason
     live = _apply_preemption(world, live, decision.preemption)
+    _record_failure(world, live, decision)
+    world.queue.fail(entry, live.view, decision.rejected_by or _ERROR, world.now)
+
+
+def _bind(world: World, live: LivePod, node: str) -> None:
+    world.bind_claims(live.view, node)
+    kubelet.admit(world, world.bind(live, node))
+
+
+def _record_failure(world: World, live: LivePod, decision: Decision) -> None:
     if world.store.workload_of(live) in world.watched:
         world.record("unschedulable", live, causes=decision.causes, nodes=decision.node_count)
-    world.queue.fail(entry, live.view, decision.rejected_by or _ERROR, world.now)
 
 
 def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
@@ -203,3 +216,132 @@ def why_pending(world: World, live: LivePod) -> str:
     return (
         format_rejection(decision.causes, decision.node_count) if decision.causes else "not tried"
     )
+
+
+class Sessions:
+    """Plans and runs the scheduling sessions of one batch scheduler, such as Volcano.
+
+    kube-scheduler tries a pod within milliseconds, while a batch scheduler decides once a second, so
+    controllers and kube-scheduler act first.
+    """
+
+    def __init__(self, world: World, scheduler: Scheduler) -> None:
+        self._world = world
+        self._scheduler = scheduler
+        self._seen: Seconds | None = None
+        """Time of the latest pod change that a session has taken into account."""
+        self._due: Seconds | None = None
+
+    def next_at(self) -> Seconds | None:
+        """Return when the next scheduling session begins, or None if no session is needed.
+
+        A session is needed when pods have changed since the last one. It is skipped if it cannot
+        affect the pods that the simulation is testing.
+        """
+        world = self._world
+        if self._due is None and world.pods_changed_at != self._seen:
+            self._seen = world.pods_changed_at
+            waiting = self._waiting()
+            if waiting and self._is_relevant(waiting):
+                # Pods that have waited from the start may get the room before a replacement exists.
+                matters = any(live.key in world.initial.store.pods for live in waiting)
+                self._due = world.now + (world.choose(2) if matters else 1)
+        return self._due
+
+    def _waiting(self) -> list[LivePod]:
+        world = self._world
+        return [
+            world.store.pods[key]
+            for key, view in world.cluster.waiting.items()
+            if self._scheduler.serves(view) and key in world.store.pods
+        ]
+
+    def _is_relevant(self, waiting: list[LivePod]) -> bool:
+        """Return whether this scheduler handles any pod that the simulation is testing.
+
+        These are newly created pods, and the pods of the workloads under test.
+        """
+        world = self._world
+        return any(map(self._is_under_test, waiting)) or any(
+            self._scheduler.serves(live.view)
+            for owner in world.watched
+            for live in world.store.pods_of_workload(owner)
+        )
+
+    def _is_under_test(self, live: LivePod) -> bool:
+        world = self._world
+        return (
+            live.key not in world.initial.store.pods
+            or world.store.workload_of(live) in world.watched
+        )
+
+    def run(self) -> None:
+        """Run one session over this scheduler's pending pods, and apply its decisions."""
+        world = self._world
+        self._due, self._seen = None, world.pods_changed_at
+        unread = unread_kinds(world.snapshot)
+        if unread:
+            unknown_reason = f"the snapshot contains no {join_names(unread)} objects"
+            under_test = (live.key for live in self._waiting() if self._is_under_test(live))
+            world.not_checked |= dict.fromkeys(under_test, unknown_reason)
+            return
+        waiting = [_ensure_pod_group(world, live) for live in self._waiting()]
+        world.decisions.node_evaluations += len(waiting) * len(world.cluster.nodes)
+        attempts = self._scheduler.session([live.view for live in waiting], world.cluster)
+        for live in waiting:
+            attempt = attempts[live.key]
+            decision = decision_of(attempt)
+            unknown_reason = decision.unknown_reason or ", ".join(attempt.may_reject)
+            if unknown_reason and self._is_under_test(live):
+                world.not_checked[live.key] = unknown_reason
+            if not decision.winners:
+                _record_failure(world, live, decision)
+        batch = next(
+            (attempt.batch for attempt in attempts.values() if attempt.batch is not None), None
+        )
+        if batch is not None:
+            _apply_batch(world, batch)
+
+
+def _ensure_pod_group(world: World, live: LivePod) -> LivePod:
+    """Add the pod to a new PodGroup if it has none, and return the pod.
+
+    Volcano's controller does the same in a real cluster.
+    """
+    if group_name(live.pod):
+        return live
+    group = new_group(live.view)
+    if world.snapshot.get(PodGroup, f"{group.namespace}/{group.name}") is None:
+        world.set_objects([group])
+    return world.update_pod(live, with_group(live.pod, group.name))
+
+
+def _next_phase(group: Group) -> str:
+    """Return the phase that the PodGroup will have once its newly bound pods run.
+
+    The real scheduler writes this phase in its next session.
+    """
+    started = sum(member.status in _STARTED for member in group.members)
+    starts = any(member.status == _BINDING for member in group.members)
+    return "Running" if starts and started >= group.min_member else group.phase
+
+
+def _apply_batch(world: World, batch: Batch) -> None:
+    groups = world.snapshot.all(PodGroup)
+    phases = {key: _next_phase(group) for key, group in batch.groups.items()}
+    world.set_objects(
+        replace(groups[key], status=replace(groups[key].status, phase=phase))
+        for key, phase in phases.items()
+        if phase != groups[key].status.phase
+    )
+    for key, node in batch.binds.items():
+        _bind(world, world.store.pods[key], node)
+    group_of = {member.pod: key for key, group in batch.groups.items() for member in group.members}
+    pairs = {
+        (group_of[eviction.for_pod], "", group_of[eviction.pod]) for eviction in batch.evictions
+    }
+    # Successors of evicted pods may evict in turn: then the run never settles.
+    world.evictions.update(sorted(pairs))
+    for eviction in batch.evictions:
+        why = f"{eviction.reason} for {eviction.for_pod}"
+        world.delete(eviction.pod, why=why, preempted=True)

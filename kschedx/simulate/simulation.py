@@ -17,12 +17,12 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.revisions import without_hash
 from kschedx.simulate import kubelet, scheduling
 from kschedx.simulate.autoscaler import AutoscalerLoop
-from kschedx.simulate.controllers import reconcile as controllers
 from kschedx.simulate.controllers.disruption import DisruptionController
+from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.events import ARRIVES, AUTOSCALER, CLIENT, GONE, RESYNC, STOPPED, PlannedEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Race
-from kschedx.simulate.sessions import Sessions
+from kschedx.simulate.scheduling import Sessions
 from kschedx.simulate.world import World
 
 MAX_EVENTS: Final = 20_000
@@ -50,6 +50,23 @@ Only the pods of the workloads under test count.
 """
 _OVERDUE_SECONDS: Final = 60
 """Time past its deletion timestamp after which a terminating pod is considered stuck."""
+
+MAX_SYNCS: Final = 100_000
+"""Maximum number of syncs in one loop. Above it, controllers evidently undo each other's work."""
+
+
+def reconcile(world: World) -> bool:
+    """Sync controllers until none has work left, and return whether any was synced."""
+    synced = 0
+    while world.dirty and world.settled:
+        owner = min(world.dirty)
+        del world.dirty[owner]
+        controller_of(world, owner).sync()
+        world.blocked.finish_sync(owner, world.now)
+        synced += 1
+        if synced > MAX_SYNCS:
+            world.settled = False
+    return synced > 0
 
 
 class Simulation:
@@ -89,8 +106,7 @@ class Simulation:
         # In the order in which they were created, or in reverse.
         if self.world.choose(2) == 0:
             return waiting
-        newest_first = waiting[::-1]
-        return sorted(newest_first, key=lambda view: -view.priority)
+        return sorted(waiting[::-1], key=lambda view: -view.priority)
 
     def _order_matters(self, one: PodView, other: PodView) -> bool:
         """Return whether it matters which of two pending pods is scheduled first.
@@ -137,7 +153,7 @@ class Simulation:
                 stored = world.store.workloads.get(own)  # an operator's may not have been read
                 if stored is not None and without_hash(stored.template) == item.template:
                     world.dirty[own] = None
-            controllers.run(world)
+            reconcile(world)
         world.last_change = world.now
 
     def wait(self) -> None:
@@ -173,7 +189,7 @@ class Simulation:
         """Run scheduler and controllers until both are idle, without advancing the clock."""
         for _ in range(MAX_EVENTS):
             tried = scheduling.run(self.world)
-            synced = controllers.run(self.world)
+            synced = reconcile(self.world)
             self.disruption.sync()
             if not tried and not synced and not self.operators():
                 if self.autoscaler is not None:
@@ -230,5 +246,5 @@ class Simulation:
         else:
             kubelet.handle_event(world, code, subject, uid)
         if code == GONE and world.busy_for is not None:
-            controllers.run(world)
+            reconcile(world)
             world.busy_for = None

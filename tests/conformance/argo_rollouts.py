@@ -20,12 +20,11 @@ from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL, Workload
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner
 from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.controllers import reconcile
 from kschedx.simulate.controllers.argo_rollouts.counts import canary_counts, step_reached
 from kschedx.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.controllers.replicaset import replica_sets_by_age
-from kschedx.simulate.simulation import Simulation
+from kschedx.simulate.simulation import Simulation, reconcile
 from kschedx.simulate.world import World
 from tests.builders import control_plane
 from tests.loading import snapshot_from_objects
@@ -109,7 +108,7 @@ def settle(world: OneNode, owner: Owner, room: float, *, promote: bool) -> None:
     quiet, before = 0, None
     while quiet < TICKS_UNTIL_REST:
         world.dirty[owner] = None
-        reconcile.run(world)
+        reconcile(world)
         if controller.aborts_after is not None:
             controller.abort()
         if promote and quiet == TICKS_UNTIL_PROMOTION:

@@ -5,7 +5,6 @@ import json
 import pytest
 
 from kschedx.simulate import autoscaler, simulation
-from kschedx.simulate.controllers import reconcile
 from tests.questions import FIXTURES, REPORTS, ask
 
 CHECK = ("check", str(FIXTURES / "manifests/queue.yaml"), "-f", str(REPORTS / "M304.yaml"))
@@ -27,6 +26,6 @@ def test_too_many_new_nodes_are_not_checked(monkeypatch: pytest.MonkeyPatch):
 
 
 def test_too_many_syncs_are_not_checked(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(reconcile, "MAX_SYNCS", 0)
+    monkeypatch.setattr(simulation, "MAX_SYNCS", 0)
 
     assert "not-checked" in codes()

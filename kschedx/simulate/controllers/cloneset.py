@@ -28,8 +28,7 @@ from kschedx.simulate.controllers.kruise import (
 )
 from kschedx.simulate.controllers.replicaset import choose_pods_to_delete
 from kschedx.simulate.controllers.revisions import RevisionController, Revisions
-from kschedx.simulate.controllers.statefulset import with_claims
-from kschedx.simulate.controllers.statefulset_claims import claims_of, ensure_claims
+from kschedx.simulate.controllers.statefulset_claims import claims_of, ensure_claims, with_claims
 from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix, template_hash
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World

@@ -19,7 +19,7 @@ from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations, pin_to_node, target_node_of
-from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.simulate.controllers.deletion_order import MAX_EQUAL_PODS, DeletionOrder
 from kschedx.simulate.controllers.facts import Basis
@@ -30,41 +30,12 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 
-def _initial_revisions(world: World, item: DaemonSet) -> Revisions:
-    """Return the DaemonSet's revisions as the snapshot shows them.
-
-    New pods get the revision of the newest ControllerRevision. If there is no ControllerRevision,
-    they get the revision that most existing pods have.
-    """
-    owner = Owner.of(item)
-    history = [
-        revision
-        for revision in world.snapshot.all(ControllerRevision).values()
-        if owner_of(revision.metadata) == owner
-    ]
-    templates = {
-        _hash_of(revision, item): revision.data.spec.template
-        for revision in history
-        if revision.data.spec.template is not None
-    }
-    labels = [live.revision for live in world.store.pods_of(owner) if live.revision]
-    if history:
-        update = _hash_of(max(history, key=lambda r: (r.revision, r.name)), item)
-    elif labels:
-        update = max(sorted(set(labels)), key=labels.count)
-    else:
-        update = template_hash(item.spec.template)
-    templates[update] = item.spec.template
-    return Revisions(update, update, templates)
-
-
 def _hash_of(revision: ControllerRevision, item: DaemonSet) -> str:
     label = revision.metadata.labels.get(REVISION_LABEL)
     return label or revision.name.removeprefix(f"{item.name}-")
 
 
-def target_node(live: LivePod) -> str:
-    """Return the node that a DaemonSet pod runs on or is meant for."""
+def _target_node(live: LivePod) -> str:
     return live.node or target_node_of(live.pod)
 
 
@@ -150,7 +121,7 @@ class _IncrementalSync:
             return
         if self.outdated(live):
             self.old_pods.add(key)
-        node = target_node(live)
+        node = _target_node(live)
         if node and not (live.terminal and live.terminating):
             self._node_of[key] = node
             insort(self.on_node.setdefault(node, []), live, key=attrgetter("key"))
@@ -307,7 +278,7 @@ class _IncrementalSync:
     def _surge(self) -> None:
         """Create the next replacement pods beside the old pods (maxSurge above 0)."""
         for live in self._choose_pods_to_replace(self.limits.max_surge, beside=True):
-            self._create(target_node(live))
+            self._create(_target_node(live))
         # On nodes that should run none, they stay until enough are available on the others.
         elsewhere = self._old_pods_in(_State.UNWANTED)
         more = max(len(self.nodes_in[_State.AVAILABLE]) - len(self.should_run), 0)
@@ -330,10 +301,8 @@ class _IncrementalSync:
         if example is None or world.scheduler.reads_beyond_node(example.view, world.cluster):
             return False
         unpinned = world.cluster.view(example.pod.with_spec(node_name="", affinity=None))
-        rules, new_pod = (
-            world.scheduler.rules(unpinned, world.cluster),
-            replace(example, view=unpinned),
-        )
+        rules = world.scheduler.rules(unpinned, world.cluster)
+        new_pod = replace(example, view=unpinned)
 
         def accepts(name: str) -> bool:
             leaving = () if self.limits.max_surge else self.on_node.get(name, ())
@@ -357,12 +326,9 @@ class _IncrementalSync:
         name = f"{self.item.name}-{pod_suffix(self.world.admission.next_serial())}"
         labels = {REVISION_LABEL: self.revisions.update}
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())
-        spec = replace(
-            pod.spec,
-            affinity=pin_to_node(node, pod.spec.affinity),
-            tolerations=self.tolerations,
-        )
-        self.world.create(self.world.admission.admit_pod(replace(pod, spec=spec)), self.owner)
+        affinity = pin_to_node(node, pod.spec.affinity)
+        pod = pod.with_spec(affinity=affinity, tolerations=self.tolerations)
+        self.world.create(self.world.admission.admit_pod(pod), self.owner)
 
 
 class DaemonSetController(RevisionController[DaemonSet]):
@@ -373,7 +339,26 @@ class DaemonSetController(RevisionController[DaemonSet]):
     _sync: _IncrementalSync | None = None
 
     def initial_revisions(self, item: DaemonSet) -> Revisions:
-        return _initial_revisions(self.world, item)
+        """Return the DaemonSet's revisions as the snapshot shows them.
+
+        New pods get the revision of the newest ControllerRevision. If there is no ControllerRevision,
+        they get the revision that most existing pods have.
+        """
+        history = self.history()
+        templates = {
+            _hash_of(revision, item): revision.data.spec.template
+            for revision in history
+            if revision.data.spec.template is not None
+        }
+        labels = [live.revision for live in self.world.store.pods_of(self.owner) if live.revision]
+        if history:
+            update = _hash_of(max(history, key=lambda r: (r.revision, r.name)), item)
+        elif labels:
+            update = max(sorted(set(labels)), key=labels.count)
+        else:
+            update = template_hash(item.spec.template)
+        templates[update] = item.spec.template
+        return Revisions(update, update, templates)
 
     def sync(self) -> None:
         item = self.item

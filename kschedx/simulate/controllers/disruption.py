@@ -48,11 +48,9 @@ class DisruptionController:
     def sync(self) -> None:
         """Update the disruption budgets that cover any changed pod."""
         world = self._world
-        if not world.changed_pods:
-            return
         touched = list(world.changed_pods.values())
         world.changed_pods.clear()
-        if not world.snapshot.all(PodDisruptionBudget):
+        if not touched or not world.snapshot.all(PodDisruptionBudget):
             return
         index = world.budgets
         due: dict[str, None] = {}
@@ -77,8 +75,7 @@ class DisruptionController:
         changed = []
         for key in keys:
             budget = world.snapshot.all(PodDisruptionBudget)[key]
-            pods = [initial.store.pods[name] for name in initial.budgets.pods.get(key, ())]
-            current_health = _health(budget, pods, initial.store.workloads)
+            current_health = _health(budget, initial.covered_pods(key), initial.store.workloads)
             if current_health is not None and current_health.expected and budget.status.sync_failed:
                 self._initial[key] = budget, None  # the cause is not in the snapshot, so it stays
             elif current_health is not None:
@@ -120,9 +117,8 @@ class DisruptionController:
         world = self._world
         current = world.snapshot.all(PodDisruptionBudget)[key]
         if key not in self._initial:
-            initial = world.initial
-            pods = [initial.store.pods[name] for name in initial.budgets.pods.get(key, ())]
-            self._initial[key] = current, _health(current, pods, initial.store.workloads)
+            pods, workloads = world.initial.covered_pods(key), world.initial.store.workloads
+            self._initial[key] = current, _health(current, pods, workloads)
         first, before = self._initial[key]
         current_health = _health(
             first, [world.store.pods[name] for name in self._pods[key]], world.store.workloads

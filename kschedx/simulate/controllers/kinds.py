@@ -24,10 +24,13 @@ from kschedx.simulate.controllers.cloneset import CloneSetController
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.controllers.daemonset import DaemonSetController
 from kschedx.simulate.controllers.deployment import DeploymentController
-from kschedx.simulate.controllers.job import JobController
 from kschedx.simulate.controllers.leaderworkerset import LeaderWorkerSetController
 from kschedx.simulate.controllers.ordered import OrderedController
-from kschedx.simulate.controllers.replicaset import ReplicaSetController, ReplicationManager
+from kschedx.simulate.controllers.replicaset import (
+    JobController,
+    ReplicaSetController,
+    ReplicationManager,
+)
 from kschedx.simulate.controllers.statefulset import StatefulSetController
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World

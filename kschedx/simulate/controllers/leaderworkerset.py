@@ -32,8 +32,7 @@ from kschedx.api.workloads.strategy import RolloutLimits
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.controllers.facts import Basis
-from kschedx.simulate.controllers.statefulset import with_claims
-from kschedx.simulate.controllers.statefulset_claims import claims_of, ensure_claims
+from kschedx.simulate.controllers.statefulset_claims import claims_of, ensure_claims, with_claims
 from kschedx.simulate.controllers.templates import pod_from_template, template_hash
 from kschedx.simulate.events import RESYNC
 from kschedx.simulate.live_pod import LivePod

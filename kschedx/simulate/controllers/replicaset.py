@@ -1,4 +1,4 @@
-"""The controllers of ReplicaSets and ReplicationControllers, which keep identical pods running.
+"""The controllers of ReplicaSets, ReplicationControllers and Jobs, which run identical pods.
 
 Upstream: pkg/controller/replicaset/replica_set.go, controller_utils.go ActivePodsWithRanks;
 pkg/controller/replication/replication_controller.go (v1.35.4).
@@ -16,6 +16,7 @@ from kschedx.api.meta import Object, ObjectMeta, StringMap
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.policy import ResourceQuota
+from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec, ReplicationController
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Seconds
@@ -134,10 +135,7 @@ def choose_pods_to_delete(
     chosen: list[LivePod] = []
     for _, group in sorted(equals.items()):
         left = count - len(chosen)
-        if left >= len(group):
-            chosen += group
-        else:
-            chosen += _choose_among_equals(world, item, group, left)
+        chosen += group if left >= len(group) else _choose_among_equals(world, item, group, left)
     return chosen
 
 
@@ -205,3 +203,15 @@ class ReplicationManager(ReplicaController[ReplicationController]):
     @property
     def template(self) -> PodTemplate | None:
         return self.item.spec.template
+
+
+class JobController(ReplicaController[Job]):
+    """Starts the pods of a new Job. A running Job keeps as many as it had, and never completes.
+
+    Upstream: pkg/controller/job/job_controller.go manageJob (v1.35.4).
+    """
+
+    def desired_pods(self) -> int:
+        if self.owner in self.world.new_workloads:
+            return self.item.replicas
+        return self.world.initial.count_active(self.owner)

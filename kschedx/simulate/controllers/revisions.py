@@ -44,20 +44,6 @@ class Revisions(Record):
         return replace(self, current=self.update)
 
 
-def stored_revisions(world: World, item: Rollable, current: str, update: str) -> Revisions:
-    """Return a workload's revisions as the snapshot shows them, given the two that its status names."""
-    owner = Owner.of(item)
-    templates = {
-        revision.name: revision.data.spec.template
-        for revision in world.snapshot.all(ControllerRevision).values()
-        if owner_of(revision.metadata) == owner and revision.data.spec.template is not None
-    }
-    labels = sorted({live.revision for live in world.store.pods_of(owner)} - {""})
-    update = update or (labels[-1] if labels else f"{item.name}-{template_hash(item.template)}")
-    templates[update] = item.template
-    return Revisions(current or update, update, templates)
-
-
 class RevisionController(Controller[R]):
     """Base of the controllers that tell old pods from new ones by a revision label."""
 
@@ -66,9 +52,22 @@ class RevisionController(Controller[R]):
         self.revisions: Revisions | None = None
         """The workload's revisions; None before the first sync."""
 
+    def history(self) -> list[ControllerRevision]:
+        stored = self.world.snapshot.all(ControllerRevision).values()
+        return [revision for revision in stored if owner_of(revision.metadata) == self.owner]
+
     def initial_revisions(self, item: R) -> Revisions:
         """Return the workload's revisions in the snapshot, before any simulated change."""
-        return stored_revisions(self.world, item, *item.revision_names)
+        templates = {
+            revision.name: revision.data.spec.template
+            for revision in self.history()
+            if revision.data.spec.template is not None
+        }
+        current, update = item.revision_names
+        labels = sorted({live.revision for live in self.world.store.pods_of(self.owner)} - {""})
+        update = update or (labels[-1] if labels else f"{item.name}-{template_hash(item.template)}")
+        templates[update] = item.template
+        return Revisions(current or update, update, templates)
 
     def record_revision(self, name: str) -> Revisions:
         """Make the workload's current template the revision that new pods get.

@@ -8,10 +8,9 @@ Differences: a sync immediately sees the pods that it has created or deleted.
 from collections.abc import Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.pod import ClaimVolume, Pod, Volume
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record
 from kschedx.api.release import Release
-from kschedx.api.workloads.statefulset import RollingUpdateStatefulSet, StatefulSet
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.strategy import ON_DELETE, ROLLING_UPDATE
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.ownership import Owner
@@ -25,6 +24,7 @@ from kschedx.simulate.controllers.statefulset_claims import (
     disown_claims,
     ensure_claims,
     own_claims,
+    with_claims,
 )
 from kschedx.simulate.controllers.templates import pod_from_template, template_hash
 from kschedx.simulate.live_pod import LivePod
@@ -45,7 +45,7 @@ class SetSpec(Record):
 
     Indexes count from 0, even if the StatefulSet's `ordinals.start` is higher.
     """
-    rolling_update: RollingUpdateStatefulSet | None
+    has_rolling_update: bool
     min_ready_seconds: int
     max_unavailable: int | None
     """The rolling update's maxUnavailable limit.
@@ -58,17 +58,14 @@ def _spec_of(item: StatefulSet, server: Release) -> SetSpec:
     """Return the StatefulSet's spec with the defaults and feature gates of this release."""
     spec = item.spec
     strategy = spec.update_strategy
-    rolling = strategy.rolling_update
-    if not strategy.type and rolling is None:
-        # Only an absent type is defaulted together with its partition.
-        rolling = RollingUpdateStatefulSet(partition=0)
     return SetSpec(
         start=item.first_ordinal,
         replicas=item.replicas,
         ordered=spec.pod_management_policy in ("", ORDERED_READY),
         strategy=strategy.type or ROLLING_UPDATE,
         partition=item.partition,
-        rolling_update=rolling,
+        # Only an absent type is defaulted together with its partition.
+        has_rolling_update=not strategy.type or strategy.rolling_update is not None,
         min_ready_seconds=item.min_ready_seconds,
         max_unavailable=(
             item.max_unavailable if server.enabled("MaxUnavailableStatefulSet") else None
@@ -195,7 +192,7 @@ class StatefulSetSync:
     def _create_pod(self, index: int) -> bool:
         number = self.spec.start + index
         name = f"{self.item.name}-{number}"
-        revision = self._revision_for(number)
+        revision = self._revision_for(index)
         template = self.revisions.templates.get(revision)
         if template is None:
             self.world.not_checked[f"{self.owner}"] = f"revision {revision} is not in the snapshot"
@@ -215,24 +212,14 @@ class StatefulSetSync:
         self.may_create -= created
         return created and not self.spec.ordered
 
-    def _revision_for(self, number: int) -> str:
-        """Return the revision for a new pod of this ordinal.
-
-        Upstream: newVersionedStatefulSetPod.
-        """
-        spec = self.spec
-        current = self.revisions.current
-        if spec.strategy == ROLLING_UPDATE:
-            if spec.rolling_update is None:
-                held = sum(
-                    1
-                    for live in self.replicas.values()
-                    if not live.terminating and self.revision(live) == current
-                )
-                return current if number < spec.start + held else self.revisions.update
-            if number < spec.start + spec.partition:
-                return current
-        return self.revisions.update
+    def _revision_for(self, index: int) -> str:
+        """Return the revision for a new pod at this index. Upstream: newVersionedStatefulSetPod."""
+        current, held = self.revisions.current, self.spec.partition
+        if not self.spec.has_rolling_update:
+            staying = (live for live in self.replicas.values() if not live.terminating)
+            held = sum(self.revision(live) == current for live in staying)
+        is_held = self.spec.strategy == ROLLING_UPDATE and index < held
+        return current if is_held else self.revisions.update
 
     def _process_condemned(self) -> bool:
         """Delete surplus pods, highest ordinal first, and return whether the sync goes on.
@@ -247,8 +234,7 @@ class StatefulSetSync:
                 if self.spec.ordered:
                     return False
                 continue
-            blocked = not self.running_and_ready(live) or not self.available(live)
-            if self.spec.ordered and blocked and live is not first:
+            if self.spec.ordered and not self.available(live) and live is not first:
                 return False
             self.world.delete(live.key, why="scaled down")
             if self.spec.ordered:
@@ -257,10 +243,7 @@ class StatefulSetSync:
 
     def _first_unhealthy(self) -> LivePod | None:
         ascending = sorted(self.condemned, key=lambda live: live.ordinal or 0)
-        for live in (*self.replicas.values(), *ascending):
-            if self.unavailable(live):
-                return live
-        return None
+        return next(filter(self.unavailable, (*self.replicas.values(), *ascending)), None)
 
     def update(self) -> None:
         """Delete the next outdated pods of a rolling update.
@@ -335,18 +318,6 @@ class StatefulSetSync:
         done = (p.ready and not p.terminating and not self.outdated(p) for p in pods)
         if rolling and len(pods) == self.spec.replicas and all(done):
             self.revisions = self.revisions.with_update_completed()
-
-
-def with_claims(pod: Pod, claims: dict[str, str]) -> Pod:
-    """Return the pod with a volume for each claim, replacing any volume of the same name."""
-    if not claims:
-        return pod
-    kept = tuple(volume for volume in pod.spec.volumes if volume.name not in claims)
-    claim_volumes = tuple(
-        Volume(name=name, persistent_volume_claim=ClaimVolume(claim_name=claim))
-        for name, claim in claims.items()
-    )
-    return replace(pod, spec=replace(pod.spec, volumes=(*claim_volumes, *kept)))
 
 
 class StatefulSetController(RevisionController[StatefulSet]):

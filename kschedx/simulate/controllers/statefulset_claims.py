@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.meta import ObjectMeta, OwnerReference
+from kschedx.api.pod import ClaimVolume, Pod, Volume
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.statefulset import StatefulSet
@@ -45,6 +46,18 @@ def claims_of(item: Workload, pod_name: str) -> dict[str, str]:
     }
 
 
+def with_claims(pod: Pod, claims: dict[str, str]) -> Pod:
+    """Return the pod with a volume for each claim, replacing any volume of the same name."""
+    if not claims:
+        return pod
+    kept = tuple(volume for volume in pod.spec.volumes if volume.name not in claims)
+    claim_volumes = tuple(
+        Volume(name=name, persistent_volume_claim=ClaimVolume(claim_name=claim))
+        for name, claim in claims.items()
+    )
+    return pod.with_spec(volumes=(*claim_volumes, *kept))
+
+
 def ensure_claims(world: World, item: Workload, pod_name: str) -> None:
     """Create the PersistentVolumeClaims that a StatefulSet pod lacks.
 
@@ -71,16 +84,16 @@ def ensure_claims(world: World, item: Workload, pod_name: str) -> None:
 
 def own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
     """Make a scaled-down pod the owner of its claims, so that they are deleted with it."""
-    reference = OwnerReference(
-        kind=_POD, name=live.pod.name, uid=live.pod.metadata.uid, api_version="v1", controller=True
-    )
+    reference = OwnerReference(_POD, live.pod.name, live.uid, "v1", controller=True)
     _set_owner_references(world, item, live, (reference,))
 
 
 def disown_claims(world: World, item: StatefulSet, live: LivePod) -> None:
     """Remove the pod as the owner of its claims, so that they are kept after a scale-up."""
-    owned = any(_owned_by(claim, live) for claim in _claims(world, item, live))
-    if owned:
+    owners = (
+        own for claim in _claims(world, item, live) for own in claim.metadata.owner_references
+    )
+    if any(owner.kind == _POD and owner.uid == live.uid for owner in owners):
         _set_owner_references(world, item, live, ())
 
 
@@ -92,13 +105,6 @@ def _claims(world: World, item: StatefulSet, live: LivePod) -> Iterator[Persiste
             yield claim
 
 
-def _owned_by(claim: PersistentVolumeClaim, live: LivePod) -> bool:
-    return any(
-        owner.kind == _POD and owner.uid == live.pod.metadata.uid
-        for owner in claim.metadata.owner_references
-    )
-
-
 def _set_owner_references(
     world: World, item: StatefulSet, live: LivePod, references: tuple[OwnerReference, ...]
 ) -> None:
@@ -108,7 +114,7 @@ def _set_owner_references(
     unchanged if another controller owns it. It is also left unchanged if it refers to an earlier
     StatefulSet or pod of the same name.
     """
-    ours = {(_SET, item.name): item.metadata.uid, (_POD, live.pod.name): live.pod.metadata.uid}
+    ours = {(_SET, item.name): item.metadata.uid, (_POD, live.pod.name): live.uid}
     changed = []
     for claim in _claims(world, item, live):
         owners = claim.metadata.owner_references
@@ -149,4 +155,4 @@ def collect_claims(world: World, item: StatefulSet) -> None:
 
 def _owner_exists(world: World, claim: PersistentVolumeClaim, owner: OwnerReference) -> bool:
     live = world.store.pods.get(f"{claim.namespace}/{owner.name}")
-    return live is not None and live.pod.metadata.uid == owner.uid
+    return live is not None and live.uid == owner.uid

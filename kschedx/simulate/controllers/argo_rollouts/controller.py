@@ -22,9 +22,8 @@ from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL, Scalable
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
-from kschedx.simulate.controllers.argo_rollouts.peak import peak_pods
 from kschedx.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
-from kschedx.simulate.controllers.argo_rollouts.sync import Sync, restarted
+from kschedx.simulate.controllers.argo_rollouts.sync import Sync, peak_pods, restarted
 from kschedx.simulate.controllers.argo_rollouts.templates import comparable, set_template
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.controllers.facts import Basis, StrategyStep
@@ -97,9 +96,8 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         observed = str(status.observed_generation) == str(item.metadata.generation)
         same = any(_hash_of(s) == current and _images(s) == _images(item) for s in sets)
         if observed and same and item.template_source is None and not snapshot.has_what_if_changes:
-            self._hashes.append(
-                (item.template, current)
-            )  # whatever a webhook did to the ReplicaSet
+            # The template counts as this ReplicaSet's, whatever a webhook did to that.
+            self._hashes.append((item.template, current))
         steps, weights = len(item.canary.steps), status.canary.weights
         if weights is None and item.canary.routed and stable:  # all traffic goes to the stable pods
             to_stable = WeightDestination(item.canary.max_weight, stable)
@@ -142,7 +140,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         """Return the Rollout with the sizes of its ReplicaSets; None if its new one is missing."""
         item, world, sets = self.item, self.world, []
         for each in replica_sets_by_age(world, self.owner):
-            active = [live for live in world.store.pods_of(Owner.of(each)) if live.active]
+            active = world.store.active_pods_of(Owner.of(each))
             available = sum(live.available(item.min_ready_seconds, world.now) for live in active)
             sets.append(SetSize(_hash_of(each), each.replicas, available, len(active)))
         name = self._hash_for(item.template)

@@ -4,16 +4,22 @@ Upstream: argo-rollouts rollout/{canary,bluegreen,replicaset,pause,sync}.go (v1.
 Differences: analyses, experiments and step plugins succeed at once.
 """
 
+from bisect import bisect_left
+from typing import Final
+
 from kschedx.api.record import replace
 from kschedx.api.workloads.argo_rollout import BlueGreenStrategy
 from kschedx.cluster.clock import Seconds
 from kschedx.simulate.controllers.argo_rollouts.counts import (
     canary_counts,
     enough_available,
+    route_traffic,
     step_reached,
 )
 from kschedx.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
-from kschedx.simulate.controllers.argo_rollouts.traffic import route_traffic
+
+_MAX_SYNCS: Final = 10_000
+_LONGER_THAN_ANY_DELAY: Final = 2**32
 
 
 def restarted(moment: Moment) -> UpdateState:
@@ -271,3 +277,44 @@ class Sync:
         idle = (s for s in reversed(moment.older) if s.replicas and not self._gets_traffic(s))
         for rank, size in enumerate(idle):
             self._scale(size, self._after_delay(size, rank, replicas))
+
+
+def peak_pods(start: Moment) -> int:
+    """Return the fewest pods that must fit at the same time for the rest of an update to complete."""
+    most, _ = _play(start, None)
+    least = min(start.item.replicas, most)
+    return least + bisect_left(range(least, most), x=True, key=lambda room: _play(start, room)[1])
+
+
+def _play(moment: Moment, room: int | None) -> tuple[int, bool]:
+    """Play an update with room for some pods, and return its most pods and whether it completes."""
+    deadlines: dict[str, Seconds] = {}
+    now = most = 0
+    for _ in range(_MAX_SYNCS):
+        most = max(most, sum(size.replicas for size in moment.sets))
+        sync = Sync(moment, deadlines, now, goes_on=True)
+        sync.run()
+        sizes = {size.hash: size.replicas for size in moment.sets} | dict(sync.writes)
+        sets = _started(moment.sets, sizes, room)
+        new = next(size for size in sets if size.hash == moment.new.hash)
+        after = Moment(moment.item, replace(sync.state, paused_at=None), sets, new)
+        if after == moment:
+            if all(at <= now for at in deadlines.values()):
+                break
+            now += _LONGER_THAN_ANY_DELAY
+        moment = after
+    return most, moment.promoted and moment.new.available >= moment.item.replicas
+
+
+def _started(
+    sets: tuple[SetSize, ...], sizes: dict[str, int], room: int | None
+) -> tuple[SetSize, ...]:
+    """Return the ReplicaSets with their new sizes, after the pods that have room have started."""
+    kept = {size.hash: min(size.available, sizes[size.hash]) for size in sets}
+    free = max((sum(sizes.values()) if room is None else room) - sum(kept.values()), 0)
+    result = []
+    for name, replicas in sizes.items():
+        more = min(replicas - kept[name], free)
+        free -= more
+        result.append(SetSize(name, replicas, kept[name] + more, replicas))
+    return tuple(result)
